@@ -1,5 +1,5 @@
 import { asBuffer, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { onceAborted, type TimerHandle, type Timers } from '@flotilla/runtime';
+import { onceAborted, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
 import { type Client, type Metadata, status } from '@grpc/grpc-js';
 import { failedOutcome } from './call-failure.ts';
 import { type CommandLink, type CommandLinkEvents, openGrpcCommandLink } from './command-link.ts';
@@ -59,7 +59,7 @@ export class CommandStream {
   readonly #timers: Timers;
   readonly #openOwn: OpenOwnLink | undefined;
   /** In the order of sending. */
-  readonly #pending = new Map<number, PendingCommand>();
+  readonly #pending = new TransientMap<number, PendingCommand>();
   readonly #closing = new AbortController();
   #queue: PendingCommand[] = [];
   #link: CommandLink | undefined;
@@ -137,7 +137,7 @@ export class CommandStream {
   close(): void {
     this.#isClosed = true;
     this.#closing.abort(new Error('the client was closed'));
-    const links = new Set([this.#link, ...[...this.#pending.values()].map(({ link }) => link)]);
+    const links = new Set([this.#link, ...this.#pending.values().map(({ link }) => link)]);
     for (const link of links) this.#fail(link, closed);
     for (const link of links) link?.close();
   }
@@ -251,7 +251,7 @@ export class CommandStream {
       this.#isBlocked = false;
       this.#queue = [];
     }
-    for (const { id, link, settle } of [...this.#pending.values()]) {
+    for (const { id, link, settle } of this.#pending.values()) {
       // What has not been sent waited for the present link.
       if (link === undefined ? !isPresent : link !== over) continue;
       this.#pending.delete(id);

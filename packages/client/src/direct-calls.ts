@@ -85,9 +85,9 @@ export class DirectCalls {
       const startMs = this.#options.runtime.clock.monotonicMs();
       const call: DirectCall = { operation, region, way, startMs, resolve, reject, begun: undefined };
       const calls = operation.name === 'get' ? this.#reads : this.#writes;
-      calls.add(call);
+      const place = calls.add(call);
       call.begun = way.begin(region, operation, (outcome) => {
-        if (!calls.delete(call)) return;
+        if (!calls.delete(place)) return;
         if (outcome.type === 'done') resolve(outcome.value);
         else this.#fail(call, outcome);
       });

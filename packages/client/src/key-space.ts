@@ -15,7 +15,12 @@ export class KeySpace {
 
   /** The key as the cluster has it. */
   inner(key: Uint8Array): Uint8Array {
-    return this.#prefix.length === 0 ? key : Buffer.concat([this.#prefix, key]);
+    const prefix = this.#prefix;
+    if (prefix.length === 0) return key;
+    const inner = Buffer.allocUnsafe(prefix.length + key.length);
+    for (let at = 0; at < prefix.length; at += 1) inner[at] = prefix[at] as number;
+    inner.set(key, prefix.length);
+    return inner;
   }
 
   /** The key as its user has it, as a view; of a key of this space. */

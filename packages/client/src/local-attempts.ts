@@ -62,15 +62,14 @@ export class LocalAttempts {
         if (reason === 'closed') reject(new ClosedError('the client was closed'));
         else resolve(undefined);
       };
-      const attempt = { startMs: runtime.clock.monotonicMs(), end };
-      this.#waiting.add(attempt);
+      const place = this.#waiting.add({ startMs: runtime.clock.monotonicMs(), end });
       answer.then(
         (response) => {
-          if (!this.#waiting.delete(attempt)) return;
+          if (!this.#waiting.delete(place)) return;
           resolve(response.regionError === undefined ? { response, region } : undefined);
         },
         () => {
-          if (this.#waiting.delete(attempt)) resolve(undefined);
+          if (this.#waiting.delete(place)) resolve(undefined);
         },
       );
     });

@@ -117,19 +117,11 @@ export class RemoteShortWay implements ShortWay {
   }
 }
 
-/** Every field is given, since a spread of defaults costs more than the rest of a put's way here. */
 function raftRequestOf({ key, name, value }: ShortOperation): raft_cmdpb.Request {
-  const none = { get: undefined, put: undefined, delete: undefined, snap: undefined, call: undefined };
-  if (name === 'get') return { ...none, cmdType: CmdType.Get, get: { cf: '', key } };
-  if (value === undefined) return { ...none, cmdType: CmdType.Delete, delete: { cf: '', key } };
-  return {
-    cmdType: CmdType.Put,
-    get: undefined,
-    put: { cf: '', key, value },
-    delete: undefined,
-    snap: undefined,
-    call: undefined,
-  };
+  const { create } = raft_cmdpb.Request;
+  if (name === 'get') return create({ cmdType: CmdType.Get, get: { cf: '', key } });
+  if (value === undefined) return create({ cmdType: CmdType.Delete, delete: { cf: '', key } });
+  return create({ cmdType: CmdType.Put, put: { cf: '', key, value } });
 }
 
 function refusalOf(error: errorpb.Error): ShortOutcome {

@@ -3,12 +3,25 @@ import type { Runtime, TimerHandle } from '@flotilla/runtime';
 /** Why a call gets no answer. */
 export type GiveUpReason = 'deadline' | 'closed';
 
-/** Calls that all wait equally long, under one timer. The oldest comes first, so only that one is looked at. */
+/** A call's link in the list of waiting calls. */
+export interface WaitingPlace<Call> {
+  /** `undefined` once the call waits no more. */
+  call: Call | undefined;
+  older: WaitingPlace<Call> | undefined;
+  newer: WaitingPlace<Call> | undefined;
+}
+
+/**
+ * Calls that all wait equally long, under one timer. The oldest comes first, so only that one is looked at.
+ *
+ * A linked list, which needs no hashing and, unlike a `Set`, keeps no answered call alive (see `TransientMap`).
+ */
 export class WaitingCalls<Call extends { readonly startMs: number }> {
   readonly #giveUp: (call: Call, reason: GiveUpReason) => void;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #timeoutMs: number;
-  readonly #calls = new Set<Call>();
+  #oldest: WaitingPlace<Call> | undefined;
+  #newest: WaitingPlace<Call> | undefined;
   #timer: TimerHandle | undefined;
 
   /** `giveUp` ends a call at its deadline, or because the client is closed. */
@@ -22,34 +35,52 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
     this.#giveUp = giveUp;
   }
 
-  add(call: Call): void {
-    this.#calls.add(call);
+  /** Adds a call; returns the place that `delete` takes. */
+  add(call: Call): WaitingPlace<Call> {
+    const place: WaitingPlace<Call> = { call, older: this.#newest, newer: undefined };
+    if (this.#newest === undefined) this.#oldest = place;
+    else this.#newest.newer = place;
+    this.#newest = place;
     this.#timer ??= this.#runtime.timers.after(this.#timeoutMs, () => this.#expire());
+    return place;
   }
 
   /** Takes out a call that is answered; tells whether it was still due. */
-  delete(call: Call): boolean {
-    return this.#calls.delete(call);
+  delete(place: WaitingPlace<Call>): boolean {
+    const { call, newer, older } = place;
+    if (call === undefined) return false;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    place.call = undefined;
+    place.older = undefined;
+    place.newer = undefined;
+    return true;
   }
 
   close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const call of this.#calls) this.#giveUp(call, 'closed');
-    this.#calls.clear();
+    while (this.#oldest !== undefined) this.#end(this.#oldest, 'closed');
   }
 
   #expire(): void {
     this.#timer = undefined;
     const nowMs = this.#runtime.clock.monotonicMs();
-    for (const call of this.#calls) {
-      const leftMs = call.startMs + this.#timeoutMs - nowMs;
+    while (this.#oldest?.call !== undefined) {
+      const leftMs = this.#oldest.call.startMs + this.#timeoutMs - nowMs;
       if (leftMs > 0) {
         this.#timer = this.#runtime.timers.after(leftMs, () => this.#expire());
         return;
       }
-      this.#calls.delete(call);
-      this.#giveUp(call, 'deadline');
+      this.#end(this.#oldest, 'deadline');
     }
+  }
+
+  #end(place: WaitingPlace<Call>, reason: GiveUpReason): void {
+    const call = place.call as Call;
+    this.delete(place);
+    this.#giveUp(call, reason);
   }
 }

@@ -1,3 +1,4 @@
+import { keyText } from '@flotilla/region';
 import type { Timers } from '@flotilla/runtime';
 import { type CutBatch, cutBatches, type Items } from './batch-cutter.ts';
 import { runBounded } from './bounded-batch.ts';
@@ -65,7 +66,7 @@ export async function writeMany<Item>(
 async function* keepKeyOrder(batches: AsyncIterable<CutBatch>, isStopped: () => boolean): AsyncGenerator<ReadyBatch> {
   const underWay = new Map<string, Promise<void>>();
   for await (const batch of batches) {
-    const names = batch.writes.map(({ key }) => Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1'));
+    const names = batch.writes.map(({ key }) => keyText(key));
     // An await for every key would cost more than the write; few have to wait.
     for (const name of names) if (underWay.has(name)) await underWay.get(name);
     if (isStopped()) return;

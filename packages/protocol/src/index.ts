@@ -22,6 +22,7 @@ export {
   type Codec,
   type CodedMethod,
   decodeLimited,
+  encodeBorrowed,
   encodeFrame,
   type FieldDescription,
   type MethodDefinition,

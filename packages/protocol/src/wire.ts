@@ -123,6 +123,11 @@ export function encodeWhole<T>(codec: Codec<T>, message: T): Uint8Array {
   return codec.encodeTo(message, emptyScratch()).finish();
 }
 
+/** Encodes without a copy. The bytes are valid until this thread encodes its next message. */
+export function encodeBorrowed<T>(codec: Codec<T>, message: T): Uint8Array {
+  return codec.encodeTo(message, emptyScratch()).finish(true);
+}
+
 /** Encodes a message behind its length (four bytes, big-endian), as one piece of memory that a socket takes in one write. */
 export function encodeFrame<T>(codec: Codec<T>, message: T): Buffer {
   const frame = asBuffer(codec.encodeTo(message, emptyScratch().fixed32(0)).finish());
@@ -181,6 +186,28 @@ export function countPart(): void {
 export function readEnd(reader: Reader): number {
   const size = reader.size();
   return reader.pos + size;
+}
+
+/** The last short text that was read, for each length. */
+const recentTexts = new Array<string>(9).fill('');
+
+/** Reads a string. Short ones mostly repeat, as the column family of each put does, and comparing is cheaper than decoding. */
+export function readString(reader: Reader): string {
+  const { buf, len, pos } = reader;
+  const length = buf[pos] ?? 0;
+  const end = pos + 1 + length;
+  if (length >= recentTexts.length || end > len) return reader.string();
+  const recent = recentTexts[length] as string;
+  let same = 0;
+  while (same < recent.length && recent.charCodeAt(same) === buf[pos + 1 + same]) same += 1;
+  if (same === length) {
+    reader.pos = end;
+    return recent;
+  }
+  const text = reader.string();
+  // A text with one character for each byte is ASCII, apart from replacement characters, which equal no byte.
+  if (text.length === length) recentTexts[length] = text;
+  return text;
 }
 
 /**
@@ -267,14 +294,18 @@ export function writeInt64(writer: Writer, value: number): Writer {
   return writer.int64(value);
 }
 
+const maxUint32 = 0xffff_ffffn;
+
 /** Writes an unsigned 64-bit varint. @throws {WireError} outside 0 … 2^64 − 1. */
 export function writeUint64Big(writer: Writer, value: bigint): Writer {
+  if (value >= 0n && value <= maxUint32) return writer.uint32(Number(value));
   if (BigInt.asUintN(64, value) !== value) throw new WireError(`${value} is not an unsigned 64-bit number`);
   return writer.uint64(halvesOf(value, true));
 }
 
 /** Writes a signed 64-bit varint; negative numbers take ten bytes. @throws {WireError} outside ±2^63. */
 export function writeInt64Big(writer: Writer, value: bigint): Writer {
+  if (value >= 0n && value <= maxUint32) return writer.uint32(Number(value));
   if (BigInt.asIntN(64, value) !== value) throw new WireError(`${value} is not a signed 64-bit number`);
   return writer.int64(halvesOf(BigInt.asUintN(64, value), false));
 }

@@ -1,4 +1,12 @@
-export { compareKeys, endsAfter, isKeyInRegion, isStrictlyWithin, type KeyRange, prefixEnd } from './key-range.ts';
+export {
+  compareKeys,
+  endsAfter,
+  isKeyInRegion,
+  isStrictlyWithin,
+  type KeyRange,
+  keyText,
+  prefixEnd,
+} from './key-range.ts';
 export {
   findPeer,
   findPeerOnStore,

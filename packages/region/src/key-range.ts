@@ -3,9 +3,22 @@ import type { metapb } from '@flotilla/protocol';
 /** The keys from `startKey` to just before `endKey`, in byte order. An empty end key is the end of the key space. */
 export type KeyRange = Pick<metapb.Region, 'startKey' | 'endKey'>;
 
-/** Byte order of two keys. */
+/** Up to this many bytes a loop compares faster than a call into Node does. */
+const maxLoopBytes = 32;
+
+/** Byte order of two keys: -1, 0 or 1. Bytes are unsigned, and a prefix comes first. */
 export function compareKeys(left: Uint8Array, right: Uint8Array): number {
-  return Buffer.compare(left, right);
+  const common = Math.min(left.length, right.length);
+  if (common > maxLoopBytes) return Buffer.compare(left, right);
+  for (let at = 0; at < common; at += 1) {
+    if (left[at] !== right[at]) return (left[at] as number) < (right[at] as number) ? -1 : 1;
+  }
+  return Math.sign(left.length - right.length);
+}
+
+/** A key as a string with one character for each byte, for maps. Such strings sort as the keys do. */
+export function keyText(key: Uint8Array): string {
+  return (key instanceof Buffer ? key : Buffer.from(key)).toString('latin1');
 }
 
 /** The first key after all keys that begin with `prefix`; empty when there is none, that is, for all-0xff prefixes. */

@@ -18,3 +18,4 @@ export { sleepOn } from './sleep.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export type { TimerHandle, Timers } from './timers.ts';
+export { TransientMap } from './transient-map.ts';

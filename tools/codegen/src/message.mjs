@@ -10,7 +10,7 @@ const SCALARS = {
   uint32: { ts: 'number', zero: '0', wire: 0, write: 'writeUint32' },
   int64: { ts: 'number', zero: '0', wire: 0, big: 'Int64Big', read: 'readInt64', write: 'writeInt64' },
   uint64: { ts: 'number', zero: '0', wire: 0, big: 'Uint64Big', read: 'readUint64', write: 'writeUint64' },
-  string: { ts: 'string', zero: "''", wire: 2 },
+  string: { ts: 'string', zero: "''", wire: 2, read: 'readString' },
 };
 
 /** Everything the templates need to know of one field. */
@@ -116,6 +116,10 @@ export function renderMessage(protobuf, type, packageName, protoNameOf) {
   const shape = fields.map((field) => `  readonly ${field.name}: ${typeOf(field)};`);
   const mutable = fields.map((field) => `${field.name}: ${field.repeated ? `${field.ts}[]` : typeOf(field)}`);
   const zero = fields.map((field) => `${field.name}: ${defaultOf(field)}`);
+  // Field by field: a spread over the defaults is a call into V8's runtime, and costs ten times as much.
+  const given = fields.map(
+    (field) => `${field.name}: fields?.${field.name}${field.optional ? '' : ` ?? ${defaultOf(field)}`}`,
+  );
   const unused = fields.length === 0;
   return `export interface ${name} {\n${shape.join('\n')}\n}
 
@@ -124,7 +128,7 @@ export const ${name}: Codec<${name}> = {
     return [${fields.map((field) => descriptionOf(field, protoNameOf(type, field.id))).join(', ')}];
   },
   create(${unused ? '_' : ''}fields) {
-    return { ${zero.join(', ')}${unused ? '' : ', ...fields'} };
+    return { ${given.join(', ')} };
   },
   encodeTo(${unused ? '_' : ''}message, writer) {
 ${fields.map(encodeField).join('\n')}

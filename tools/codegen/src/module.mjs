@@ -64,6 +64,7 @@ const wireNames = [
   'readEnd',
   'readInt64',
   'readInt64Big',
+  'readString',
   'readUint64',
   'readUint64Big',
   'writeInt32',
