@@ -36,7 +36,7 @@ export class LevelEngine extends ViewEngine {
       },
       after: (batches, isWritten) => {
         this.epochs.wrote();
-        if (isWritten) for (const batch of batches) this.#pending.remove(batch);
+        if (isWritten) this.#pending.written(batches.length);
       },
     });
   }

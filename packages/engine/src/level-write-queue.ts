@@ -13,6 +13,8 @@ import type { OperationBatch } from './write-batch.ts';
 
 /** Bytes at which a group takes no further batch: enough to pay for a sync, little enough for the write buffer. */
 const groupBytes = 4 * 1024 * 1024;
+/** Bytes at which waiting for more gains nothing; a larger group would hold up the thread while it is handed to LevelDB. */
+const gatheredBytes = 256 * 1024;
 /** No key here is empty, so deleting it changes nothing: what a batch holds that is written for its sync alone. */
 const noKey = new Uint8Array(0);
 
@@ -36,6 +38,8 @@ export class LevelWriteQueue {
   readonly #surroundings: WriteSurroundings | undefined;
   #queued: QueuedWrite[] = [];
   #queuedBytes = 0;
+  /** Queued writes that may not be held back. */
+  #awaited = 0;
   /** The loop that empties the queue; `undefined` while nothing is queued. */
   #running: Promise<void> | undefined;
   /** Ends the wait for more to write. */
@@ -55,6 +59,7 @@ export class LevelWriteQueue {
     return new Promise((resolve, reject) => {
       this.#queued.push({ batch, sync, due, resolve, reject });
       this.#queuedBytes += batch.byteLength;
+      if (due === undefined) this.#awaited += 1;
       if (this.#isUrgent()) this.#hurry?.();
       this.#running ??= this.#run();
     });
@@ -89,7 +94,7 @@ export class LevelWriteQueue {
 
   /** Whether somebody waits for a write that is queued, or enough is queued to be written at once. */
   #isUrgent(): boolean {
-    return this.#isDraining || this.#queuedBytes >= groupBytes || this.#queued.some(({ due }) => due === undefined);
+    return this.#isDraining || this.#queuedBytes >= gatheredBytes || this.#awaited > 0;
   }
 
   /** Waits until the oldest write is due, or another one is urgent. */
@@ -108,7 +113,10 @@ export class LevelWriteQueue {
       return position > 0 && bytes > groupBytes;
     });
     const group = this.#queued.splice(0, beyond < 0 ? this.#queued.length : beyond);
-    for (const { batch } of group) this.#queuedBytes -= batch.byteLength;
+    for (const { batch, due } of group) {
+      this.#queuedBytes -= batch.byteLength;
+      if (due === undefined) this.#awaited -= 1;
+    }
     return group;
   }
 

@@ -1,3 +1,4 @@
+import { keyText } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 import type { OperationBatch } from './write-batch.ts';
@@ -8,71 +9,92 @@ export interface PendingOperation {
   readonly value: Uint8Array | undefined;
 }
 
-interface OwnedOperation extends PendingOperation {
-  readonly batch: OperationBatch;
+interface NumberedOperation extends PendingOperation {
+  /** The number of its batch; batches are counted from 1. */
+  readonly batch: number;
+}
+
+/** The last operation on each key of some batches in a row. */
+interface Table {
+  readonly last: Map<string, NumberedOperation>;
+  lastBatch: number;
 }
 
 /**
  * Writes that were handed in and are not in LevelDB yet: the last operation on each key. Every reader asks here first, so that a write is
  * seen from the moment of its call.
  *
- * A hash table, because single keys are read often and ranges seldom: a sorted tree took three times as long. A key is the string that
- * has one character for each of its bytes, which sorts as the bytes do. Batches enter the table when somebody reads, since most of a
- * follower's are in LevelDB before anybody does.
+ * Hash tables, because single keys are read often and ranges seldom: a sorted tree took three times as long. Batches enter a table when
+ * somebody reads, since most of a follower's are in LevelDB before anybody does. No key is ever deleted from a table. Each write to LevelDB closes the newest
+ * table, and a table goes as a whole with its last batch.
  */
 export class PendingWrites {
-  readonly #last = new Map<string, OwnedOperation>();
+  /** The newest first. */
+  readonly #tables: Table[] = [];
+  /** The table that takes further batches. */
+  #open: Table | undefined;
   /** Batches that came since the last read, in their order. */
   readonly #unread: OperationBatch[] = [];
+  #added = 0;
+  #written = 0;
 
   add(batch: OperationBatch): void {
+    this.#added += 1;
     this.#unread.push(batch);
   }
 
-  /** Takes away what a batch added, once it is in LevelDB; later operations on the same keys stay. */
-  remove(batch: OperationBatch): void {
-    const position = this.#unread.indexOf(batch);
-    if (position >= 0) {
-      this.#unread.splice(position, 1);
-      return;
-    }
-    for (const text of batch.texts) if (this.#last.get(text)?.batch === batch) this.#last.delete(text);
+  /** Notes that the oldest `count` batches are in LevelDB. */
+  written(count: number): void {
+    this.#open = undefined;
+    this.#written += count;
+    while ((this.#tables.at(-1)?.lastBatch ?? Number.POSITIVE_INFINITY) <= this.#written) this.#tables.pop();
+    this.#unread.splice(0, Math.max(0, this.#unread.length - (this.#added - this.#written)));
   }
 
   get(key: Uint8Array): PendingOperation | undefined {
     this.#enter();
-    return this.#last.size === 0 ? undefined : this.#last.get(textOf(key));
+    if (this.#tables.length === 0) return undefined;
+    const text = keyText(key);
+    for (const { last } of this.#tables) {
+      const operation = last.get(text);
+      if (operation !== undefined) return operation.batch > this.#written ? operation : undefined;
+    }
+    return undefined;
   }
 
   /** The last operations on the keys of some ranges, in no order. */
   within(ranges: readonly KeyRange[]): PendingOperation[] {
     this.#enter();
-    if (this.#last.size === 0) return [];
-    const bounds = ranges.map(({ start, end }) => [textOf(start), hasEnd(end) ? textOf(end) : undefined] as const);
-    const found: PendingOperation[] = [];
-    for (const [text, operation] of this.#last) {
-      if (bounds.some(([start, end]) => text >= start && (end === undefined || text < end))) found.push(operation);
-    }
-    return found;
-  }
-
-  /** Enters in the table what has come since the last read. */
-  #enter(): void {
-    if (this.#unread.length === 0) return;
-    for (const batch of this.#unread) {
-      const { operations, texts } = batch;
-      for (let position = 0; position < operations.length; position += 2) {
-        const key = operations[position] as Uint8Array;
-        const text = textOf(key);
-        texts.push(text);
-        this.#last.set(text, { key, value: operations[position + 1], batch });
+    if (this.#tables.length === 0) return [];
+    const bounds = ranges.map(({ start, end }) => [keyText(start), hasEnd(end) ? keyText(end) : undefined] as const);
+    const found = new Map<string, PendingOperation>();
+    for (const { last } of this.#tables.toReversed()) {
+      for (const [text, operation] of last) {
+        if (operation.batch <= this.#written) continue;
+        if (bounds.some(([start, end]) => text >= start && (end === undefined || text < end)))
+          found.set(text, operation);
       }
     }
+    return [...found.values()];
+  }
+
+  /** Enters in a table what has come since the last read. */
+  #enter(): void {
+    if (this.#unread.length === 0) return;
+    if (this.#open === undefined) {
+      this.#open = { last: new Map(), lastBatch: 0 };
+      this.#tables.unshift(this.#open);
+    }
+    const { last } = this.#open;
+    let batch = this.#added - this.#unread.length;
+    for (const { operations } of this.#unread) {
+      batch += 1;
+      for (let position = 0; position < operations.length; position += 2) {
+        const key = operations[position] as Uint8Array;
+        last.set(keyText(key), { key, value: operations[position + 1], batch });
+      }
+    }
+    this.#open.lastBatch = batch;
     this.#unread.length = 0;
   }
-}
-
-function textOf(key: Uint8Array): string {
-  const bytes = Buffer.isBuffer(key) ? key : Buffer.from(key.buffer, key.byteOffset, key.length);
-  return bytes.toString('latin1');
 }

@@ -29,13 +29,14 @@ export class RaftLogStore {
 
   /**
    * Adds entries from `firstIndex` on, replacing what was there: entries that the log has beyond them, up to
-   * `previousLastIndex`, are deleted in the same batch, so that an overwritten tail cannot come back.
+   * `previousLastIndex`, are deleted in the same batch, so that an overwritten tail cannot come back. Each payload is copied
+   * before the next one is asked for.
    */
   appendEntries(
     batch: WriteBatch,
     regionId: number,
     firstIndex: number,
-    payloads: readonly Uint8Array[],
+    payloads: Iterable<Uint8Array>,
     previousLastIndex: number,
   ): void {
     let index = firstIndex;

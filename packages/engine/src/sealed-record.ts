@@ -1,13 +1,13 @@
 // A record of a store's own, in either database: four bytes of CRC32C (Castagnoli), big-endian, then the payload. The checksum
 // covers the record's key, and so region and index, before the payload: a record that is intact but in another's place is found
 // too. LevelDB under classic-level does not report flipped bits by itself.
-import { crc32c } from '@node-rs/crc32';
+import { crc32c } from './checksum.ts';
 
 const checksumLength = 4;
 
 /** The bytes to store under `key`. */
 export function sealRecord(key: Uint8Array, payload: Uint8Array): Uint8Array {
-  const record = new Uint8Array(checksumLength + payload.length);
+  const record = Buffer.allocUnsafe(checksumLength + payload.length);
   const checksum = checksumOf(key, payload);
   record[0] = checksum >>> 24;
   record[1] = checksum >>> 16;

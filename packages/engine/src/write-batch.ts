@@ -11,8 +11,6 @@ import { checkKey } from './engine-error.ts';
 export class OperationBatch implements WriteBatch {
   /** Key and value by turns; a value of `undefined` deletes. */
   readonly operations: (Uint8Array | undefined)[] = [];
-  /** The keys as texts, by which {@link PendingWrites} finds them while they wait. */
-  readonly texts: string[] = [];
   #byteLength = 0;
   #isUsed = false;
 

@@ -255,13 +255,7 @@ export class LogEngine extends PlaceReader implements Engine {
     const record = builder.finish(this.#nextSequence, segment.salt);
     const writing = segment.file.write(record, segment.end);
     if (writing !== undefined) await writing;
-    // The record says where its values lie within it.
-    const start = segment.end;
-    const target = this.#index.follow(segment);
-    replayRecord(record, 0, record.length, {
-      ...target,
-      put: (key, position, length) => target.put(key, start + position, length),
-    });
+    replayRecord(record, 0, record.length, this.#index.follow(segment, segment.end));
     segment.end += record.length;
     this.#nextSequence += 1;
     this.#retire();

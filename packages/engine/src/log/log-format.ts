@@ -139,11 +139,11 @@ export function replayRecord(bytes: Buffer, position: number, end: number, targe
     const kind = bytes[at];
     const keyEnd = at + operationHeaderBytes + bytes.readUInt16BE(at + 1);
     const valueLength = bytes.readUInt32BE(at + 3);
-    const key = Uint8Array.prototype.slice.call(bytes, at + operationHeaderBytes, keyEnd);
+    const key = copyOf(bytes, at + operationHeaderBytes, keyEnd);
     if (kind === kinds.put) target.put(key, keyEnd, valueLength);
     else if (kind === kinds.delete) target.delete(key);
     else {
-      const limit = Uint8Array.prototype.slice.call(bytes, keyEnd, keyEnd + valueLength);
+      const limit = copyOf(bytes, keyEnd, keyEnd + valueLength);
       target.deleteRange({ start: key, end: limit });
     }
     at = keyEnd + valueLength;
@@ -177,6 +177,13 @@ export function hasRecordFrom(bytes: Buffer, position: number, sequence: number,
     }
   }
   return false;
+}
+
+/** Copies a key. Keys of a log are short, so that a loop is faster than `slice`. */
+function copyOf(bytes: Buffer, from: number, to: number): Uint8Array {
+  const copy = new Uint8Array(to - from);
+  for (let at = from; at < to; at += 1) copy[at - from] = bytes[at] as number;
+  return copy;
 }
 
 function claimedEnd(bytes: Buffer, position: number): number | undefined {

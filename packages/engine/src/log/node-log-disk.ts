@@ -21,6 +21,7 @@ import type { Clock } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
 import { toEngineError } from '../level-failure.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
+import { WritePace } from './write-pace.ts';
 
 /** Directories that this thread has open. Other processes are kept out by the lock of the database beside the log. */
 const ownedPaths = new Set<string>();
@@ -37,28 +38,6 @@ const syncDirectoryAsync = promisify(fsync);
 
 /** Writes longer than this never hold up the thread. */
 const maxDirectBytes = 256 * 1024;
-/** Above the first, in milliseconds, writes leave the thread; below the second they come back. */
-const slowMs = 1;
-const quickMs = 0.6;
-
-/**
- * Whether writes are made by this thread itself, which saves two changes of threads, or by libuv's pool, so that a slow disk holds
- * up nothing but what waits for it.
- */
-class WritePace {
-  #averageMs = 0;
-  #isSlow = false;
-
-  get isSlow(): boolean {
-    return this.#isSlow;
-  }
-
-  note(ms: number): void {
-    this.#averageMs += (ms - this.#averageMs) / 8;
-    if (this.#averageMs > slowMs) this.#isSlow = true;
-    else if (this.#averageMs < quickMs) this.#isSlow = false;
-  }
-}
 
 class NodeSegmentFile implements SegmentFile {
   readonly #fd: number;

@@ -1,5 +1,5 @@
 import { type ByteMap, createByteMap } from '../byte-map.ts';
-import { hasEnd } from '../byte-order.ts';
+import { compareBytes, hasEnd } from '../byte-order.ts';
 import type { KeyRange } from '../engine.ts';
 import type { LogTarget } from './log-format.ts';
 import type { Place, Segment } from './segment.ts';
@@ -26,12 +26,12 @@ export class PlaceIndex {
     return this.#tree;
   }
 
-  /** Takes the operations of a record of `segment`. */
-  follow(segment: Segment): LogTarget {
+  /** Takes the operations of a record of `segment`, whose positions count from `start`. */
+  follow(segment: Segment, start = 0): LogTarget {
     return {
       put: (key, position, length) => {
         this.#forget(key);
-        this.#tree.set(key, { segment, position, length });
+        this.#tree.set(key, { segment, position: start + position, length });
         this.#count(segment, key.length + length);
       },
       delete: (key) => {
@@ -46,7 +46,7 @@ export class PlaceIndex {
   keysOf({ start, end }: KeyRange): Uint8Array[] {
     const keys: Uint8Array[] = [];
     for (const [key] of this.#tree.entries(start)) {
-      if (hasEnd(end) && Buffer.compare(key, end) >= 0) break;
+      if (hasEnd(end) && compareBytes(key, end) >= 0) break;
       keys.push(key);
     }
     return keys;

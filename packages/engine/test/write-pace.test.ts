@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { WritePace } from '../src/log/write-pace.ts';
+
+function isSlowAfter(...times: number[]): boolean {
+  const pace = new WritePace();
+  for (const ms of times) pace.note(ms);
+  return pace.isSlow;
+}
+
+const repeated = (count: number, ...times: number[]): number[] => Array.from({ length: count }, () => times).flat();
+
+test('a quick disk stays quick while most writes wait for a core', () => {
+  expect(isSlowAfter(...repeated(20, 0.2, 3, 3, 3))).toBe(false);
+});
+
+test('a disk is slow when no write is quick, or after a single stall', () => {
+  expect(isSlowAfter(...repeated(16, 1.5))).toBe(true);
+  expect(isSlowAfter(0.2, 100, 0.2)).toBe(true);
+});
+
+test('a disk that has recovered is quick again', () => {
+  expect(isSlowAfter(...repeated(20, 100), ...repeated(30, 0.3))).toBe(false);
+});
