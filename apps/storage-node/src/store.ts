@@ -80,11 +80,13 @@ export interface StoreParts {
  */
 export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const { config, runtime, cleanup, directory, databases, scheduler, signal } = parts;
+  let suspect = (_storeId: number): void => {};
   const transport = new GrpcTransport({
     clusterId: scheduler.clusterId,
     // A store at whose address another one has shown up has none.
     resolve: async (storeId, lookup) => (await scheduler.getStore(storeId, lookup))?.address || undefined,
     config: defaultTransportConfig,
+    onLost: (storeId) => suspect(storeId),
     runtime,
   });
   cleanup.push('the transport', () => transport.close());
@@ -115,6 +117,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
     throw toNodeError(`cannot open the store in ${directory.path}`, error, directory.identity);
   }
   cleanup.push('the store', () => store.close());
+  suspect = (storeId) => store.suspect(storeId);
   const description = metapb.Store.create({ id: store.storeId, address });
   registerStoreMetrics(parts.registry, store);
   const transactions = openTransactionStore({ store, schedulerClient: scheduler, runtime });

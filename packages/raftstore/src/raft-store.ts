@@ -41,6 +41,12 @@ export interface RaftStore extends RaftStoreHandle {
    * the parts in `response.adminResponse.split`, or with an error as `execute` has them.
    */
   splitRegion(order: SplitOrder): Promise<CommandResult>;
+  /**
+   * Says that another store has probably ended. Regions that it leads skip the first election timeout. A wrong suspicion costs a round of
+   * pre-votes, which the other followers refuse. Does nothing with `leaseReads`, and must not be called while any store of the cluster has them: a
+   * lease relies on followers waiting.
+   */
+  suspect(storeId: number): void;
 }
 
 /** Which region to split, and where. */

@@ -131,6 +131,11 @@ export class RunningStore implements RaftStore {
     return viewAsLeader(peer, header, this.#wiring.host);
   }
 
+  suspect(storeId: number): void {
+    if (this.health.value.status !== 'serving' || this.#options.config.leaseReads) return;
+    this.#wiring.raftWorker.suspectLeadersOn(storeId);
+  }
+
   deliver(message: raft_serverpb.RaftMessage): SendOutcome {
     return this.#wiring.deliver(message);
   }

@@ -15,6 +15,8 @@ export interface GrpcTransportOptions {
   readonly runtime: Runtime;
   /** Hears that a store could not be reached or was lost, so that raft stops sending it entries for a while. */
   readonly onUnreachable?: (storeId: number) => void;
+  /** Hears that a connection to a store has ended which had stood for a while: most often the store's process has ended. */
+  readonly onLost?: (storeId: number) => void;
 }
 
 /**

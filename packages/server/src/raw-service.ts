@@ -37,7 +37,7 @@ export interface SingleKeyCalls {
   readonly delete: SingleKeyCall<kvrpcpb.RawDeleteRequest, kvrpcpb.RawDeleteResponse>;
 }
 
-/** Most requests are of these: every field of their messages is given, since a spread of defaults costs more than the rest. */
+/** The calls on one key, within the limits of `config`. */
 export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
   const { CmdType } = raft_cmdpb;
   const writeResponseOf = (result: CommandResult) => ({ regionError: regionErrorOf(result), error: '' });
@@ -47,16 +47,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const header = requireContext(context);
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
-        const get = { cf: family, key };
-        const request = {
-          cmdType: CmdType.Get,
-          get,
-          put: undefined,
-          delete: undefined,
-          snap: undefined,
-          call: undefined,
-        };
-        return commandOf(header, request);
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf, key } }));
       },
       responseOf(result) {
         const regionError = regionErrorOf(result);
@@ -71,16 +62,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
         checkValue(value, config);
-        const put = { cf: family, key, value };
-        const request = {
-          cmdType: CmdType.Put,
-          get: undefined,
-          put,
-          delete: undefined,
-          snap: undefined,
-          call: undefined,
-        };
-        return commandOf(header, request);
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Put, put: { cf, key, value } }));
       },
       responseOf: writeResponseOf,
     },
@@ -89,16 +71,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const header = requireContext(context);
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
-        const remove = { cf: family, key };
-        const request = {
-          cmdType: CmdType.Delete,
-          get: undefined,
-          put: undefined,
-          delete: remove,
-          snap: undefined,
-          call: undefined,
-        };
-        return commandOf(header, request);
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Delete, delete: { cf, key } }));
       },
       responseOf: writeResponseOf,
     },

@@ -49,7 +49,7 @@ export function createTransactionCalls(store: TransactionStore, config: ServerCo
     const checked = async (request: Parameters<typeof handle>[0]) => {
       requireContext(request.context);
       for (const key of keysOf(request)) checkKey(key, config);
-      return handle(request);
+      return await handle(request);
     };
     handlers.set(method.path, checked as Handler);
   };
@@ -72,7 +72,7 @@ function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerC
     checkLimit(request.limit, config);
     return store.scan(request);
   });
-  serve(TinyKv.kvPrewrite, mutatedKeys, async (request) => {
+  serve(TinyKv.kvPrewrite, mutatedKeys, (request) => {
     checkMutations(request.mutations, config);
     return store.prewrite(request);
   });
@@ -117,9 +117,10 @@ const maxWaitMs = 10_000;
 
 function checkMutations(mutations: readonly kvrpcpb.Mutation[], config: ServerConfig): void {
   for (const [position, { op, value }] of mutations.entries()) {
+    const isMutation = op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Del || op === kvrpcpb.Op.Lock;
+    if (isMutation && value.length <= config.maxValueBytes) continue;
     const field = `mutations[${position}]`;
     checkValue(value, config, `${field}.value`);
-    if (op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Del || op === kvrpcpb.Op.Lock) continue;
     throw new RequestError(
       'invalidArgument',
       `${field}.op: ${String(op)} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,

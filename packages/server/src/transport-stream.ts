@@ -1,4 +1,4 @@
-import type { raft_serverpb } from '@flotilla/protocol';
+import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import type { TransportConfig } from './config.ts';
 import { openGrpcPeerLink } from './grpc-peer-link.ts';
@@ -17,6 +17,8 @@ export interface TransportStreamOptions {
   readonly runtime: Runtime;
   /** Hears that the store could not be reached, or was lost; once for each failure. */
   readonly onUnreachable: (storeId: number) => void;
+  /** Hears that a connection has ended which had stood for a while. */
+  readonly onLost?: ((storeId: number) => void) | undefined;
 }
 
 /** A message was queued, or why not. */
@@ -28,6 +30,13 @@ export type QueueOutcome = 'accepted' | 'full' | 'unknownStore' | 'closed';
  */
 const maxBatchMessages = 512;
 const maxBatchBytes = 256 * 1024;
+/**
+ * How long an append without entries waits for company. It tells a follower the commit index, which the next append does as well. Sent at once,
+ * such notices and their answers are half of all messages of a busy region. Any other message takes the notice along, so reads at a follower do not wait.
+ */
+const commitNoticeDelayMs = 2;
+
+const { MsgAppend } = eraftpb.MessageType;
 
 /**
  * The stream of raft messages to one store, which connects by itself and again after a failure.
@@ -45,6 +54,9 @@ export class TransportStream {
   #openedAtMs: number | undefined;
   #isUnknownStore = false;
   #isFlushDue = false;
+  /** Whether anything but commit notices waits. */
+  #isUrgent = false;
+  #lateFlush: TimerHandle | undefined;
   #link: PeerLink | undefined;
   #reconnect: TimerHandle | undefined;
   readonly #closing = new AbortController();
@@ -64,6 +76,7 @@ export class TransportStream {
     if (this.#state === 'closed') return 'closed';
     // A store that was just lost takes nothing until it is tried again, so that raft learns that its messages do not arrive.
     if (this.#state === 'waiting') return this.#isUnknownStore ? 'unknownStore' : 'full';
+    this.#dropOutdatedNotice(message);
     const bytes = entryBytes(message);
     const isFull =
       this.#queue.length >= config.maxQueuedMessages ||
@@ -72,7 +85,8 @@ export class TransportStream {
     this.#queue.push(message);
     this.#queuedBytes += bytes;
     if (this.#state === 'idle') void this.#connect();
-    else if (this.#state === 'open') this.#scheduleFlush();
+    else if (this.#state === 'open' && isCommitNotice(message)) this.#flushLater();
+    else if (this.#state === 'open') this.#flushSoon();
     return 'accepted';
   }
 
@@ -82,6 +96,7 @@ export class TransportStream {
     this.#state = 'closed';
     this.#dropQueue();
     this.#reconnect?.cancel();
+    this.#lateFlush?.cancel();
     this.#closing.abort(new Error('the transport was closed'));
     this.#disconnect();
   }
@@ -155,7 +170,8 @@ export class TransportStream {
   }
 
   /** Messages of one turn of the event loop leave together. */
-  #scheduleFlush(): void {
+  #flushSoon(): void {
+    this.#isUrgent = true;
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     this.#options.runtime.timers.defer(() => {
@@ -164,14 +180,33 @@ export class TransportStream {
     });
   }
 
-  /** Sends what waits. */
+  #flushLater(): void {
+    this.#lateFlush ??= this.#options.runtime.timers.after(commitNoticeDelayMs, () => {
+      this.#lateFlush = undefined;
+      if (this.#state === 'open') this.#flush();
+    });
+  }
+
+  /** An append tells the commit index too, so that a notice to the same peer right before it is not needed. */
+  #dropOutdatedNotice(next: raft_serverpb.RaftMessage): void {
+    const last = this.#queue.at(-1);
+    if (last === undefined || !isCommitNotice(last) || next.message?.msgType !== MsgAppend) return;
+    if (last.regionId !== next.regionId || last.toPeer?.id !== next.toPeer?.id) return;
+    this.#queue.pop();
+    this.#queuedBytes -= entryBytes(last);
+  }
+
+  /** Sends what waits, unless only commit notices do. */
   flush(): void {
-    if (this.#state === 'open') this.#flush();
+    if (this.#state === 'open' && this.#isUrgent) this.#flush();
   }
 
   #flush(): void {
     const link = this.#link;
     if (link === undefined) return;
+    this.#isUrgent = false;
+    this.#lateFlush?.cancel();
+    this.#lateFlush = undefined;
     let sent = 0;
     while (sent < this.#queue.length && this.#state === 'open') {
       const end = this.#endOfBatch(sent);
@@ -202,6 +237,7 @@ export class TransportStream {
     const { clock } = runtime;
     if (this.#openedAtMs !== undefined && clock.monotonicMs() - this.#openedAtMs > 2 * config.reconnectMaxMs) {
       this.#failures = 0;
+      this.#options.onLost?.(storeId);
     }
     this.#openedAtMs = undefined;
     const ceiling = Math.min(config.reconnectMaxMs, config.reconnectInitialMs * 2 ** Math.min(this.#failures, 30));
@@ -223,6 +259,10 @@ export class TransportStream {
     this.#queue.length = 0;
     this.#queuedBytes = 0;
   }
+}
+
+function isCommitNotice({ message }: raft_serverpb.RaftMessage): boolean {
+  return message?.msgType === MsgAppend && message.entries.length === 0;
 }
 
 function entryBytes({ endKey, message, startKey }: raft_serverpb.RaftMessage): number {

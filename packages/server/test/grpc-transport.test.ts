@@ -1,5 +1,5 @@
 import { type AddressInfo, createServer } from 'node:net';
-import { type eraftpb, flotillapb, raft_serverpb, tinykvpb } from '@flotilla/protocol';
+import { eraftpb, flotillapb, raft_serverpb, tinykvpb } from '@flotilla/protocol';
 import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { Server, ServerCredentials, type ServerReadableStream, status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
@@ -80,6 +80,28 @@ it('puts what is sent in one turn into one frame, but for what is too large, in 
   await until(() => frames.flat().length === 704);
   expect(frames.flat()).toEqual(Array.from({ length: 704 }, (_, index) => index + 1));
   expect(frames.map(({ length }) => length)).toEqual([1, 100, 1, 1, 512, 89]);
+});
+
+it('holds a commit notice back until the next append replaces it, another message leaves, or a moment has passed', async () => {
+  const { store, target } = await startStore();
+  const { transport } = createTransport({ resolve: async () => target });
+  const append = (commit: number, entryBytes: number): void => {
+    const base = messageTo(2, 1, entryBytes);
+    transport.send({ ...base, message: { ...base.message!, msgType: eraftpb.MessageType.MsgAppend, commit } });
+    transport.flush();
+  };
+  append(1, 10);
+  await until(() => store.delivered.length === 1);
+  append(2, 0);
+  expect(transport.queued(2)).toBe(1);
+  append(3, 10);
+  append(4, 0);
+  transport.send(messageTo(2, 1));
+  transport.flush();
+  expect(transport.queued(2)).toBe(0);
+  append(5, 0);
+  await until(() => store.delivered.length === 5);
+  expect(store.delivered.map(({ message }) => message?.commit)).toEqual([1, 3, 4, 0, 5]);
 });
 
 it('answers full, by count and by bytes, while the address is not known', async () => {

@@ -83,6 +83,12 @@ const faults: Partial<Record<Disturbance, Fault>> = {
         .map((to) => `${from.storeId}>${to.storeId}`),
     );
     trace.note(`the network is cut: ${cuts.join(' ')}`);
+    if (random.fraction() < 0.5) return;
+    trace.note('the stores notice that their connections have ended');
+    for (const { store, storeId } of cluster.nodes) {
+      for (const other of cluster.nodes)
+        if (cluster.network.isCut(storeId, other.storeId)) store?.suspect(other.storeId);
+    }
   },
 
   crashes,

@@ -33,8 +33,10 @@ type WriteOperation = Extract<Operation, { type: 'put' | 'delete' }>;
 export function operationOf(request: raft_cmdpb.Request): Operation | undefined {
   const { CmdType } = raft_cmdpb;
   if (request.cmdType === CmdType.Snap) return { type: 'snap' };
-  if (request.cmdType === CmdType.Call)
-    return request.call === undefined ? undefined : { type: 'call', ...request.call };
+  if (request.cmdType === CmdType.Call) {
+    const { call } = request;
+    return call && { type: 'call', key: call.key, payload: call.payload, isRead: call.isRead };
+  }
   const payload = payloadOf(request);
   if (payload === undefined) return undefined;
   const family = payload.cf === '' ? 'default' : payload.cf;

@@ -9,7 +9,7 @@ const maxBytes = 64 * 1024 * 1024;
  * How long a write may be held back to be joined with others. Each write wakes a thread, which costs as much as a hundred keys in it;
  * and a single client's next put does not have to share the disk with the last one.
  */
-const gatherMs = 10;
+const gatherMs = 50;
 
 /** The dependencies of trailing writes. */
 export interface TrailingWritesOptions {

@@ -12,17 +12,21 @@ export function checkMachineKeys(
   region: metapb.Region,
   kinds: MachineKinds,
 ): errorpb.Error | undefined {
-  for (const [position, operation] of operations.entries()) {
-    const field = `requests[${position}]`;
+  for (let position = 0; position < operations.length; position += 1) {
+    const operation = operations[position] as Operation;
     if (operation.type === 'call') {
       const kind = kinds.ofKey(operation.key);
-      if (kind === undefined) return invalidRequest(`${field}.key`, 'no machine of this store has the key');
+      if (kind === undefined)
+        return invalidRequest(`requests[${position}].key`, 'no machine of this store has the key');
       if (kinds.ofRegion(region) !== kind) return machineNotSplitOff(kind.name);
       continue;
     }
     const owner = operation.type === 'snap' ? kinds.ofRegion(region) : kinds.ofKey(operation.key);
     if (owner !== undefined) {
-      return invalidRequest(field, `the keys belong to the machine ${owner.name}, whose calls alone reach them`);
+      return invalidRequest(
+        `requests[${position}]`,
+        `the keys belong to the machine ${owner.name}, whose calls alone reach them`,
+      );
     }
   }
   return undefined;

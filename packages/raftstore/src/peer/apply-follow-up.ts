@@ -18,6 +18,7 @@ type LogCompacted = Extract<ApplyChange, { type: 'compactLog' }>;
 export function handleApplied(peer: AppliedReplica, result: Applied): void {
   peer.appliedIndex = result.index;
   peer.appliedTerm = result.term;
+  peer.storage.applied(result.index);
   peer.sizeEstimate.noteWritten(result.writtenBytes);
   peer.flow.noteWritten(result.writtenBytes, result.writtenKeys);
   compactSoonIfTooLong(peer);

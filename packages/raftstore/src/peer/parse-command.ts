@@ -22,25 +22,30 @@ export function parseCommand(request: raft_cmdpb.RaftCmdRequest, config: RaftSto
   if (length > config.maxBatchOperations) {
     return malformed('requests', `${length} operations, the limit is ${config.maxBatchOperations}`);
   }
-  const reads: ReadOperation[] = [];
-  const writes: Operation[] = [];
-  for (const [position, one] of requests.entries()) {
-    const field = `requests[${position}]`;
-    const operation = operationOf(one);
-    if (operation === undefined) return malformed(field, 'not an operation on a known column family');
+  const operations = new Array<Operation>(length);
+  let reads = 0;
+  for (let position = 0; position < length; position += 1) {
+    const operation = operationOf(requests[position] as raft_cmdpb.Request);
+    if (operation === undefined) return malformed(`requests[${position}]`, 'not an operation on a known column family');
     if (operation.type === 'call' && length > 1) return malformed('requests', 'a call is a command of its own');
-    if (isRead(operation)) reads.push(operation);
-    else writes.push(operation);
-    if (reads.length > 0 && writes.length > 0) return malformed(field, 'a command either reads or writes');
+    operations[position] = operation;
+    if (isRead(operation)) reads += 1;
+    if (reads > 0 && reads <= position) return malformed(`requests[${position}]`, 'a command either reads or writes');
     if (operation.type === 'snap') continue;
     if (operation.key.length > config.maxKeyBytes) {
-      return malformed(`${field}.key`, `${operation.key.length} bytes, the limit is ${config.maxKeyBytes}`);
+      return malformed(
+        `requests[${position}].key`,
+        `${operation.key.length} bytes, the limit is ${config.maxKeyBytes}`,
+      );
     }
     if (operation.type === 'put' && operation.value.length > config.maxValueBytes) {
-      return malformed(`${field}.value`, `${operation.value.length} bytes, the limit is ${config.maxValueBytes}`);
+      return malformed(
+        `requests[${position}].value`,
+        `${operation.value.length} bytes, the limit is ${config.maxValueBytes}`,
+      );
     }
   }
-  return writes.length > 0 ? { type: 'write', operations: writes } : { type: 'read', operations: reads };
+  return reads === 0 ? { type: 'write', operations } : { type: 'read', operations: operations as ReadOperation[] };
 }
 
 function isRead(operation: Operation): operation is ReadOperation {

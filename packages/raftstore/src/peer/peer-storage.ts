@@ -1,5 +1,5 @@
 import type { RaftLogStore, WriteBatch } from '@flotilla/engine';
-import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
+import { encodeBorrowed, eraftpb, type raft_serverpb } from '@flotilla/protocol';
 import {
   type ConfState,
   type Entry,
@@ -117,9 +117,7 @@ export class PeerStorage implements RaftStorage {
         lastIndex: this.#lastIndex,
         truncatedIndex: this.#truncated.index,
       });
-      const payloads = entries.map((entry) => eraftpb.Entry.encode(toWireEntry(entry)));
-      logStore.appendEntries(batch, regionId, first.index, payloads, this.#lastIndex);
-      for (const payload of payloads) this.#logBytes += payload.length;
+      logStore.appendEntries(batch, regionId, first.index, this.#encode(entries), this.#lastIndex);
       this.#cache.append(entries);
       this.#persistedIndex = Math.min(this.#persistedIndex, first.index - 1);
       this.#lastIndex = last.index;
@@ -139,6 +137,14 @@ export class PeerStorage implements RaftStorage {
     if (index <= this.#persistedIndex || index > this.#lastIndex || this.term(index) !== term) return;
     this.#persistedIndex = index;
     this.#cache.trim(index);
+  }
+
+  /**
+   * Notes that the entries up to `index` are applied, and keeps only the last few of them in memory. A follower that lags further is served from
+   * the disk. Entries that stay longer reach V8's old generation, and bring on its expensive collections.
+   */
+  applied(index: number): void {
+    this.#cache.dropThrough(Math.min(index - keptAppliedEntries, this.#persistedIndex));
   }
 
   /** Queues the replacement of the whole log by a snapshot that ends at `index`. */
@@ -172,6 +178,15 @@ export class PeerStorage implements RaftStorage {
     this.#cache.dropThrough(truncated.index);
   }
 
+  /** The payloads of entries, each valid until the next is taken. Counts their bytes. */
+  *#encode(entries: readonly Entry[]): Generator<Uint8Array> {
+    for (const entry of entries) {
+      const payload = encodeBorrowed(eraftpb.Entry, toWireEntry(entry));
+      this.#logBytes += payload.length;
+      yield payload;
+    }
+  }
+
   #putState(batch: WriteBatch): void {
     const state = { hardState: this.#hardState, lastIndex: this.#lastIndex, lastTerm: this.#lastTerm };
     this.#options.logStore.putState(batch, this.#options.regionId, state);
@@ -186,6 +201,8 @@ export class PeerStorage implements RaftStorage {
     return entry;
   }
 }
+
+const keptAppliedEntries = 8;
 
 /** Bytes that an entry has beside its data, roughly. */
 const entryOverheadBytes = 16;

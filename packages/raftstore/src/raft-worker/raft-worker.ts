@@ -125,6 +125,13 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     );
   }
 
+  /** Has the followers of a store's leaders act as if they had heard nothing for an election timeout. */
+  suspectLeadersOn(storeId: number): void {
+    const follows = (peer: Peer): boolean => !peer.isLeader && peer.leader?.storeId === storeId;
+    this.#wakeWhere(follows, follows);
+    for (const peer of this.#peers.values()) if (follows(peer)) peer.node.resume(this.#options.config.electionTicks);
+  }
+
   /**
    * A store that was silent is heard again: wakes the leaders whose members there lack something. A learner, or a peer that
    * knows nothing yet, would never ask for it.

@@ -15,6 +15,8 @@ export class SizeEstimate {
   #measured: RegionSize | undefined;
   /** Bytes written since the last measurement began. */
   #writtenBytes = 0;
+  /** Bytes written since the leader last considered measuring. */
+  #recentBytes = 0;
   #isUnderWay = false;
   #needsCheck = false;
 
@@ -39,6 +41,7 @@ export class SizeEstimate {
 
   noteWritten(bytes: number): void {
     this.#writtenBytes += bytes;
+    this.#recentBytes += bytes;
   }
 
   /** The region was split into `parts` and keeps one of them, which is taken to be as large as the others. */
@@ -66,6 +69,24 @@ export class SizeEstimate {
   isWorthMeasuring(partBytes: number): boolean {
     if (this.#isUnderWay) return false;
     return this.#measured === undefined || this.#needsCheck || this.#writtenBytes * 8 >= partBytes;
+  }
+
+  /**
+   * Whether a measurement can wait, because the region is written so fast that the result would be out of date at once, and cannot be too large
+   * yet. A measurement reads the whole region. A region that is never split waits until `regionMaxBytes` more were written.
+   */
+  canWait(
+    { regionMaxBytes, regionSplitBytes }: Pick<RaftStoreConfig, 'regionMaxBytes' | 'regionSplitBytes'>,
+    isNeverSplit: boolean,
+  ): boolean {
+    if (this.#measured === undefined || this.#needsCheck || this.#recentBytes * 8 < regionSplitBytes) return false;
+    return (isNeverSplit ? 0 : this.#measured.bytes) + this.#writtenBytes < regionMaxBytes;
+  }
+
+  /** Begins the interval until the leader considers measuring again. */
+  nextInterval(): void {
+    this.#recentBytes = 0;
+    this.check.restart();
   }
 
   /** A measurement has begun. */

@@ -10,9 +10,17 @@ export function considerSplit(peer: Replica): void {
   const { context, sizeEstimate } = peer;
   if (!sizeEstimate.check.pass()) return;
   // Stays due while the worker is busy with other regions, so that none is passed over at every interval.
-  const isWorthIt = peer.isLeader && sizeEstimate.isWorthMeasuring(context.config.regionSplitBytes);
+  const isWorthIt =
+    peer.isLeader &&
+    sizeEstimate.isWorthMeasuring(context.config.regionSplitBytes) &&
+    !sizeEstimate.canWait(context.config, isNeverSplit(peer));
   if (isWorthIt && !(context.isSplitCheckIdle && measure(peer))) return;
-  sizeEstimate.check.restart();
+  sizeEstimate.nextInterval();
+}
+
+/** The data of a state machine stay in one region, however large. */
+function isNeverSplit({ context, region }: Replica): boolean {
+  return context.machines.kinds.ofRegion(region) !== undefined;
 }
 
 /**
@@ -35,9 +43,7 @@ export function followSplitCheck(peer: Replica, result: SplitCheckResult): void 
     reply(failed(serverIsBusy(`the region could not be measured (${result.code})`), peer.term));
     return;
   }
-  // What a machine has stays in one region, however large.
-  const isWhole = peer.context.machines.kinds.ofRegion(peer.region) !== undefined;
-  const splitKeys = isWhole ? [] : result.splitKeys;
+  const splitKeys = isNeverSplit(peer) ? [] : result.splitKeys;
   if (!isMiddle) {
     const isOfThisRange = result.epoch.version === peer.region.regionEpoch?.version;
     peer.sizeEstimate.finish(

@@ -43,6 +43,18 @@ describe('SizeEstimate', () => {
     expect(unknown.isWorthMeasuring(partBytes)).toBe(true);
   });
 
+  it('can wait while the region is written fast, until it may be too large or the writes slow down', () => {
+    const limits = { regionMaxBytes: 1200, regionSplitBytes: partBytes };
+    const estimate = measured();
+    estimate.noteWritten(899);
+    expect(estimate.canWait(limits, false)).toBe(true);
+    estimate.noteWritten(1);
+    expect(estimate.canWait(limits, false)).toBe(false);
+    expect(estimate.canWait(limits, true)).toBe(true);
+    estimate.nextInterval();
+    expect(estimate.canWait(limits, true)).toBe(false);
+  });
+
   it('keeps an even share after a split, and has it measured at the next tick', () => {
     const estimate = measured();
     estimate.noteWritten(30);
