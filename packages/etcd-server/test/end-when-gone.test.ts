@@ -11,7 +11,7 @@ const { timers } = createSystemRuntime({ logger: silentLogger });
 /** Listens, and probes each connection every few milliseconds. */
 async function listen(patienceMs: number): Promise<{ readonly port: number; next(): Promise<Http2Connection> }> {
   const server = createServer((socket) => {
-    const connection = new Http2Connection(socket, { onStream: () => {}, onError: () => {} });
+    const connection = new Http2Connection(socket, { timers, onStream: () => {}, onError: () => {} });
     endWhenGone(connection, timers, { everyMs: 10, patienceMs });
     server.emit('served', connection);
   });

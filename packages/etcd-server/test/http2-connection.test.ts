@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
+import { createSystemTimers } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { Http2Connection } from '../src/http2/http2-connection.ts';
 import { frameOf, frameType } from '../src/http2/http2-frame.ts';
@@ -21,7 +22,13 @@ async function listen(serve: (stream: Http2Stream) => void): Promise<Listening> 
   const errors: Error[] = [];
   const connections: Http2Connection[] = [];
   const server = createServer((socket) => {
-    connections.push(new Http2Connection(socket, { onStream: serve, onError: (error) => errors.push(error) }));
+    connections.push(
+      new Http2Connection(socket, {
+        timers: createSystemTimers(),
+        onStream: serve,
+        onError: (error) => errors.push(error),
+      }),
+    );
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -6,7 +6,7 @@
 // E cuts a key into groups of eight bytes, pads the last one with zeros, and ends each with 255 less the padding. So byte order
 // stays, no key is the beginning of another, and the versions of a key lie together, newest first.
 import { transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
-import { maxTimestamp } from './timestamp.ts';
+import { maxTimestamp, readTimestamp, writeTimestamp } from './timestamp.ts';
 
 const prefixByte = transactionalKeyPrefix.charCodeAt(0);
 const groupBytes = 8;
@@ -22,7 +22,7 @@ export function encodeKey(key: Uint8Array): Uint8Array {
 /** E(key) and a timestamp: in the order of keys, and newest first. */
 export function encodeVersionedKey(key: Uint8Array, timestamp: bigint): Uint8Array {
   const encoded = encodeAt(key, 0, timestampBytes);
-  encoded.writeBigUInt64BE(maxTimestamp - timestamp, encoded.length - timestampBytes);
+  writeTimestamp(encoded, encoded.length - timestampBytes, maxTimestamp - timestamp);
   return encoded;
 }
 
@@ -37,7 +37,7 @@ export function clusterKeyOf(key: Uint8Array): Uint8Array {
 export function versionKeyOf(clusterKey: Uint8Array, timestamp: bigint): Uint8Array {
   const versioned = Buffer.allocUnsafe(clusterKey.length + timestampBytes);
   versioned.set(clusterKey);
-  versioned.writeBigUInt64BE(maxTimestamp - timestamp, clusterKey.length);
+  writeTimestamp(versioned, clusterKey.length, maxTimestamp - timestamp);
   return versioned;
 }
 
@@ -64,9 +64,7 @@ export function userKeyOf(clusterKey: Uint8Array): Uint8Array | undefined {
 
 /** The timestamp of a versioned key of the cluster. */
 export function versionOf(versioned: Uint8Array): bigint {
-  const { buffer, byteOffset, length } = versioned;
-  const at = byteOffset + length - timestampBytes;
-  return maxTimestamp - new DataView(buffer).getBigUint64(at);
+  return maxTimestamp - readTimestamp(versioned, versioned.length - timestampBytes);
 }
 
 function encodeAt(key: Uint8Array, before: number, after: number): Buffer {

@@ -17,3 +17,18 @@ export function physicalOf(timestamp: bigint): number {
 export function laterOf(left: bigint, right: bigint): bigint {
   return left > right ? left : right;
 }
+
+/** Timestamps pass through these eight bytes: a DataView converts them without the arithmetic on bigints that a Buffer's methods do. */
+const scratch = new DataView(new ArrayBuffer(8));
+
+/** Writes a timestamp as eight bytes, big-endian. */
+export function writeTimestamp(bytes: Uint8Array, at: number, timestamp: bigint): void {
+  scratch.setBigUint64(0, timestamp);
+  for (let index = 0; index < 8; index += 1) bytes[at + index] = scratch.getUint8(index);
+}
+
+/** The inverse of `writeTimestamp`. */
+export function readTimestamp(bytes: Uint8Array, at: number): bigint {
+  for (let index = 0; index < 8; index += 1) scratch.setUint8(index, bytes[at + index] as number);
+  return scratch.getBigUint64(0);
+}

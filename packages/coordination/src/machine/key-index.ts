@@ -113,7 +113,7 @@ export class KeyHistory {
 type KeyTree = ReturnType<typeof createTree>;
 
 function createTree() {
-  return new BTree<KeyText, KeyHistory>(undefined, (left, right) => (left < right ? -1 : left > right ? 1 : 0));
+  return new BTree<KeyText, KeyHistory>(undefined, (left, right) => (left < right ? -1 : left === right ? 0 : 1));
 }
 
 /** A node of sorted-btree 2.1: `keys` are those of a leaf, or the last one of each child. */

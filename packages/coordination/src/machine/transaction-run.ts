@@ -105,7 +105,8 @@ export function runPut(
   request: etcdserverpb.PutRequest,
 ): etcdserverpb.PutResponse {
   const key = textOf(request.key);
-  const current = store.index.get(key)?.live;
+  const needsCurrent = request.prevKv || request.ignoreValue || request.ignoreLease;
+  const current = needsCurrent ? store.index.get(key)?.live : undefined;
   const previous =
     current !== undefined && (request.prevKv || request.ignoreValue) ? store.keyValueOf(current) : undefined;
   const value = request.ignoreValue ? (previous?.value ?? request.value) : request.value;

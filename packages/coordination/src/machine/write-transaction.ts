@@ -75,7 +75,14 @@ export class WriteTransaction {
   }
 
   #add(history: KeyHistory, change: Omit<Version, 'revision' | 'sub'>): void {
-    const version: Version = { revision: this.#writeRevision, sub: this.#events.length, ...change };
+    const version: Version = {
+      revision: this.#writeRevision,
+      sub: this.#events.length,
+      createRevision: change.createRevision,
+      version: change.version,
+      lease: change.lease,
+      record: change.record,
+    };
     const previous = history.isEmpty ? undefined : history.last;
     if (previous !== undefined) this.#store.leases.detach(previous.lease, history.key);
     this.#store.leases.attach(version.lease, history.key);

@@ -34,6 +34,7 @@ export class GrpcFront {
   accept(socket: Socket, identity?: Identity): void {
     const { logger, timers } = this.#runtime;
     const connection = new Http2Connection(socket, {
+      timers,
       onStream: (stream) => this.#serve(stream, identity),
       onError: (error) => logger.debug('a connection of an etcd client broke', { error }),
     });

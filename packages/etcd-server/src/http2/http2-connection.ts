@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { type Timers, TransientMap } from '@flotilla/runtime';
 import { HeaderDecoder, HeaderError } from './header-decoder.ts';
 import {
   type FrameHead,
@@ -20,9 +21,11 @@ export interface Http2ConnectionOptions {
   readonly onStream: (stream: Http2Stream) => void;
   /** Hears why a connection was ended that the client did not end. */
   readonly onError: (error: Error) => void;
+  readonly timers: Pick<Timers, 'after'>;
 }
 
 const prefaceBytes = 24;
+const pingDelayMs = 10;
 /** Bytes of requests that may be under way, on one stream and on the whole connection. */
 const streamWindow = 1024 * 1024;
 const connectionWindow = 16 * 1024 * 1024;
@@ -57,7 +60,7 @@ export class Http2Connection implements StreamConnection {
   readonly #options: Http2ConnectionOptions;
   readonly #headers = new HeaderDecoder();
   readonly #answers = new ResponseHeaderWriter();
-  readonly #streams = new Map<number, Http2Stream>();
+  readonly #streams = new TransientMap<number, Http2Stream>();
   /** Streams whose answers wait for the client to give the connection room. */
   readonly #blocked = new Set<Http2Stream>();
   #received: Buffer = Buffer.alloc(0);
@@ -74,6 +77,7 @@ export class Http2Connection implements StreamConnection {
   #isFull = false;
   #isClosing = false;
   #pings: (() => void)[] = [];
+  #pingAnswer: Buffer | undefined;
   #whenClosed: (() => void)[] = [];
 
   constructor(socket: Socket, options: Http2ConnectionOptions) {
@@ -169,10 +173,11 @@ export class Http2Connection implements StreamConnection {
     if (start !== undefined) {
       const head = { length: start.length, type: frameType.headers, flags: frameFlag.endHeaders, stream: stream.id };
       at = writeFrameHead(frames, at, head);
-      at += start.copy(frames, at);
+      frames.set(start, at);
+      at += start.length;
     }
     at = writeFrameHead(frames, at, { length: bytes.length, type: frameType.data, flags: 0, stream: stream.id });
-    bytes.copy(frames, at);
+    frames.set(bytes, at);
     return frames;
   }
 
@@ -200,7 +205,7 @@ export class Http2Connection implements StreamConnection {
   }
 
   #ended(): void {
-    for (const stream of [...this.#streams.values()]) stream.tellClosed();
+    for (const stream of this.#streams.values()) stream.tellClosed();
     this.#streams.clear();
     this.#blocked.clear();
     const waiting = this.#whenClosed;
@@ -223,7 +228,6 @@ export class Http2Connection implements StreamConnection {
     this.#out = [];
     let start = 0;
     let bytes = 0;
-    this.#socket.cork();
     for (const [position, { length }] of out.entries()) {
       bytes += length;
       if (bytes < joinedBytes && position < out.length - 1) continue;
@@ -232,7 +236,6 @@ export class Http2Connection implements StreamConnection {
       start = position + 1;
       bytes = 0;
     }
-    this.#socket.uncork();
   }
 
   #take(chunk: Buffer): void {
@@ -321,7 +324,7 @@ export class Http2Connection implements StreamConnection {
           return;
         }
         this.#checkReads();
-        this.#write(frameOf(frameType.ping, frameFlag.ack, 0, payload));
+        this.#answerPing(payload);
         return;
       case frameType.windowUpdate:
         this.#takeWindow(id, payload);
@@ -332,6 +335,21 @@ export class Http2Connection implements StreamConnection {
         // Priorities, farewells, and whatever is new.
         return;
     }
+  }
+
+  /**
+   * Answers a ping after a moment. gRPC's clients estimate the bandwidth by a ping behind every answer, unless one is under way. Answered at once,
+   * these pings double the reads and writes that a single caller causes. No more than one answer waits.
+   */
+  #answerPing(payload: Buffer): void {
+    if (this.#pingAnswer !== undefined) this.#write(this.#pingAnswer);
+    else {
+      this.#options.timers.after(pingDelayMs, () => {
+        this.#write(this.#pingAnswer as Buffer);
+        this.#pingAnswer = undefined;
+      });
+    }
+    this.#pingAnswer = frameOf(frameType.ping, frameFlag.ack, 0, payload);
   }
 
   /** The answers to pings and settings have no window that would bound them. */
@@ -424,7 +442,7 @@ export class Http2Connection implements StreamConnection {
     if (bytes > largestWindow) throw new ProtocolError(http2Error.flowControl, 'a window is too large');
     const more = bytes - this.#initialSendWindow;
     this.#initialSendWindow = bytes;
-    for (const stream of [...this.#streams.values()]) {
+    for (const stream of this.#streams.values()) {
       stream.sendWindow += more;
       this.#goOn(stream);
     }

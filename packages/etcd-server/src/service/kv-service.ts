@@ -50,9 +50,13 @@ export function createKvService(context: ServiceContext): ServedMethod[] {
   ];
 }
 
+/** One writer serves all calls, so that its buffer grows once. */
+const writer = Writer.create();
+
 /** A call of the machine that holds an encoded request, and who sends it. */
 export function wrap(field: number, request: Uint8Array, caller: Uint8Array | undefined): Uint8Array {
-  const writer = Writer.create()
+  writer
+    .reset()
     .uint32((field << 3) | 2)
     .bytes(request);
   return (caller === undefined ? writer : writer.uint32((callerField << 3) | 2).bytes(caller)).finish();

@@ -1,4 +1,5 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from './client-parts.ts';
 import { neverAborted, Patience } from './patience.ts';
 import {
@@ -22,6 +23,8 @@ const { TinyKv } = tinykvpb;
  * where they are few; and else by the commit of the primary key, after which others can tell that the rest is committed too.
  */
 export class Committer {
+  /** Whether the commit has failed in a way that left no lock. */
+  hasLockedNothing = false;
   readonly #plan: CommitPlan;
   readonly #parts: ClientParts;
   readonly #validate: Validation | undefined;
@@ -45,9 +48,11 @@ export class Committer {
     const groups = await requests.partByRegion(mutations, sizeOf, signal);
     const mode = await this.#mode(groups.length);
     let result: PrewriteResult;
+    const prewriter = new Prewriter(this.#plan, mode, this.#parts);
     try {
-      result = await new Prewriter(this.#plan, mode, this.#parts).run(groups, patience);
+      result = await prewriter.run(groups, patience);
     } catch (error) {
+      this.hasLockedNothing = prewriter.isRefusedWhole;
       const isCertain = error instanceof TransactionError;
       if (!isCertain && (mode.isAsync || mode.mayCommitAtOnce)) {
         await this.#findOut(error);
@@ -78,7 +83,7 @@ export class Committer {
   async #commitPrimary(patience: Patience): Promise<void> {
     const { timestamps } = this.#parts;
     const { mutations, primary, start } = this.#plan;
-    const isPrimary = ({ mutation }: PlacedMutation) => Buffer.compare(mutation.key, primary) === 0;
+    const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
     const ordered = [...mutations.filter(isPrimary), ...mutations.filter((one) => !isPrimary(one))];
     for (let round = 1; ; round += 1) {
       const commit = await timestamps.next();

@@ -1,4 +1,5 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { laterOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { yieldTo } from './lock-wait.ts';
@@ -40,6 +41,8 @@ export interface PrewriteResult {
 
 /** Locks the keys of a transaction, with what becomes of them, in all regions at once. */
 export class Prewriter {
+  /** Whether one request with all keys has met a conflict. A store locks all keys of a request or none, and a late copy meets the same conflict. */
+  isRefusedWhole = false;
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
   readonly #parts: ClientParts;
@@ -55,11 +58,8 @@ export class Prewriter {
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
   async run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<PrewriteResult> {
-    const outcomes = await Promise.allSettled(groups.map((group) => this.#prewrite(group, patience)));
-    const failures = outcomes.flatMap((one) => (one.status === 'rejected' ? [one.reason as unknown] : []));
-    // One that certainly keeps the transaction from being committed tells more than one that does not.
-    const certain = failures.find((error) => error instanceof TransactionError && error.code !== 'lockTimeout');
-    if (failures.length > 0) throw certain ?? failures[0];
+    const prewrites = groups.map((group) => this.#prewrite(group, patience));
+    await (prewrites.length === 1 ? prewrites[0] : allEnded(prewrites));
     if (this.#committedAt !== undefined) return { committedAt: this.#committedAt, hasLocks: false };
     const isCommitted = this.#mode.isAsync && this.#isAllAsync;
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
@@ -73,12 +73,16 @@ export class Prewriter {
     while (open.length > 0) {
       const { items, response } = await requests.group(open, { name: 'prewrite', method, build }, patience.options);
       if (response.errors.length > 0) {
+        this.isRefusedWhole =
+          items.length === this.#plan.mutations.length &&
+          response.errors.some(({ conflict }) => conflict !== undefined);
         await this.#makeWay(response.errors, patience);
         continue;
       }
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
       else if (response.minCommitTs > 0n) this.#latest = laterOf(this.#latest, response.minCommitTs);
       else this.#isAllAsync = false;
+      if (items.length === open.length) return;
       const done = new Set(items);
       open = open.filter((one) => !done.has(one));
     }
@@ -87,8 +91,8 @@ export class Prewriter {
   #request(items: readonly PlacedMutation[], context: kvrpcpb.Context): kvrpcpb.PrewriteRequest {
     const { mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
-    const hasPrimary = isAsync && items.some(({ mutation }) => Buffer.compare(mutation.key, primary) === 0);
-    const others = hasPrimary ? mutations.filter(({ mutation }) => Buffer.compare(mutation.key, primary) !== 0) : [];
+    const hasPrimary = isAsync && items.some(({ mutation }) => compareKeys(mutation.key, primary) === 0);
+    const others = hasPrimary ? mutations.filter(({ mutation }) => compareKeys(mutation.key, primary) !== 0) : [];
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: items.map(({ mutation }) => mutation),
@@ -113,6 +117,14 @@ export class Prewriter {
       if (locked !== undefined) await yieldTo(locked, { start, primary }, this.#parts, patience);
     }
   }
+}
+
+/** Waits for all prewrites. Of several failures, one that certainly keeps the transaction from being committed is thrown. */
+async function allEnded(prewrites: readonly Promise<void>[]): Promise<void> {
+  const outcomes = await Promise.allSettled(prewrites);
+  const failures = outcomes.flatMap((one) => (one.status === 'rejected' ? [one.reason as unknown] : []));
+  const certain = failures.find((error) => error instanceof TransactionError && error.code !== 'lockTimeout');
+  if (failures.length > 0) throw certain ?? failures[0];
 }
 
 /**

@@ -1,4 +1,5 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, keyText } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Patience } from './patience.ts';
@@ -21,7 +22,7 @@ export class ReadSet {
   readonly #ranges: ReadRange[] = [];
 
   addKey(key: Uint8Array): void {
-    this.#keys.set(Buffer.from(key).toString('latin1'), { key });
+    this.#keys.set(keyText(key), { key });
   }
 
   addRange(start: Uint8Array, end: Uint8Array | undefined): void {
@@ -79,7 +80,7 @@ export class ReadSet {
     const checkRange = async (range: ReadRange): Promise<void> => {
       const end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
       let from = range.start.length === 0 ? transactionKeyStart : clusterKeyOf(range.start);
-      while (Buffer.compare(from, end) < 0) {
+      while (compareKeys(from, end) < 0) {
         const build = (context: kvrpcpb.Context) => {
           const ranges = [{ startKey: userKeyOf(from) ?? range.start, endKey: range.end ?? noKey }];
           return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: reader.passLocks, ranges });

@@ -1,3 +1,4 @@
+import { compareKeys } from '@flotilla/region';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
 import type { ReadSet } from './read-set.ts';
@@ -103,7 +104,7 @@ export class ViewReader<Data> implements ReadView<Data> {
     const { guard, patience, writes } = this.#options;
     const own = writes?.within(range) ?? [][Symbol.iterator]();
     const isBefore = (left: Uint8Array, right: Uint8Array): boolean => {
-      const order = Buffer.compare(left, right);
+      const order = compareKeys(left, right);
       return range.isReverse ? order > 0 : order < 0;
     };
     const firstPairs = Number.isFinite(limit) ? limit + (writes?.size ?? 0) : firstPagePairs;
@@ -117,7 +118,7 @@ export class ViewReader<Data> implements ReadView<Data> {
           if (write.value.value !== undefined) yield write.value as BytePair;
           write = own.next();
         }
-        const isOwn = write.done !== true && Buffer.compare(write.value.key, pair.key) === 0;
+        const isOwn = write.done !== true && compareKeys(write.value.key, pair.key) === 0;
         if (!isOwn) yield pair;
       }
     }

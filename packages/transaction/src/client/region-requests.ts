@@ -1,6 +1,7 @@
 import type { CallOptions } from '@flotilla/client';
 import type { CachedRegion, RegionCaller, RegionDirectory } from '@flotilla/client/routing';
 import type { errorpb, kvrpcpb, MethodDefinition, metapb } from '@flotilla/protocol';
+import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
 
 /** Every answer can tell that the region refused the request. */
@@ -75,7 +76,7 @@ export class RegionRequests {
     let sent: readonly Item[] = [];
     const [first] = items as readonly [Item];
     const buildFor = (context: kvrpcpb.Context, region: metapb.Region): Request => {
-      sent = items.filter(({ clusterKey }) => isWithin(clusterKey, region));
+      sent = items.filter(({ clusterKey }) => isKeyInRegion(clusterKey, region));
       return build(sent, context);
     };
     const { response } = await this.byClusterKey(name, first.clusterKey, method, buildFor, options);
@@ -93,7 +94,7 @@ export class RegionRequests {
     let known: CachedRegion | undefined;
     for (const item of items) {
       const { clusterKey } = item;
-      if (known === undefined || !isWithin(clusterKey, known.region)) {
+      if (known === undefined || !isKeyInRegion(clusterKey, known.region)) {
         known = this.#directory.cache.find(clusterKey) ?? (await this.#directory.locate(clusterKey, signal));
       }
       const regionId = known?.region.id ?? 0;
@@ -109,9 +110,4 @@ export class RegionRequests {
     }
     return parts;
   }
-}
-
-/** Whether a region holds a key of the cluster. */
-export function isWithin(key: Uint8Array, { endKey, startKey }: metapb.Region): boolean {
-  return Buffer.compare(startKey, key) <= 0 && (endKey.length === 0 || Buffer.compare(key, endKey) < 0);
 }

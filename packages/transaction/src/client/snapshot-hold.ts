@@ -1,5 +1,6 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import type { TimerHandle } from '@flotilla/runtime';
+import { compareKeys } from '@flotilla/region';
+import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
 import { Patience } from './patience.ts';
@@ -30,7 +31,7 @@ const { TinyKv } = tinykvpb;
 export class SnapshotHold {
   readonly #parts: ClientParts;
   readonly #key: Uint8Array;
-  readonly #live = new Set<Reader>();
+  readonly #live = new TransientMap<Reader, Reader>();
   #timer: TimerHandle | undefined;
   #isHeld = false;
   #isClosed = false;
@@ -45,7 +46,7 @@ export class SnapshotHold {
   /** Follows a transaction to its end. */
   follow(transaction: Reader): void {
     if (this.#isClosed) return;
-    this.#live.add(transaction);
+    this.#live.set(transaction, transaction);
     const { config, inBackground, runtime } = this.#parts;
     this.#timer ??= runtime.timers.every(config.holdAfterMs / 2, () => inBackground(() => this.#renew()));
   }
@@ -73,7 +74,7 @@ export class SnapshotHold {
 
   /** Whether the transaction that began at `start` is followed and has not ended. */
   isFollowed(start: bigint): boolean {
-    for (const { snapshotVersion } of this.#live) if (snapshotVersion === start) return true;
+    for (const { snapshotVersion } of this.#live.values()) if (snapshotVersion === start) return true;
     return false;
   }
 
@@ -90,7 +91,7 @@ export class SnapshotHold {
   async #renew(): Promise<void> {
     const { config, timestamps } = this.#parts;
     let oldest: bigint | undefined;
-    for (const one of this.#live) {
+    for (const one of this.#live.values()) {
       const version = one.snapshotVersion;
       if (version === undefined) this.#live.delete(one);
       else if (oldest === undefined || version < oldest) oldest = version;
@@ -118,7 +119,7 @@ export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
     const from = startKey;
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
     const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, patience.options);
-    const ours = response.kvs.filter(({ key }) => Buffer.compare(key, holdEnd) < 0);
+    const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
     for (const { key, value } of ours) {
       if (value.length !== 16) continue;
       const bytes = Buffer.from(value);

@@ -1,4 +1,5 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { awaitUnlock } from './lock-wait.ts';
@@ -50,7 +51,7 @@ export class SnapshotReader {
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
     let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
-    while (Buffer.compare(start, end) < 0) {
+    while (compareKeys(start, end) < 0) {
       const { pairs, region, isWhole } = await this.#scanRegion(start, end, range, limit, patience());
       if (pairs.length > 0) yield pairs;
       const last = pairs.at(-1)?.key;

@@ -149,7 +149,11 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     const patience = new Patience(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
     let contended: readonly Uint8Array[] = [];
     for (let attempt = 1; ; attempt += 1) {
-      const tx = await this.#begin({ ...options, timeoutMs: patience.remainingMs }, attempt, true);
+      const tx = await this.#begin(
+        { isolation: options.isolation, signal: options.signal, timeoutMs: patience.remainingMs },
+        attempt,
+        true,
+      );
       try {
         if (contended.length > 0) await tx.lockAhead(contended);
         const result = await body(tx);

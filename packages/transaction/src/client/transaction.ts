@@ -1,5 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import { clusterKeyOf } from '../key-encoding.ts';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
 import { Committer } from './committer.ts';
@@ -14,7 +16,7 @@ import { type Pair, type ReadView, type ScanOptions, ViewReader } from './read-v
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
-import { checkKeySize, placed, WriteBuffer } from './write-buffer.ts';
+import { checkKeySize, WriteBuffer } from './write-buffer.ts';
 
 /** The calls of a transaction between its begin and its end. */
 export interface TransactionBody<Data> extends ReadView<Data> {
@@ -154,7 +156,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Locks keys before anything is read, and moves the snapshot behind what was written to them. */
   async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
     this.#use();
-    for (const key of keys) this.#locked.set(Buffer.from(key).toString('latin1'), key);
+    for (const key of keys) this.#locked.set(keyText(key), key);
     this.#primary = keys[0] as Uint8Array;
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
     await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#patience()));
@@ -171,6 +173,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
     const isOneGo = this.#isOneCall && this.#parts.timestamps.isJustGiven(this.#start);
     this.#state = { type: 'committing' };
+    const mayHaveLocks = this.#isFixed || this.#locked.size > 0;
     this.#isFixed = true;
     const mutations = this.#mutations();
     const primary = this.#primary ?? (mutations[0] as PlacedMutation).mutation.key;
@@ -185,8 +188,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         : (commit: bigint, round: number, patience: Patience) =>
             reads.validate(start, { commit, round }, this.#parts, patience);
     const plan = { start, primary, mutations, isOneGo, ttlMs: () => this.#ttlMs() };
+    const committer = new Committer(plan, this.#parts, validate);
     try {
-      await new Committer(plan, this.#parts, validate).run(this.#patience());
+      await committer.run(this.#patience());
       this.#end({ type: 'committed' });
     } catch (cause) {
       const error = toTransactionError(cause);
@@ -196,7 +200,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       }
       this.#end({ type: 'failed', error });
       // Others need not wait for the rollback by hand. What may be committed is left alone.
-      if (error.code === 'outcomeUnknown') this.#isUndone = true;
+      if (error.code === 'outcomeUnknown' || (committer.hasLockedNothing && !mayHaveLocks)) this.#isUndone = true;
       else this.#parts.inBackground(() => this.#undo());
       throw error;
     }
@@ -309,7 +313,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       const answer = await requests.single('lock', key, kvPessimisticLock, build, patience.options);
       const [error] = answer.errors;
       if (error === undefined) {
-        this.#locked.set(Buffer.from(key).toString('latin1'), Uint8Array.from(key));
+        this.#locked.set(keyText(key), Uint8Array.from(key));
         this.#primary ??= Uint8Array.from(key);
         this.#keepAlive(this.#primary);
         const [value] = answer.values;
@@ -345,14 +349,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     for (const [name, key] of this.#locked) {
       mutations.set(name, kvrpcpb.Mutation.create({ op: Op.Lock, key, pessimistic: true }));
     }
-    for (const { key, value } of this.#writes.values()) {
-      const name = Buffer.from(key).toString('latin1');
-      const write = value === undefined ? { op: Op.Del, key } : { op: Op.Put, key, value };
-      mutations.set(name, kvrpcpb.Mutation.create({ ...write, pessimistic: this.#locked.has(name) }));
+    for (const [name, { key, value }] of this.#writes.byKey) {
+      const pessimistic = this.#locked.has(name);
+      const write = value === undefined ? { op: Op.Del, key, pessimistic } : { op: Op.Put, key, value, pessimistic };
+      mutations.set(name, kvrpcpb.Mutation.create(write));
     }
     assert(mutations.size > 0, 'a commit has something to write');
-    const sorted = [...mutations].sort(([left], [right]) => (left < right ? -1 : 1));
-    return sorted.map(([, mutation]) => ({ mutation, clusterKey: placed(mutation).clusterKey }));
+    return [...mutations.keys()].sort().map((name) => {
+      const mutation = mutations.get(name) as kvrpcpb.Mutation;
+      return { mutation, clusterKey: clusterKeyOf(mutation.key) };
+    });
   }
 
   /** Gives up, once, what the transaction has in the cluster. */

@@ -1,4 +1,5 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
@@ -40,7 +41,7 @@ export async function collectVersions(
   }
   const safePoint = timestampOf(await schedulerClient.updateGcSafePoint(safeMs, signal), 0);
   let skippedRegions = 0;
-  for (let start = transactionKeyStart; Buffer.compare(start, transactionKeyEnd) < 0; ) {
+  for (let start = transactionKeyStart; compareKeys(start, transactionKeyEnd) < 0; ) {
     signal?.throwIfAborted();
     const patience = new Patience(parts.runtime.clock, parts.config, 0, signal);
     const { region, state } = await endOldLocks(start, safePoint, parts, patience);

@@ -1,3 +1,4 @@
+import { keyText } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
 import type { TransactionConfig } from './config.ts';
 import type { ByteRange } from './snapshot-reader.ts';
@@ -28,11 +29,12 @@ export class WriteBuffer {
 
   /** The last write of a key. */
   get(key: Uint8Array): BufferedWrite | undefined {
-    return this.#writes.get(nameOf(key));
+    return this.#writes.get(keyText(key));
   }
 
-  values(): IterableIterator<BufferedWrite> {
-    return this.#writes.values();
+  /** The writes by the `keyText` of their keys. */
+  get byKey(): ReadonlyMap<string, BufferedWrite> {
+    return this.#writes;
   }
 
   /**
@@ -46,7 +48,7 @@ export class WriteBuffer {
     if (value !== undefined && value.length > maxValueBytes) {
       throw new TransactionError('invalidArgument', `value: ${value.length} bytes, the limit is ${maxValueBytes}`);
     }
-    const name = nameOf(key);
+    const name = keyText(key);
     const before = this.#writes.get(name);
     const bytes = this.#bytes + sizeOf({ key, value }) - (before === undefined ? 0 : sizeOf(before));
     if (bytes > maxTransactionBytes || (before === undefined && this.#writes.size >= maxTransactionKeys)) {
@@ -57,8 +59,8 @@ export class WriteBuffer {
     this.#bytes = bytes;
     // The caller may use its bytes for something else before the commit.
     this.#writes.set(name, {
-      key: Uint8Array.from(key),
-      value: value === undefined ? undefined : Uint8Array.from(value),
+      key: Buffer.from(key),
+      value: value === undefined ? undefined : Buffer.from(value),
     });
     if (before === undefined) this.#sorted = undefined;
   }
@@ -67,8 +69,8 @@ export class WriteBuffer {
   *within({ end, isReverse, start }: ByteRange): Generator<BufferedWrite> {
     this.#sorted ??= [...this.#writes].sort(([left], [right]) => (left < right ? -1 : 1));
     const names = isReverse ? this.#sorted.toReversed() : this.#sorted;
-    const from = nameOf(start);
-    const to = end === undefined ? undefined : nameOf(end);
+    const from = keyText(start);
+    const to = end === undefined ? undefined : keyText(end);
     for (const [name] of names) {
       const write = this.#writes.get(name);
       if (write !== undefined && name >= from && (to === undefined || name < to)) yield write;
@@ -88,11 +90,6 @@ export function placed<Item extends { readonly key: Uint8Array }>(
   item: Item,
 ): Item & { readonly clusterKey: Uint8Array } {
   return { ...item, clusterKey: clusterKeyOf(item.key) };
-}
-
-/** Strings of bytes compare as the bytes do. */
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
 function sizeOf({ key, value }: BufferedWrite): number {

@@ -149,7 +149,7 @@ export class KeyRecords {
       const key = versionKeyOf(this.#clusterKey, next.commit);
       changes.put('write', key, encodeWrite({ ...next.write, previous: commit }));
     } else {
-      this.#putNewest(changes, { ...newest, commit });
+      this.#putNewest(changes, { commit, rollback: newest.rollback });
     }
     const write = { kind, start, hidesRollback, previous, value };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));

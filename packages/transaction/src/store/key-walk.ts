@@ -1,5 +1,5 @@
 import type { KeyValue } from '@flotilla/engine';
-import { transactionalKeyLength } from '@flotilla/region';
+import { compareKeys, transactionalKeyLength } from '@flotilla/region';
 import { transactionKeyEnd, transactionKeyStart, userKeyOf, versionOf } from '../key-encoding.ts';
 import { decodeLock, type Lock } from './lock-record.ts';
 import { RecordCursor } from './record-cursor.ts';
@@ -38,8 +38,8 @@ export function transactionalRange(region: { readonly startKey: Uint8Array; read
   readonly end: Uint8Array;
 } {
   const { endKey, startKey } = region;
-  const start = Buffer.compare(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
-  const isWithin = endKey.length > 0 && Buffer.compare(endKey, transactionKeyEnd) < 0;
+  const start = compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
+  const isWithin = endKey.length > 0 && compareKeys(endKey, transactionKeyEnd) < 0;
   return { start, end: isWithin ? endKey : transactionKeyEnd };
 }
 
@@ -57,7 +57,7 @@ export async function* walkKeys(snapshot: RecordSnapshot, options: WalkOptions):
     const written = writes.current === undefined ? undefined : clusterKeyIn(writes.current.key);
     const locked = locks.current?.key;
     if (written === undefined && locked === undefined) return;
-    const order = written === undefined || locked === undefined ? 0 : Buffer.compare(written, locked);
+    const order = written === undefined || locked === undefined ? 0 : compareKeys(written, locked);
     const isWritten = written !== undefined && (order === 0 || order < 0 !== isReverse);
     const isLocked = locked !== undefined && (order === 0 || !isWritten);
     const clusterKey = (isWritten ? written : locked) as Uint8Array;
@@ -89,7 +89,7 @@ async function pickVersion(
 }
 
 function isOfKey({ key }: KeyValue, clusterKey: Uint8Array): boolean {
-  return key.length >= clusterKey.length && Buffer.compare(key.subarray(0, clusterKey.length), clusterKey) === 0;
+  return key.length >= clusterKey.length && compareKeys(key.subarray(0, clusterKey.length), clusterKey) === 0;
 }
 
 /** The part of a record's key that stands for the user's key; all of it where somebody else's record has come among ours. */

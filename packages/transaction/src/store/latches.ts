@@ -1,4 +1,5 @@
-import { keyName } from './request-scope.ts';
+import { keyText } from '@flotilla/region';
+import { TransientMap } from '@flotilla/runtime';
 
 /** Keys that a request holds until it is done. */
 export interface HeldKeys {
@@ -17,16 +18,20 @@ interface Waiting {
  * that no two can wait for each other.
  */
 export class Latches {
-  readonly #lines = new Map<string, Waiting[]>();
+  readonly #lines = new TransientMap<string, Waiting[]>();
 
   /** The keys once no earlier request holds any of them: at once where that is so already. */
   acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
-    const names = [...new Set(keys.map(keyName))];
+    const names: string[] = [];
     let resolve: (held: HeldKeys) => void = () => {};
     const waiting: Waiting = { behind: 0, names, proceed: () => resolve(held) };
     const held: HeldKeys = { release: () => this.#release(waiting) };
-    for (const name of names) {
+    for (const key of keys) {
+      const name = keyText(key);
       const line = this.#lines.get(name);
+      // The request names this key twice.
+      if (line?.at(-1) === waiting) continue;
+      names.push(name);
       if (line === undefined) {
         this.#lines.set(name, [waiting]);
       } else {

@@ -1,5 +1,5 @@
+import { keyText } from '@flotilla/region';
 import type { Timers } from '@flotilla/runtime';
-import { keyName } from './request-scope.ts';
 
 /** Tells clients that wait for locks when a lock has gone, so that they need not ask again and again. */
 export class LockWaiters {
@@ -17,7 +17,7 @@ export class LockWaiters {
 
   /** Resolves when the lock of a key goes, or after `waitMs`. */
   wait(clusterKey: Uint8Array, waitMs: number): Promise<void> {
-    const name = keyName(clusterKey);
+    const name = keyText(clusterKey);
     return new Promise((resolve) => {
       const waiting = this.#waiting.get(name) ?? new Set();
       const end = (): void => {
@@ -35,7 +35,7 @@ export class LockWaiters {
   /** The lock of a key has gone. */
   wake(clusterKey: Uint8Array): void {
     if (this.#waiting.size === 0) return;
-    for (const end of [...(this.#waiting.get(keyName(clusterKey)) ?? [])]) end();
+    for (const end of [...(this.#waiting.get(keyText(clusterKey)) ?? [])]) end();
   }
 
   close(): void {

@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { laterOf } from '../timestamp.ts';
 import { collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
 import type { KeyRecords } from './key-records.ts';
@@ -97,7 +98,8 @@ function commitAtOnce(request: kvrpcpb.PrewriteRequest, scope: RequestScope, fou
   const { computed, steps } = found;
   for (const { held, mutation, records } of steps) {
     if (held !== undefined) records.deleteLock(scope.changes);
-    records.commitAtOnce(scope.changes, { ...contentOf(mutation), start: request.startVersion }, computed);
+    const { kind, value } = contentOf(mutation);
+    records.commitAtOnce(scope.changes, { kind, value, start: request.startVersion }, computed);
   }
   return { response: kvrpcpb.PrewriteResponse.create({ onePcCommitTs: latest(found) }), computed };
 }
@@ -139,9 +141,11 @@ function lockKey(
   computed: bigint | undefined,
 ): void {
   const { forUpdateTs, lockTtl, minCommitTs, primaryLock, secondaries, startVersion } = request;
-  const isPrimary = Buffer.compare(mutation.key, primaryLock) === 0;
+  const isPrimary = compareKeys(mutation.key, primaryLock) === 0;
+  const { kind, value } = contentOf(mutation);
   records.putLock(scope.changes, {
-    ...contentOf(mutation),
+    kind,
+    value,
     start: startVersion,
     primary: primaryLock,
     ttl: Math.max(lockTtl, held?.ttl ?? 0),

@@ -1,5 +1,6 @@
+import { compareKeys } from '@flotilla/region';
+import { TransientMap } from '@flotilla/runtime';
 import { laterOf, maxTimestamp } from '../timestamp.ts';
-import { keyName } from './request-scope.ts';
 
 /** Keys that are about to be locked or changed from a computed timestamp on. */
 interface Intent {
@@ -15,7 +16,8 @@ interface Intent {
  */
 export class ReadHorizon {
   #maxReadTs = 0n;
-  readonly #intents = new Set<Intent>();
+  readonly #intents = new TransientMap<number, Intent>();
+  #lastId = 0;
 
   get maxReadTs(): bigint {
     return this.#maxReadTs;
@@ -28,10 +30,11 @@ export class ReadHorizon {
 
   /** Makes readers from `computed` on wait for `done`, in the same turn in which the timestamp was computed. */
   announce(keys: readonly Uint8Array[], computed: bigint, done: Promise<unknown>): void {
-    const intent = { keys, computed, done };
-    this.#intents.add(intent);
+    this.#lastId += 1;
+    const id = this.#lastId;
+    this.#intents.set(id, { keys, computed, done });
     const end = (): void => {
-      this.#intents.delete(intent);
+      this.#intents.delete(id);
     };
     done.then(end, end);
   }
@@ -39,20 +42,19 @@ export class ReadHorizon {
   /** The lock that a reader of a key has to wait for. */
   beforeKey(key: Uint8Array, version: bigint): Promise<unknown> | undefined {
     if (this.#intents.size === 0) return undefined;
-    const name = keyName(key);
-    return this.#await(version, (one) => keyName(one) === name);
+    return this.#await(version, (one) => compareKeys(one, key) === 0);
   }
 
   /** What a reader of a range has to wait for; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
     if (this.#intents.size === 0) return undefined;
     return this.#await(version, (one) => {
-      return Buffer.compare(start, one) <= 0 && (end.length === 0 || Buffer.compare(one, end) < 0);
+      return compareKeys(start, one) <= 0 && (end.length === 0 || compareKeys(one, end) < 0);
     });
   }
 
   #await(version: bigint, concerns: (key: Uint8Array) => boolean): Promise<unknown> | undefined {
-    const awaited = [...this.#intents].filter(({ computed, keys }) => computed <= version && keys.some(concerns));
+    const awaited = this.#intents.values().filter(({ computed, keys }) => computed <= version && keys.some(concerns));
     return awaited.length === 0 ? undefined : Promise.allSettled(awaited.map(({ done }) => done));
   }
 }

@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { maxTimestamp } from '../timestamp.ts';
 import { collectedError, lockedError } from './key-error.ts';
 import type { Lock } from './lock-record.ts';
@@ -16,7 +17,7 @@ export function isBlocking(lock: Lock, key: Uint8Array, { version, passLocks }: 
   if (kind !== 'put' && kind !== 'delete') return false;
   if (start > version || min > version || passLocks.includes(start)) return false;
   // The latest committed state is asked for, and nothing is committed while the primary is locked.
-  return version !== maxTimestamp || secondaries !== undefined || Buffer.compare(key, primary) !== 0;
+  return version !== maxTimestamp || secondaries !== undefined || compareKeys(key, primary) !== 0;
 }
 
 /** Why a snapshot can no longer be read whole. */

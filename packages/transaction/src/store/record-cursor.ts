@@ -1,4 +1,5 @@
 import type { ColumnFamily, KeyValue } from '@flotilla/engine';
+import { compareKeys } from '@flotilla/region';
 import type { RecordSnapshot } from './region-storage.ts';
 
 const pageBytes = 256 * 1024;
@@ -54,7 +55,7 @@ export class RecordCursor {
     const limit = this.#pagePairs;
     this.#pagePairs = Math.min(limit * 2, 1024);
     const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
-    const isEmpty = Buffer.compare(this.#start, this.#end) >= 0;
+    const isEmpty = compareKeys(this.#start, this.#end) >= 0;
     this.#page = isEmpty ? [] : await this.#snapshot.scan(this.#family, range);
     this.#position = 0;
     const bytes = this.#page.reduce((sum, { key, value }) => sum + key.length + value.length, 0);

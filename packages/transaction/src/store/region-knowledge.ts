@@ -1,3 +1,4 @@
+import { compareKeys } from '@flotilla/region';
 import type { Logger, Timers } from '@flotilla/runtime';
 import { transactionKeyStart } from '../key-encoding.ts';
 import { laterOf } from '../timestamp.ts';
@@ -117,5 +118,5 @@ export class RegionKnowledge {
 
 /** Where a region keeps its safe point: at its start, where no version of a key can lie. */
 function recordKeyOf(startKey: Uint8Array): Uint8Array {
-  return Buffer.compare(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
+  return compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
 }

@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { transactionalRange } from './key-walk.ts';
 import { decodeLock } from './lock-record.ts';
@@ -18,7 +19,7 @@ export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Pro
   const { limit, maxVersion = 0n, only, startKey } = query;
   const range = transactionalRange(snapshot);
   const from = startKey === undefined ? range.start : clusterKeyOf(startKey);
-  const start = Buffer.compare(from, range.start) > 0 ? from : range.start;
+  const start = compareKeys(from, range.start) > 0 ? from : range.start;
   const cursor = new RecordCursor(snapshot, 'lock', { start, end: range.end, isReverse: false, pagePairs: 256 });
   const locks: kvrpcpb.LockInfo[] = [];
   while (locks.length < limit) {

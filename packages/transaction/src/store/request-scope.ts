@@ -1,3 +1,4 @@
+import { keyText } from '@flotilla/region';
 import { KeyRecords } from './key-records.ts';
 import { RecordChanges } from './record-changes.ts';
 import type { RecordReader } from './region-storage.ts';
@@ -22,7 +23,7 @@ export class RequestScope {
 /** Each key once, in its first place. */
 export function distinctKeys(keys: readonly Uint8Array[]): Uint8Array[] {
   if (keys.length < 2) return [...keys];
-  return [...new Map(keys.map((key) => [keyName(key), key])).values()];
+  return [...new Map(keys.map((key) => [keyText(key), key])).values()];
 }
 
 /** Of items with the same key the last one alone, in its place. */
@@ -30,14 +31,9 @@ export function lastOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => 
   if (items.length < 2) return [...items];
   const last = new Map<string, Item>();
   for (const item of items) {
-    const name = keyName(keyOf(item));
+    const name = keyText(keyOf(item));
     last.delete(name);
     last.set(name, item);
   }
   return [...last.values()];
-}
-
-/** A key as a string, for maps. */
-export function keyName(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
 import { conflictError, lockedError } from './key-error.ts';
 import { transactionalRange, type Version, type WalkedKey, walkKeys } from './key-walk.ts';
@@ -82,7 +83,7 @@ function rangeWithin(
   const start = clusterKeyOf(startKey);
   const end = endKey.length === 0 ? region.end : clusterKeyOf(endKey);
   return {
-    start: Buffer.compare(start, region.start) > 0 ? start : region.start,
-    end: Buffer.compare(end, region.end) < 0 ? end : region.end,
+    start: compareKeys(start, region.start) > 0 ? start : region.start,
+    end: compareKeys(end, region.end) < 0 ? end : region.end,
   };
 }

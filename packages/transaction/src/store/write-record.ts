@@ -1,4 +1,5 @@
 import { assert } from '@flotilla/runtime';
+import { readTimestamp, writeTimestamp } from '../timestamp.ts';
 
 /** What a transaction did to a key; `lock` guarded it, `rollback` keeps a late prewrite out. */
 export type WriteKind = 'put' | 'delete' | 'lock' | 'rollback';
@@ -33,23 +34,22 @@ export function encodeWrite({ kind, start, hidesRollback, previous, value }: Wri
   const bytes = Buffer.allocUnsafe(headBytes + (value?.length ?? 0));
   bytes[0] = kinds.indexOf(kind);
   bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | (value === undefined ? 0 : hasValueFlag);
-  bytes.writeBigUInt64BE(start, 2);
-  bytes.writeBigUInt64BE(previous, 10);
+  writeTimestamp(bytes, 2, start);
+  writeTimestamp(bytes, 10, previous);
   if (value !== undefined) bytes.set(value, headBytes);
   return bytes;
 }
 
 /** The inverse of `encodeWrite`. */
-export function decodeWrite(record: Uint8Array): Write {
-  const bytes = Buffer.from(record.buffer, record.byteOffset, record.length);
+export function decodeWrite(bytes: Uint8Array): Write {
   const kind = kinds[bytes[0] ?? kinds.length];
   assert(kind !== undefined && bytes.length >= headBytes, 'a write record can be read');
   const flags = bytes[1] as number;
   return {
     kind,
-    start: bytes.readBigUInt64BE(2),
+    start: readTimestamp(bytes, 2),
     hidesRollback: (flags & hidesRollbackFlag) !== 0,
-    previous: bytes.readBigUInt64BE(10),
+    previous: readTimestamp(bytes, 10),
     value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headBytes),
   };
 }
@@ -57,17 +57,16 @@ export function decodeWrite(record: Uint8Array): Write {
 /** The bytes of what is newest: commit and rollback, 8 bytes each, big-endian. */
 export function encodeNewest({ commit, rollback }: Newest): Uint8Array {
   const bytes = Buffer.allocUnsafe(16);
-  bytes.writeBigUInt64BE(commit, 0);
-  bytes.writeBigUInt64BE(rollback, 8);
+  writeTimestamp(bytes, 0, commit);
+  writeTimestamp(bytes, 8, rollback);
   return bytes;
 }
 
 /** The inverse of `encodeNewest`; of an absent record too. */
-export function decodeNewest(record: Uint8Array | undefined): Newest {
-  if (record === undefined) return nothing;
-  const bytes = Buffer.from(record.buffer, record.byteOffset, record.length);
+export function decodeNewest(bytes: Uint8Array | undefined): Newest {
+  if (bytes === undefined) return nothing;
   assert(bytes.length === 16, 'the record of what is newest can be read');
-  return { commit: bytes.readBigUInt64BE(0), rollback: bytes.readBigUInt64BE(8) };
+  return { commit: readTimestamp(bytes, 0), rollback: readTimestamp(bytes, 8) };
 }
 
 const nothing: Newest = { commit: 0n, rollback: 0n };
