@@ -1,9 +1,10 @@
 import type { Timers } from '@flotilla/runtime';
 import { type Child, ownProcess } from './child.ts';
+import { freePorts } from './free-ports.ts';
 import type { NodeState } from './message.ts';
 import type { Workshop } from './workshop.ts';
 
-/** A scheduler and three storage nodes, each a process, with default settings. */
+/** Three storage nodes with default settings, each a process that also runs a member of the scheduler. */
 export interface FlotillaCluster {
   /** Those that run; the first node is another once it was killed and started again. */
   readonly processes: readonly Child[];
@@ -26,7 +27,7 @@ export interface FlotillaClusterOptions {
   readonly certs?: string | undefined;
 }
 
-/** Starts the scheduler, then the nodes, and waits until the first region has three replicas. */
+/** Starts the nodes, and waits until every region has three replicas. */
 export async function startFlotilla(
   workshop: Workshop,
   timers: Timers,
@@ -34,24 +35,21 @@ export async function startFlotilla(
 ): Promise<FlotillaCluster> {
   const kind = certs === undefined ? '' : 'tls-';
   const secured = certs === undefined ? [] : [certs];
-  const schedulerName = `${kind}scheduler`;
-  const schedulerArgs = [workshop.directoryOf(schedulerName), ...secured];
-  const schedulerPlan = ownProcess('scheduler', workshop.logPath(schedulerName), schedulerArgs);
-  const scheduler = workshop.start({ ...schedulerPlan, name: schedulerName });
-  const { address: schedulerAddress } = await scheduler.reply('ready');
-  const addresses = new Map<string, string>();
-  const startNode = async (name: string): Promise<Child> => {
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const schedulerAddress = addresses[0] as string;
+  const startNode = async (index: number): Promise<Child> => {
+    const name = `${kind}node-${index + 1}`;
     const profiling =
       profileDirectory === undefined
         ? []
         : ['--cpu-prof', '--cpu-prof-dir', profileDirectory, '--cpu-prof-name', `${name}.cpuprofile`];
-    const args = [workshop.directoryOf(name), schedulerAddress, ...secured];
+    const args = [workshop.directoryOf(name), addresses[index] as string, schedulerAddress, ...secured];
     const node = workshop.start({ ...ownProcess('storage-node', workshop.logPath(name), args, profiling), name });
-    addresses.set(name, (await node.reply('ready')).address);
+    await node.reply('ready');
     return node;
   };
   const nodes: Child[] = [];
-  for (const name of ['node-1', 'node-2', 'node-3']) nodes.push(await startNode(`${kind}${name}`));
+  for (const index of addresses.keys()) nodes.push(await startNode(index));
   const settle = async (): Promise<void> => {
     for (;;) {
       const states = await Promise.all(nodes.map(stateOf));
@@ -69,12 +67,10 @@ export async function startFlotilla(
   await settle();
   return {
     get processes() {
-      return [scheduler, ...nodes];
+      return [...nodes];
     },
     schedulerAddress,
-    get addresses() {
-      return [...addresses.values()];
-    },
+    addresses,
     get first() {
       return nodes[0] as Child;
     },
@@ -85,7 +81,7 @@ export async function startFlotilla(
     },
     async restore() {
       await nodes[0]?.ended;
-      nodes[0] = await startNode(`${kind}node-1`);
+      nodes[0] = await startNode(0);
     },
   };
 }

@@ -45,6 +45,7 @@ export async function runLoad(
   const random = createSeededRandom(plan.seed);
   const keys = Array.from({ length: plan.keys }, (_, position) => keyOf(position));
   const value = randomValue(plan, random);
+  const operate = operationOf(store, plan, keys, random, value);
   const samples = new Samples();
   const beginMs = clock.monotonicMs() + plan.warmUpMs;
   const endMs = beginMs + plan.measureMs;
@@ -58,7 +59,6 @@ export async function runLoad(
       const startedMs = clock.monotonicMs();
       if (startedMs >= endMs || left === 0) return;
       left -= 1;
-      const operate = operationOf(store, plan, keys, random, value);
       try {
         await operate();
       } catch (error) {
@@ -96,7 +96,7 @@ export async function runLoad(
 /** Counters that all clients share. */
 const counters = 100;
 
-/** The next operation of a client. */
+/** Makes the function that runs one operation, on other keys at each call. */
 function operationOf(
   store: LoadedStore,
   { operation }: LoadPlan,
@@ -106,17 +106,18 @@ function operationOf(
 ): () => Promise<void> {
   const parts = /^(write|count)(\d+)$/.exec(operation);
   if (parts === null) {
-    const key = keys[random.integer(0, keys.length)] as Uint8Array;
-    return () => (operation === 'put' ? store.put(key, value) : store.get(key));
+    const anyKey = () => keys[random.integer(0, keys.length)] as Uint8Array;
+    return operation === 'put' ? () => store.put(anyKey(), value) : () => store.get(anyKey());
   }
   const isCount = parts[1] === 'count';
   const range = isCount ? Math.min(counters, keys.length) : keys.length;
-  const chosen = new Set<number>();
-  while (chosen.size < Math.min(range, Number(parts[2]))) chosen.add(random.integer(0, range));
-  const own = [...chosen].map((position) => (isCount ? counterOf(position) : (keys[position] as Uint8Array)));
-  return async () => {
+  const count = Math.min(range, Number(parts[2]));
+  return () => {
+    const chosen = new Set<number>();
+    while (chosen.size < count) chosen.add(random.integer(0, range));
+    const own = [...chosen].map((position) => (isCount ? counterOf(position) : (keys[position] as Uint8Array)));
     if (store.transact === undefined) throw new Error('this client has no transactions');
-    await store.transact(own, isCount ? undefined : value);
+    return store.transact(own, isCount ? undefined : value);
   };
 }
 

@@ -59,13 +59,13 @@ export async function startSystems(
     systems.push(etcdSystem(await startEtcd(etcdCommand, workshop, timers), generator));
   }
   if (wanted.includes('tls')) {
-    note('starting a scheduler and three storage nodes with certificates');
+    note('starting three storage nodes with certificates');
     const certs = await makeCertificates(workshop);
     const cluster = await startFlotilla(workshop, timers, { ...options, certs });
     systems.push(tlsSystem(cluster, await startGenerator(workshop, 'tls-generator'), certs));
   }
   if (wanted.some((name) => name !== 'etcd' && name !== 'tls')) {
-    note('starting a scheduler and three storage nodes');
+    note('starting three storage nodes');
     const cluster = await startFlotilla(workshop, timers, options);
     if (wanted.includes('grpc')) systems.push(grpcSystem(cluster, await startGenerator(workshop, 'generator')));
     if (wanted.includes('embedded')) systems.push(embeddedSystem(cluster));

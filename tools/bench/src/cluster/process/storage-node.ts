@@ -8,9 +8,9 @@ import { fill, runLoad } from '../load.ts';
 import type { NodeState } from '../message.ts';
 import { serveRequests } from '../serve-requests.ts';
 
-// `storage-node.js DATA_DIRECTORY SCHEDULER_ADDRESS [CERTIFICATES]`: a storage node with default settings, and a client inside it.
+// `storage-node.js DATA_DIRECTORY ADDRESS FIRST_ADDRESS [CERTIFICATES]`: a storage node with default settings, and a client inside it.
 
-const [dataDir = '', scheduler = '', certs] = process.argv.slice(2);
+const [dataDir = '', listen = '', first = '', certs] = process.argv.slice(2);
 const options = { logLevel: 'warn', logFormat: 'json' } as const;
 const logger = createProgramLogger(options, { isTerminal: false, showsColour: false });
 routeGrpcLogs(logger);
@@ -19,9 +19,10 @@ const config = {
   ...defaultStorageNodeConfig,
   ...options,
   dataDir,
-  scheduler,
+  join: listen === first ? undefined : first,
+  ...(listen === first && { schedulerListen: '127.0.0.1:0' }),
   certs,
-  listen: '127.0.0.1:0',
+  listen,
   http: '127.0.0.1:0',
 };
 const node = await startStorageNode(config, runtime, { version: 'bench' });
