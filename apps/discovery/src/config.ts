@@ -14,7 +14,7 @@ import { z } from 'zod';
 
 const name = z.string({ error: 'expected a name' }).min(1, { error: 'expected a name' });
 
-/** What each option may be. Its keys are the options' names in configuration files. */
+/** The schema of the options. Its keys are the options' names in configuration files. */
 const schema = z.strictObject({
   listen: listenAddress,
   advertise: dialAddress.optional(),

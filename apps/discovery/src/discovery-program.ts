@@ -2,7 +2,7 @@ import type { ProgramDescription } from '@flotilla/program';
 import { type DiscoveryAppConfig, defaultDiscoveryAppConfig, resolveDiscoveryAppConfig } from './config.ts';
 import { discoveryOptions } from './option.ts';
 
-/** Where a node takes its identity from when no option gives it: the variables that clients of the protocol read, too. */
+/** The source of a node's identity where no option gives it: the environment variables that clients of the protocol read, too. */
 export interface NodeEnvironment {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly machineName: string;

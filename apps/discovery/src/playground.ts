@@ -11,17 +11,17 @@ interface PlaygroundNode {
 const zones = ['zone01', 'zone02'] as const;
 const nodesPerZone = 3;
 const firstPort = 7171;
-/** Long enough to look at what the others do without it. */
+/** The delay before a dead node is restarted: long enough to watch the other nodes work without it. */
 const restartMs = 15_000;
 
-/** What the playground needs of its process. */
+/** The output stream of the playground. */
 export interface PlaygroundOutput {
   write(text: string): void;
 }
 
 /**
- * Runs two zones of three nodes as processes of their own on loopback, and starts again whichever dies, after a while in which
- * the others can be watched. Returns what ends it all.
+ * Runs two zones of three nodes as separate processes on loopback, and restarts a dead node after a delay. Returns a function that stops
+ * all nodes.
  */
 export function startPlayground({ write }: PlaygroundOutput): () => Promise<void> {
   const nodes = planNodes();

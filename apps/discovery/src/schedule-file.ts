@@ -7,7 +7,7 @@ import { StartError } from './start-error.ts';
 const name = z.string({ error: 'expected a name' }).min(1, { error: 'expected a name' });
 const weight = z.number({ error: 'expected a whole number' }).int({ error: 'expected a whole number' }).min(0);
 
-/** As the protocol has it. */
+/** The schema of a zone schedule, in the protocol's format. */
 const schedule = z
   .strictObject({
     app_id: name,
@@ -18,7 +18,7 @@ const schedule = z
   .transform(({ app_id: appid, ...others }): AppSchedule => ({ appid, ...others }));
 const schedules = z.array(schedule, { error: 'expected a list' });
 
-/** Pause between two looks at the file: its directory may be one that tells of no changes, as those of containers are. */
+/** The interval at which the file is polled: some file systems, such as those of containers, send no change events. */
 const lookEveryMs = 2_000;
 
 /** A file of schedules as it was read. */

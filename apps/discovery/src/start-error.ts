@@ -14,7 +14,7 @@ export class StartError extends ProgramError<StartErrorCode, ExitCode> {
 
 const meanings = { EADDRINUSE: 'portInUse', EADDRNOTAVAIL: 'portInUse', EACCES: 'portInUse' } as const;
 
-/** Names what went wrong when the node was to listen. */
+/** Converts an error of `listen` into a {@link StartError} that names the cause. */
 export function toStartError(listen: string, cause: unknown): StartError {
   const code = meaningOf(cause, meanings);
   const advice = code === 'portInUse' ? '; stop what listens there, or choose another address with --listen' : '';

@@ -13,7 +13,7 @@ import type { PlaygroundLink } from './playground-link.ts';
 import type { SchedulerLink } from './scheduler-link.ts';
 import type { ServingStore } from './store.ts';
 
-/** What the console of a node is made of. */
+/** The dependencies of a node's console. */
 export interface NodeConsoleParts {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
@@ -40,7 +40,7 @@ export class NodeConsole {
     });
   }
 
-  /** Opens what the node remembers for the console. */
+  /** Opens the traffic history that the node records for the console. */
   async openHistory({ path }: DataDirectory): Promise<StoreHistory> {
     const { runtime, cleanup } = this.#parts;
     const history = await StoreHistory.open({ directory: join(path, 'history'), runtime });
@@ -69,15 +69,15 @@ export class NodeConsole {
   }
 }
 
-/** What is done with a store's calls to the scheduler on their way. */
+/** Hooks that intercept a store's calls to the scheduler. */
 export interface Overhearing {
-  /** Hears of each region that is reported. */
+  /** Called with each region heartbeat. */
   readonly onReport: (report: schedulerpb.RegionHeartbeatRequest) => void;
   /** Whether no call gets through now. */
   readonly isCutOff: () => boolean;
 }
 
-/** The client of a store, which is overheard, and cut off with its node. */
+/** Wraps a store's scheduler client, so that its heartbeats are observed and its calls fail while the node is cut off. */
 export function overhear(client: SchedulerClient, { onReport, isCutOff }: Overhearing): SchedulerClient {
   return new Proxy(client, {
     get(target, name) {
@@ -97,7 +97,7 @@ export function overhear(client: SchedulerClient, { onReport, isCutOff }: Overhe
   });
 }
 
-/** Whether only this machine reaches what listens there. */
+/** Whether a host is reachable from this machine only. */
 function isLoopback(host: string): boolean {
   return host === '' || host === 'localhost' || host === '::1' || host.startsWith('127.');
 }

@@ -1,6 +1,6 @@
 // Bytes of users as text: what is no text is shown, and taken, as hexadecimal digits.
 
-/** How somebody reads and writes bytes. */
+/** A format in which bytes are displayed and edited. */
 export type ByteFormat = 'text' | 'json' | 'hex';
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -20,7 +20,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Bytes as the text that they are; `undefined` when they are none, or have characters that cannot be seen. */
+/** Decodes bytes as text; `undefined` when they are not valid UTF-8 or contain unprintable characters. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = decoder.decode(bytes);
@@ -35,7 +35,7 @@ export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** Bytes for a list: text where they are, else digits after `0x`. */
+/** Formats bytes for a list: as text if they are printable, else as hexadecimal digits after `0x`. */
 export function labelOf(bytes: Uint8Array): string {
   return textOf(bytes) ?? `0x${hexOf(bytes)}`;
 }
@@ -56,7 +56,7 @@ export function write(bytes: Uint8Array, format: ByteFormat): string {
   return isExact ? JSON.stringify(JSON.parse(text), undefined, 2) : text;
 }
 
-/** The bytes of what somebody has typed. @throws {Error} that says what is wrong with it. */
+/** Parses typed input into bytes. @throws {Error} with a message that says what is wrong with the input. */
 export function read(typed: string, format: ByteFormat): Uint8Array {
   if (format === 'hex') {
     const digits = typed.replace(/\s|^0x/g, '');

@@ -4,7 +4,7 @@ import { moment } from './quantity.ts';
 import { Question } from './question.tsx';
 import { get, post } from './request.ts';
 
-/** What became of a value of configuration, and the way back to each version. */
+/** Shows the versions of a configuration value, and offers a rollback to each. */
 export function ConfigHistoryCard({ name }: { readonly name: string }) {
   const [history, setHistory] = useState<ConfigHistory | undefined>(undefined);
   const [failure, setFailure] = useState('');

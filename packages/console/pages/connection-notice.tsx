@@ -1,6 +1,6 @@
 import type { Live } from './live.ts';
 
-/** Says why what is shown is old, or not there, for as long as it is so. */
+/** Explains why the data on a page are stale or missing, for as long as they are. */
 export function ConnectionNotice({ live }: { readonly live: Live<object> }) {
   const text = noticeOf(live);
   return (

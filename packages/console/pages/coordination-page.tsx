@@ -14,7 +14,7 @@ import { useLive } from './live.ts';
 import type { PageProps } from './page.ts';
 import { counted, moment, span } from './quantity.ts';
 
-/** What applications coordinate by: locks, services, configuration and the leases below them. */
+/** The page of locks, services, configuration and their leases. */
 export function CoordinationPage({ rest: chosen }: PageProps) {
   const live = useLive<{ readonly coordination: Coordination }>(['coordination']);
   const { coordination } = live.values;

@@ -6,11 +6,11 @@ import { bytes } from './quantity.ts';
 import { get } from './request.ts';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 
-/** From a failure to the next attempt: a region has another leader within seconds. */
+/** The delay before a failed read is retried: a region elects a new leader within seconds. */
 const retryMs = 3_000;
 const noPage: DataPage = { pairs: [], hasMore: false, isEditable: false };
 
-/** The keys of users, by what they begin with, and their values. */
+/** The page that lists users' keys by prefix and shows their values. */
 export function DataBrowser({ rest: chosen }: PageProps) {
   const [typed, setTyped] = useState('');
   const [format, setFormat] = useState<ByteFormat>('text');
@@ -111,7 +111,7 @@ function PairTable({ pairs, chosen }: { readonly pairs: readonly PairView[]; rea
 }
 
 interface ChosenKeyProps {
-  /** As base64. */
+  /** The key, as base64. */
   readonly name: string;
   readonly isEditable: boolean;
   readonly onDone: (outcome: EditOutcome) => void;

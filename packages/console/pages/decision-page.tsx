@@ -17,7 +17,7 @@ interface Topics {
   readonly settings: Settings;
 }
 
-/** What the scheduler does, what it came to lately, and what another setting would move. */
+/** The page of the scheduler's operators and recent decisions, with a preview of changed settings. */
 export function DecisionPage() {
   const live = useLive<Topics>(['decisions', 'settings']);
   const { decisions, settings } = live.values;
@@ -32,7 +32,7 @@ export function DecisionPage() {
   );
 }
 
-/** Of those under way, and of those that have ended. */
+/** The most operators that are listed: running ones, and finished ones. */
 const mostRunning = 50;
 const fewEnded = 6;
 

@@ -179,7 +179,7 @@ function draw(canvas: HTMLCanvasElement, { atMs, rows }: Heat, kind: Kind, theme
   context.putImageData(image, 0, 0);
 }
 
-/** What the hottest colour stands for. */
+/** The rate that gets the hottest colour. */
 function mostOf(rows: readonly HeatRow[], kind: Kind): number {
   return Math.max(1, ...rows.map((row) => Math.max(...row[kind])));
 }
@@ -188,7 +188,7 @@ function gradientOf(theme: keyof typeof ramps): string {
   return `linear-gradient(to right, ${ramps[theme].map((colour) => `rgb(${colour.join(' ')})`).join(', ')})`;
 }
 
-/** On a logarithmic scale, as ranges differ by orders of magnitude. */
+/** Maps a rate to a colour on a logarithmic scale, as ranges differ by orders of magnitude. */
 function colourOf(value: number, most: number, theme: keyof typeof ramps): [number, number, number, number] {
   const ramp = ramps[theme];
   const position = (Math.log1p(value) / Math.log1p(most)) * (ramp.length - 1);

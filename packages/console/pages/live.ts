@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** What a page is shown live. */
+/** The live data of a page. */
 export interface Live<Topics> {
-  /** The newest of each topic; what has not come yet is undefined. */
+  /** The newest value of each topic; undefined until the first has arrived. */
   readonly values: Partial<Topics>;
   /** Why a topic cannot be shown now. */
   readonly failures: Readonly<Record<string, string>>;
@@ -10,7 +10,7 @@ export interface Live<Topics> {
   readonly isConnected: boolean;
 }
 
-/** How the changes of a topic are put into what a page has already. */
+/** For each topic, a function that merges an incremental event into the page's current value. */
 export type Merges<Topics> = {
   readonly [Topic in keyof Topics]?: (change: never, before: Topics[Topic] | undefined) => Topics[Topic];
 };
@@ -54,7 +54,7 @@ interface Listener<Topic> {
   readonly onConnection: (isConnected: boolean) => void;
 }
 
-/** Keeps a connection up, also through a restart of the node; returns what ends it. */
+/** Keeps a connection open, also across a restart of the node; returns a function that closes it. */
 function follow<Topic extends string>(query: string, listener: Listener<Topic>): () => void {
   let source: EventSource;
   let next: ReturnType<typeof setTimeout> | undefined;

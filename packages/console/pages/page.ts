@@ -1,5 +1,5 @@
-/** What every page is given. */
+/** The properties of every page. */
 export interface PageProps {
-  /** What follows the page's name in the address, decoded. */
+  /** The part of the URL after the page's name, decoded. */
   readonly rest: string;
 }

@@ -12,7 +12,7 @@ interface Topics {
   readonly glance: Glance;
 }
 
-/** Does harm to the nodes of a playground, and shows the cluster heal. */
+/** The page that injects faults into the nodes of a playground and shows the cluster heal. */
 export function PlaygroundPage() {
   const live = useLive<Topics>(['playground', 'glance']);
   const [failure, setFailure] = useState('');

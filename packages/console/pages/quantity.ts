@@ -9,12 +9,12 @@ export function bytes(count: number): string {
   return `${digits(count / 1024 ** power)} ${byteUnits[power]}`;
 }
 
-/** A count with thousands apart: `10,000`. */
+/** A count with thousands separators: `10,000`. */
 export function whole(count: number): string {
   return Math.round(count).toLocaleString('en');
 }
 
-/** So many a second: `12.5/s`. */
+/** A rate per second: `12.5/s`. */
 export function rate(perSecond: number): string {
   return `${perSecond >= 1_000 ? whole(perSecond) : digits(perSecond)}/s`;
 }
@@ -58,7 +58,7 @@ function zoneOf(date: Date): string {
   return `UTC${minutes < 0 ? '−' : '+'}${hours}${rest === 0 ? '' : `:${String(rest).padStart(2, '0')}`}`;
 }
 
-/** Three digits, which is what an eye takes in. */
+/** Rounds to three significant digits, which are easy to read. */
 function digits(value: number): string {
   if (value === 0) return '0';
   if (value >= 100) return String(Math.round(value));

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 
-/** What is asked before something is changed. */
+/** The properties of a confirmation dialog. */
 export interface QuestionProps {
   readonly title: string;
-  /** What the button says that does it. */
+  /** The label of the button that confirms. */
   readonly answer: string;
   readonly children: ComponentChildren;
   readonly onAnswer: () => void;

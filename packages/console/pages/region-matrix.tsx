@@ -27,7 +27,7 @@ const meanings: readonly (readonly [ReplicaState, string])[] = [
 
 type Choice = 'all' | 'unusual' | 'busy';
 
-/** Which stores have which regions. Only the rows in view are there, however many there are. */
+/** The table of regions by stores. Only the visible rows are rendered. */
 export function RegionMatrix({
   regions,
   chosen,
@@ -172,12 +172,12 @@ function Mark({ state }: { readonly state: ReplicaState }) {
   );
 }
 
-/** The leader first. */
+/** The replicas of a region, the leader first. */
 function replicasOf({ replicas }: RegionRow): [string, ReplicaState][] {
   return Object.entries(replicas).sort(([, a], [, b]) => Number(b === 'leader') - Number(a === 'leader'));
 }
 
-/** Keeps the place of rows that are not there. */
+/** Fills the height of rows that are not rendered. */
 function Spacer({ rows }: { readonly rows: number }) {
   return rows <= 0 ? null : <tr class="spacer" style={{ height: `${rows * rowHeight}px` }} />;
 }

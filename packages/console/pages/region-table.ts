@@ -7,7 +7,7 @@ export interface RegionTable {
   readonly rows: readonly RegionRow[];
 }
 
-/** Puts what has changed into what a page has. */
+/** Merges changed regions into the page's table. */
 export function mergeRegions(change: Regions, before: RegionTable | undefined): RegionTable {
   const byId = new Map((before?.rows ?? []).map((row) => [row.id, row]));
   for (const row of change.rows) byId.set(row.id, row);
@@ -15,7 +15,7 @@ export function mergeRegions(change: Regions, before: RegionTable | undefined): 
   return { stores: change.stores ?? before?.stores ?? [], rows: order.flatMap((id) => byId.get(id) ?? []) };
 }
 
-/** Whether something about a region is not as it usually is. */
+/** Whether a region has an operator, or a replica that is not a healthy voter. */
 export function isUnusual({ replicas, work }: RegionRow): boolean {
   const states = Object.values(replicas);
   return work !== '' || !states.includes('leader') || states.some((state) => state !== 'leader' && state !== 'voter');

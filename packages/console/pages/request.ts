@@ -1,4 +1,4 @@
-/** Sends what changes something, or asks with a body; rejects with what the node says is wrong. */
+/** Sends a POST request with a JSON body; rejects with the node's error message. */
 export async function post<Answer>(path: string, body: unknown): Promise<Answer> {
   const response = await fetch(path, {
     method: 'POST',
@@ -8,7 +8,7 @@ export async function post<Answer>(path: string, body: unknown): Promise<Answer>
   return answerOf(response);
 }
 
-/** Asks once; rejects with what the node says is wrong. */
+/** Sends a GET request; rejects with the node's error message. */
 export async function get<Answer>(path: string): Promise<Answer> {
   return answerOf(await fetch(path));
 }

@@ -26,7 +26,7 @@ const pages: readonly Page[] = [
   { path: 'playground', title: 'Playground', Content: PlaygroundPage },
 ];
 
-/** The frame of all pages: where one is, and where one can go. */
+/** The frame of all pages, with the navigation. */
 export function Shell() {
   const { page, rest } = usePage();
   const isPlayground = usePlayground();
@@ -59,7 +59,7 @@ export function Shell() {
   );
 }
 
-/** Whether the node was started by a playground: no other has a page to do harm from. */
+/** Whether the node was started by a playground: only then is the Playground page offered. */
 function usePlayground(): boolean {
   const [isPlayground, setPlayground] = useState(false);
   useEffect(() => {
@@ -82,7 +82,7 @@ function usePage(): { readonly page: Page; readonly rest: string } {
   return { page: pages.find((page) => page.path === path) ?? (pages[0] as Page), rest: decoded(rest.join('/')) };
 }
 
-/** What an address says, or what it has when somebody has cut it off in the middle of a character. */
+/** Decodes a part of a URL; returns it unchanged if it is cut off within a character. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -1,7 +1,7 @@
 import type { StoreGlance } from '../src/api/glance.ts';
 import { bytes, counted, rate, span, whole } from './quantity.ts';
 
-/** What every store does, and how much room it has. */
+/** The table of stores with their load and disk space. */
 export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[] }) {
   return (
     <section aria-labelledby="stores-title">

@@ -12,7 +12,7 @@ export interface ChartLine {
   readonly values: readonly (number | null)[];
 }
 
-/** What a chart shows. */
+/** The properties of a chart. */
 export interface TimeChartProps {
   readonly title: string;
   readonly atMs: readonly number[];
@@ -23,7 +23,9 @@ export interface TimeChartProps {
 
 const height = 150;
 
-/** Lines over time, with the newest values as text, which is all that a screen reader needs, or those under the pointer. */
+/**
+ * A line chart over time. Its legend gives the values under the pointer, or else the newest ones, as text that a screen reader can read.
+ */
 export function TimeChart({ title, atMs, lines, format }: TimeChartProps) {
   const frame = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | undefined>(undefined);
@@ -73,7 +75,7 @@ function dataOf(atMs: readonly number[], lines: readonly ChartLine[]): UPlot.Ali
 }
 
 interface Drawing extends Pick<TimeChartProps, 'lines' | 'format'> {
-  /** Hears which of the times the pointer is at; `null` when it has left. */
+  /** Called with the index of the point under the pointer; `null` when the pointer has left. */
   readonly onPoint: (index: number | null) => void;
 }
 

@@ -4,10 +4,10 @@ import { bytes } from './quantity.ts';
 import { Question } from './question.tsx';
 import { post } from './request.ts';
 
-/** What became of a key that was open. */
+/** The outcome of editing a key. */
 export type EditOutcome = 'written' | 'deleted' | 'left';
 
-/** What is edited. */
+/** The properties of the value editor. */
 export interface ValueEditorProps {
   /** Key and value as base64; `undefined` for a new key. */
   readonly pair: { readonly key: string; readonly value: string } | undefined;
@@ -21,7 +21,7 @@ const formats: readonly (readonly [ByteFormat, string])[] = [
   ['hex', 'Hex'],
 ];
 
-/** Shows a value, and changes it after it has asked. */
+/** Shows a value, and changes it after a confirmation. */
 export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
   const stored = fromBase64(pair?.value ?? '');
   const [newKey, setNewKey] = useState('');

@@ -16,11 +16,11 @@ import { createTopics, type FindTopic } from './topics.ts';
 /** The playground that the node runs in. */
 export interface PlaygroundAccess {
   readonly state: Playground;
-  /** Resolves with why it was not done, or an empty text. */
+  /** Resolves with the reason for a refusal, or an empty string. */
   order(order: PlaygroundOrder): Promise<string>;
 }
 
-/** What a console needs. */
+/** The options of {@link createConsole}. */
 export interface ConsoleOptions {
   /** The cluster; `undefined` while the node is joining it. */
   readonly cluster: () => ConsoleCluster | undefined;
@@ -28,7 +28,7 @@ export interface ConsoleOptions {
   readonly hostNames: readonly string[];
   /** Whether keys and configuration may be changed from the pages. */
   readonly isEditable: boolean;
-  /** Where nodes can be killed, and started again; unset anywhere else. */
+  /** The playground that can kill and restart nodes; unset outside a playground. */
   readonly playground?: PlaygroundAccess | undefined;
   readonly runtime: Runtime;
 }
@@ -36,8 +36,8 @@ export interface ConsoleOptions {
 /** A console that can be served. */
 export interface Console {
   /**
-   * Adds the pages, and what they ask, to an HTTP server. `refusalOf` tells why whoever has sent a request may not do something; without it,
-   * everybody may do everything.
+   * Adds the pages and their API to an HTTP server. `refusalOf` returns the reason why the sender of a request lacks a permission; without
+   * it, every request is allowed.
    */
   addRoutes(app: FastifyInstance, refusalOf?: RefusalOfVisitor): void;
   close(): Promise<void>;
@@ -45,14 +45,14 @@ export interface Console {
 
 type RefusalOfVisitor = (request: FastifyRequest, demand: Demand) => string | undefined;
 
-/** How long connections into the cluster, and what came over them, are kept when nobody looks any more. */
+/** How long connections to the cluster and cached data are kept after the last viewer has left. */
 const restAfterMs = 30_000;
 
-/** What the pages show of one cluster. */
+/** The open connections and topics of one cluster. */
 interface Opened {
   readonly access: ClusterAccess;
   readonly findTopic: FindTopic;
-  /** What somebody watches, or has watched lately. */
+  /** The feeds that have viewers, or had some recently. */
   readonly feeds: Map<string, LiveFeed>;
 }
 
@@ -159,7 +159,7 @@ class NodeConsole implements Console {
     return topic.tell === undefined ? value : topic.tell(value, undefined);
   }
 
-  /** Lets go of everything once nobody has looked for a while. */
+  /** Releases connections and caches once there has been no viewer for a while. */
   #restLater(): void {
     this.#rest?.cancel();
     if (this.#isClosed) return;

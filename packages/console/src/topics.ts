@@ -10,18 +10,18 @@ import type { Topic } from './http/live-feed.ts';
 import { readRegionDetail } from './region/region-detail.ts';
 import { type RegionMatrix, RegionMatrixMaker, regionNews } from './region/region-matrix.ts';
 
-/** Finds what pages show by its name: `glance`, `region:12`. */
+/** Finds a topic by its name: `glance`, `region:12`. */
 export type FindTopic = (name: string) => Topic | undefined;
 
-/** What topics need beside the cluster. */
+/** The dependencies of topics beside the cluster. */
 export interface TopicOptions {
   readonly nowMs: () => number;
-  /** Resolves once what waits has had its turn. */
+  /** Yields to the event loop. */
   readonly letOthers: () => Promise<void>;
   readonly playground: () => Playground;
 }
 
-/** Everything that can be looked at in a cluster. */
+/** Creates all topics of a cluster. */
 export function createTopics(access: ClusterAccess, { nowMs, letOthers, playground }: TopicOptions): FindTopic {
   const regions = new RegionWatch(access, nowMs);
   const glance = new GlanceReader(access, regions, nowMs);
@@ -59,7 +59,7 @@ function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topi
   };
 }
 
-/** Each store is asked for its part of the heat map, and the more there are, the more seldom. */
+/** Each read of the heat map asks every store, so the interval grows with their number. */
 const heatIntervalPerStoreMs = 200;
 
 /** The whole heat map at first, then its newest minutes. */

@@ -1,12 +1,12 @@
 /** Every duration of the protocol, in milliseconds. */
 export interface Durations {
-  /** Clients and nodes renew their instances so often. */
+  /** The interval at which clients and nodes renew their instances. */
   readonly renewMs: number;
   /** How often silent instances are looked for; renewals are counted over the same time. */
   readonly evictionRoundMs: number;
   /** An instance may be evicted after so much silence. */
   readonly leaseMs: number;
-  /** The same while the guard protects instances. */
+  /** The silence after which an instance may be evicted while the guard protects. */
   readonly protectedLeaseMs: number;
   /** How often the number of renewals to expect is counted anew. */
   readonly recountMs: number;
@@ -14,14 +14,14 @@ export interface Durations {
   readonly pollHoldMs: number;
   /** Start-up protection lasts so long at most. */
   readonly startupProtectionMs: number;
-  /** A peer that has not answered a request by then has not taken it. */
+  /** The timeout of a request to a peer, after which the request counts as not delivered. */
   readonly peerTimeoutMs: number;
-  /** A failed delivery is tried again after the first, and after twice as long each time up to the second. */
+  /** The first delay before a failed delivery is retried. The delay doubles up to `maxRetryMs`. */
   readonly retryMs: number;
   readonly maxRetryMs: number;
-  /** The same for peers that could not be read at the start. */
+  /** The longest delay between attempts to read a peer that did not answer at the start. */
   readonly maxSyncRetryMs: number;
-  /** A peer that got nothing for so long is asked whether it is there. */
+  /** A peer that was sent nothing for this long is probed. */
   readonly probeMs: number;
   /** Times of cancels are remembered for so long. */
   readonly cancelMemoryMs: number;

@@ -4,7 +4,7 @@ export const instanceStatus = Object.freeze({ ready: 1, waiting: 2 } as const);
 /** One of `instanceStatus`. */
 export type InstanceStatus = (typeof instanceStatus)[keyof typeof instanceStatus];
 
-/** What tells instances apart. Two processes of an app on one machine need two hostnames. */
+/** The identity of an instance. Two processes of an app on one machine need two hostnames. */
 export interface InstanceId {
   /** The namespace, such as `prod`. */
   readonly env: string;
@@ -13,13 +13,13 @@ export interface InstanceId {
   readonly hostname: string;
 }
 
-/** An operator's word on the status of an instance. It outlasts whatever the instance's process says, restarts included. */
+/** An operator's override of an instance's status. The override outlasts renewals, registrations and restarts of the instance. */
 export interface StatusOverride {
-  /** What the instance counts as; undefined once the operator has taken the word back. */
+  /** The enforced status; undefined once the operator has removed the override. */
   readonly status: InstanceStatus | undefined;
-  /** When it was given: the newest counts. */
+  /** When the override was set: the newest one wins. */
   readonly setAt: bigint;
-  /** What the process itself says. */
+  /** The status that the process itself reports. */
   readonly ownStatus: InstanceStatus;
 }
 
@@ -30,7 +30,7 @@ export interface Instance extends InstanceId {
   readonly addrs: readonly string[];
   readonly version: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** What callers go by; an operator's word comes before the process's. */
+  /** The effective status: an operator's override wins over the process's own status. */
   readonly status: InstanceStatus;
   readonly override?: StatusOverride | undefined;
   /** When it was registered last. */
@@ -53,7 +53,7 @@ export function appKey(env: string, appid: string): string {
   return `${env.length}:${env}${appid}`;
 }
 
-/** The same for an instance. */
+/** The map key of an instance, built like {@link appKey}. */
 export function instanceKey({ env, appid, zone, hostname }: InstanceId): string {
   return `${env.length}:${env}${appid.length}:${appid}${zone.length}:${zone}${hostname}`;
 }

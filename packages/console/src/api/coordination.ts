@@ -1,24 +1,24 @@
 // What the page "Coordination" shows, as JSON. Times are Unix milliseconds; versions and tokens are texts, as they may be too large for
 // a number.
 
-/** Somebody who holds a lock, or waits for it. */
+/** A holder of a lock, or a waiter for it. */
 export interface PlaceView {
-  /** What it calls itself, shortened; empty when it does not say. */
+  /** The owner's name, shortened; empty when the owner gave none. */
   readonly owner: string;
-  /** Whether others of its kind may hold it at the same time. */
+  /** Whether other shared holders may hold the lock at the same time. */
   readonly isShared: boolean;
-  /** Grows from holder to holder. */
+  /** The fencing token, which grows from holder to holder. */
   readonly token: string;
-  /** Since when it has been there, by its own clock; `null` when that cannot be told. */
+  /** When the owner joined the queue, by the owner's clock; `null` when unknown. */
   readonly sinceMs: number | null;
 }
 
-/** A lock, an election or a semaphore with all who want it. */
+/** A lock, an election or a semaphore with its holders and waiters. */
 export interface LineView {
   readonly name: string;
   readonly kind: 'lock' | 'election' | 'semaphore';
   readonly holders: readonly PlaceView[];
-  /** In the order in which they will get it. */
+  /** The waiters, in the order in which they will be served. */
   readonly waiting: readonly PlaceView[];
 }
 
@@ -41,14 +41,14 @@ export interface ServiceView {
 /** A value of configuration. */
 export interface ConfigEntryView {
   readonly key: string;
-  /** Shortened; the whole of it is in its history. */
+  /** The value, shortened; the history has the full value. */
   readonly value: string;
   readonly version: string;
   readonly updatedAtMs: number;
   readonly author: string;
 }
 
-/** A lease: what hangs on it is deleted when it is not renewed. */
+/** A lease: the keys attached to it are deleted when it is not renewed. */
 export interface LeaseView {
   /** In hexadecimal digits, as etcd's tools write it. */
   readonly id: string;
@@ -58,7 +58,7 @@ export interface LeaseView {
   readonly keys: readonly string[];
 }
 
-/** The answer of `/api/coordination`. Of each list at most as many as a person can look through. */
+/** The answer of `/api/coordination`. Each list is cut to a length that a person can look through. */
 export interface Coordination {
   readonly lines: readonly LineView[];
   readonly services: readonly ServiceView[];
@@ -74,7 +74,7 @@ export interface ConfigVersionView {
   readonly atMs: number;
   readonly author: string;
   readonly comment: string;
-  /** What it changed, line by line. */
+  /** The line diff against the previous version. */
   readonly changes: readonly { readonly type: 'same' | 'removed' | 'added'; readonly line: string }[];
 }
 

@@ -4,16 +4,16 @@
 export interface PairView {
   readonly key: string;
   readonly value: string;
-  /** Of the whole value. */
+  /** The size of the whole value. */
   readonly valueBytes: number;
 }
 
 /** The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. */
 export interface DataPage {
   readonly pairs: readonly PairView[];
-  /** Whether there are more behind the last. */
+  /** Whether more keys follow. */
   readonly hasMore: boolean;
-  /** Whether this console may change them. */
+  /** Whether this console may change keys. */
   readonly isEditable: boolean;
 }
 
@@ -22,14 +22,17 @@ export interface DataValue {
   readonly value: string | null;
 }
 
-/** What `POST /api/data/put` takes. `before` is the value that was shown, `null` for none: when it is another by now, nothing is written. */
+/**
+ * The body of `POST /api/data/put`. `before` is the value that was shown, `null` for none: if the key has another value by now, nothing is
+ * written.
+ */
 export interface DataPut {
   readonly key: string;
   readonly value: string;
   readonly before: string | null;
 }
 
-/** What `POST /api/data/delete` takes. */
+/** The body of `POST /api/data/delete`. */
 export interface DataDelete {
   readonly key: string;
   readonly before: string | null;

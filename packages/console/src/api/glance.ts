@@ -4,11 +4,11 @@
 export interface Finding {
   /** `trouble`: clients suffer or data are in danger; `warning`: they may soon; `note`: worth knowing. */
   readonly severity: 'trouble' | 'warning' | 'note';
-  /** What is so, in a sentence. */
+  /** The finding, in one sentence. */
   readonly what: string;
-  /** What to do about it; empty when there is nothing to do. */
+  /** Advice for the operator; empty when there is nothing to do. */
   readonly todo: string;
-  /** What to type for it; left out where there is no command. */
+  /** The command that follows the advice, if there is one. */
   readonly command?: string;
 }
 
@@ -27,20 +27,20 @@ export interface StoreGlance {
   readonly address: string;
   /** `up`, `silent`, `leaving` or `gone`. */
   readonly state: 'up' | 'silent' | 'leaving' | 'gone';
-  /** Since the scheduler last heard of it; `null` when it has not since it started. */
+  /** The time since the store's last heartbeat; `null` when the scheduler has had none since it started. */
   readonly silentMs: number | null;
   readonly regions: number;
   readonly leaders: number;
   /** Bytes of keys and values in its regions, roughly. */
   readonly regionBytes: number;
-  /** Of the disk that its data are on; 0 when it does not tell. */
+  /** The capacity of the store's disk; 0 when the store does not report it. */
   readonly diskBytes: number;
   readonly diskFreeBytes: number;
   /** Requests a second in its last sample. */
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   readonly startedAtMs: number;
-  /** Whether it takes part in this console's own node. */
+  /** Whether the store belongs to the node that serves this console. */
   readonly isHere: boolean;
 }
 
@@ -59,10 +59,10 @@ export interface Traffic {
   readonly intervalSeconds: number;
   /** The end of each point. */
   readonly atMs: readonly number[];
-  /** `null` where no store has told anything. */
+  /** Writes per second; `null` where no store has a sample. */
   readonly writesPerSecond: readonly (number | null)[];
   readonly readsPerSecond: readonly (number | null)[];
-  /** Half of the requests, and 99 of 100, took at most so long; `null` where there were none. */
+  /** The median and the 99th percentile of latency; `null` where there were no requests. */
   readonly writeP50Ms: readonly (number | null)[];
   readonly writeP99Ms: readonly (number | null)[];
   readonly readP50Ms: readonly (number | null)[];

@@ -1,6 +1,6 @@
 // What the page "Playground" shows and orders, as JSON; also how `flotilla playground` and its nodes talk.
 
-/** What can be done to a node. `cutOff` ends its connections to all others, and `rejoin` allows them again. */
+/** The actions that the playground can apply to a node. `cutOff` ends its connections to all others, and `rejoin` allows them again. */
 export const playgroundActions = ['kill', 'start', 'pause', 'resume', 'cutOff', 'rejoin', 'restart'] as const;
 
 /** One of `playgroundActions`. */
@@ -23,27 +23,27 @@ export interface Playground {
   readonly here: string;
 }
 
-/** What `POST /api/playground` takes. */
+/** The body of `POST /api/playground`. */
 export interface PlaygroundOrder {
   readonly node: string;
   readonly action: PlaygroundAction;
 }
 
-/** What the playground tells each node, again with each change. */
+/** The state that the playground sends to each node, again after each change. */
 export interface PlaygroundNews extends Playground {
   readonly type: 'playground';
 }
 
-/** What a node passes on to the playground. */
+/** An order that a node forwards to the playground. */
 export interface PlaygroundRequest extends PlaygroundOrder {
   readonly type: 'playgroundOrder';
   readonly id: number;
 }
 
-/** How the playground answers it. */
+/** The playground's answer to an order. */
 export interface PlaygroundAnswer {
   readonly type: 'playgroundAnswer';
   readonly id: number;
-  /** Why it was not done; empty when it was. */
+  /** Why the order was refused; empty when it was carried out. */
   readonly refusal: string;
 }

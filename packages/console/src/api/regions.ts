@@ -1,32 +1,32 @@
 // What the pages "Regions" and "Why" show, as JSON. Times are Unix milliseconds.
 
 /**
- * What a replica is: `leader`, `voter`, `learner`; `lagging`, when it is behind its leader; `missing`, when its leader has not heard of
- * it for a while.
+ * The state of a replica: `leader`, `voter`, `learner`; `lagging`, when it is behind its leader; `missing`, when its leader has not heard
+ * of it for a while.
  */
 export type ReplicaState = 'leader' | 'voter' | 'learner' | 'lagging' | 'missing';
 
 /** A region in the matrix of stores and regions. */
 export interface RegionRow {
   readonly id: number;
-  /** Its keys, for people; shortened. */
+  /** The region's key range as a short, readable label. */
   readonly keys: string;
-  /** By the number of the store. */
+  /** The state of each replica, by store id. */
   readonly replicas: Readonly<Record<string, ReplicaState>>;
-  /** Of keys and values, roughly. */
+  /** The approximate size of keys and values. */
   readonly bytes: number;
   /** Keys written and read a second, by its leader's last report. */
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
-  /** What the scheduler is doing with it; empty: nothing. */
+  /** The scheduler's current work on the region; empty when there is none. */
   readonly work: string;
 }
 
 /** The answer of `/api/regions`; over `/api/live` the first event has all regions, and the others what has changed. */
 export interface Regions {
-  /** In key order; left out of an event when it is as it was. */
+  /** The region ids in key order; left out of an event when the order is unchanged. */
   readonly order?: readonly number[];
-  /** Numbers of the stores that have replicas; left out of an event when they are as they were. */
+  /** The ids of the stores that have replicas; left out of an event when they are unchanged. */
   readonly stores?: readonly number[];
   readonly rows: readonly RegionRow[];
 }
@@ -41,20 +41,20 @@ export interface StepView {
 export interface OperatorView {
   readonly id: number;
   readonly regionId: number;
-  /** Who wanted it: `admin`, `replica`, a scheduler. */
+  /** The origin of the operator: `admin`, `replica`, or the name of a scheduler. */
   readonly kind: string;
   readonly state: 'running' | 'done' | 'timed out' | 'cancelled' | 'replaced';
-  /** Why it ended without being done; empty otherwise. */
+  /** Why the operator ended unfinished; empty otherwise. */
   readonly reason: string;
   /** How long it has taken. */
   readonly ageMs: number;
   readonly steps: readonly StepView[];
 }
 
-/** What somebody who decides about regions made of a question. */
+/** The verdict of one checker or scheduler on a region. */
 export interface ConsiderationView {
   readonly by: string;
-  /** What would be done now; empty: nothing. */
+  /** The action that would be taken now; empty for none. */
   readonly decision: string;
   readonly notes: readonly string[];
 }
@@ -71,13 +71,13 @@ export interface RegionDetail {
   readonly memberVersion: number;
   readonly term: number;
   readonly keyCount: number;
-  /** What happened to it last. */
+  /** The latest events of the region. */
   readonly history: readonly string[];
-  /** Why it is where it is. */
+  /** The reasons for the region's placement. */
   readonly considerations: readonly ConsiderationView[];
 }
 
-/** What a row of the heat map stands for: a region, or neighbours of which none was busy. */
+/** The key range of a row of the heat map: one region, or several idle neighbours. */
 export interface HeatRowHead {
   readonly keys: string;
   /** The first of its regions. */
@@ -107,27 +107,27 @@ export interface HeatColumn {
   readonly reads: readonly number[];
 }
 
-/** What `/api/live` tells after a whole heat map for as long as the rows stay: the minutes that are new or have changed. */
+/** The event that `/api/live` sends after a whole heat map while its rows stay the same: the minutes that are new or have changed. */
 export interface HeatChange {
   /** Earlier minutes are not shown any more. */
   readonly firstAtMs: number;
   readonly latest: readonly HeatColumn[];
 }
 
-/** One of those who look for regions to move. */
+/** One of the schedulers that look for regions to move. */
 export interface SchedulerView {
   readonly name: string;
   readonly isPaused: boolean;
   readonly runs: number;
-  /** Since it last ran. */
+  /** The time since its last run. */
   readonly idleMs: number;
-  /** What it came to lately, the latest first. */
+  /** Its recent results, the latest first. */
   readonly results: readonly string[];
 }
 
 /** The answer of `/api/decisions`. */
 export interface Decisions {
-  /** Those under way, then those that ended last. */
+  /** The running operators, then the most recently finished ones. */
   readonly operators: readonly OperatorView[];
   readonly schedulers: readonly SchedulerView[];
 }
@@ -145,15 +145,15 @@ export interface Settings {
   readonly settings: readonly SettingView[];
 }
 
-/** What `POST /api/settings/preview` takes. */
+/** The body of `POST /api/settings/preview`. */
 export interface SettingChange {
   readonly name: string;
   readonly value: string;
 }
 
-/** What it answers: the moves that the change would bring. Nothing is changed. */
+/** The answer of `POST /api/settings/preview`: the moves that the change would cause. Nothing is changed. */
 export interface SettingPreview {
   readonly moves: readonly string[];
-  /** Whether there would be more than are told. */
+  /** Whether there would be more moves than are listed. */
   readonly hasMore: boolean;
 }

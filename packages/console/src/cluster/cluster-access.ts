@@ -18,13 +18,13 @@ export interface ConsoleCluster {
   readonly schedulerClient: SchedulerClient;
   /** `host:port` of the scheduler, for messages. */
   readonly schedulerAddress: string;
-  /** Connects to what the scheduler offers to people. */
+  /** Connects to the scheduler's administration service. */
   readonly connectOperators: (signal: AbortSignal) => Promise<OperatorClient>;
   readonly localStore: LocalStore;
   readonly history: StoreHistory;
 }
 
-/** Ways into the cluster, each opened when it is first needed. */
+/** The console's clients of the cluster, each opened when it is first needed. */
 export class ClusterAccess {
   readonly cluster: ConsoleCluster;
   readonly #runtime: Runtime;
@@ -39,12 +39,14 @@ export class ClusterAccess {
     this.#runtime = runtime;
   }
 
-  /** Aborts when it is closed. */
+  /** A signal that aborts when this object is closed. */
   get closing(): AbortSignal {
     return this.#closing.signal;
   }
 
-  /** What the scheduler offers to people. @throws {SchedulerError} when it cannot be reached; the next call tries again. */
+  /**
+   * The client of the scheduler's administration service. @throws {SchedulerError} when it cannot be reached; the next call tries again.
+   */
   operators(): Promise<OperatorClient> {
     if (this.#operators === undefined) {
       const connecting = this.cluster.connectOperators(this.#closing.signal);
@@ -56,7 +58,7 @@ export class ClusterAccess {
     return this.#operators;
   }
 
-  /** Single stores. */
+  /** The channels to individual stores. */
   get channels(): StoreChannels {
     const { schedulerClient, localStore } = this.cluster;
     const config = defaultRawClientConfig;
@@ -64,21 +66,21 @@ export class ClusterAccess {
     return this.#channels;
   }
 
-  /** Users' keys. */
+  /** The client for users' keys. */
   get client(): RawClient {
     const { schedulerClient, localStore } = this.cluster;
     this.#client ??= createRawClient({ schedulerClient, localStore, runtime: this.#runtime });
     return this.#client;
   }
 
-  /** Locks, services and configuration. */
+  /** The client for locks, services and configuration. */
   get coordinator(): Coordinator {
     const { schedulerClient, localStore } = this.cluster;
     this.#coordinator ??= coordinatorOver({ runtime: this.#runtime, schedulerClient, localStore });
     return this.#coordinator;
   }
 
-  /** Closes what is open. */
+  /** Closes the clients that were opened. */
   async close(): Promise<void> {
     this.#closing.abort(new Error('the console is closing'));
     this.#channels?.close();

@@ -13,7 +13,7 @@ const transactionalKeys = new KeySpace(transactionalKeyPrefix);
 const maxCharacters = 48;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** The keys of users in a range of the cluster, for people, shortened; or what else is there. */
+/** A short, readable label for a range of the cluster: its user keys, or the name of the other data that it holds. */
 export function labelOfRange(range: ClusterRange): string {
   if (Buffer.from(range.startKey).toString('latin1') === 'm') return 'coordination';
   const parts: string[] = [];

@@ -5,9 +5,9 @@ import type { ClusterAccess } from './cluster-access.ts';
 /** All regions as the scheduler knew them at a moment. */
 export interface RegionSnapshot {
   readonly atMs: number;
-  /** In key order. A region that is as it was is the same object as in the last snapshot. */
+  /** The regions in key order. An unchanged region is the same object as in the last snapshot. */
   readonly regions: readonly flotillapb.RegionInfo[];
-  /** The stores that there are, by rising id. */
+  /** The ids of all stores, ascending. */
   readonly storeIds: readonly number[];
   /** Replicas that a region is to have. */
   readonly maxReplicas: number;
@@ -17,7 +17,7 @@ const leastIntervalMs = 2_000;
 /** Reading one region costs some microseconds here and at the scheduler: ten thousand are read every fifteen seconds. */
 const intervalPerRegionMs = 1.5;
 
-/** The regions of the cluster, read for all who look at once, and the more seldom the more there are. */
+/** Reads the regions of the cluster once for all viewers. The interval between reads grows with the number of regions. */
 export class RegionWatch {
   readonly #access: ClusterAccess;
   readonly #nowMs: () => number;
@@ -30,7 +30,7 @@ export class RegionWatch {
     this.#nowMs = nowMs;
   }
 
-  /** The regions, as new as they need be. @throws {SchedulerError} when the scheduler does not tell. */
+  /** Returns the regions, read again if the last snapshot is too old. @throws {SchedulerError} when the scheduler does not answer. */
   async read(): Promise<RegionSnapshot> {
     const known = this.#snapshot;
     if (known !== undefined && this.#nowMs() - known.atMs < intervalOf(known)) return known;

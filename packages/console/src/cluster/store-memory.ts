@@ -1,9 +1,9 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { ClusterAccess } from './cluster-access.ts';
 
-/** What a store has told this console. */
+/** The last known history of a store. */
 export interface RememberedStore {
-  /** Why it did not answer last; `undefined` when it did. */
+  /** Why the last request to the store failed; `undefined` when it succeeded. */
   readonly refusal: string | undefined;
   /** Its newest sample. */
   readonly latest: flotillapb.TrafficSample | undefined;
@@ -14,20 +14,20 @@ const nothing: RememberedStore = { refusal: undefined, latest: undefined, incons
 /** A store that is well answers within this time. */
 const answerTimeoutMs = 1_500;
 
-/** Asks all stores for what is new in their histories. */
+/** Fetches new samples from the histories of all stores. */
 export class StoreMemory {
   readonly #access: ClusterAccess;
   readonly #onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void;
   readonly #stores = new Map<number, RememberedStore>();
   #askedAtMs = 0;
 
-  /** @param onTraffic Hears each sample of each store once. */
+  /** @param onTraffic Called once with each sample of each store. */
   constructor(access: ClusterAccess, onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void) {
     this.#access = access;
     this.#onTraffic = onTraffic;
   }
 
-  /** What each store has told, by its id. */
+  /** The last known history of each store, by store id. */
   get stores(): ReadonlyMap<number, RememberedStore> {
     return this.#stores;
   }

@@ -10,7 +10,7 @@ const mostVersions = 50;
 const mostLeaseKeys = 20;
 const shownCharacters = 200;
 
-/** Everything that applications coordinate by. */
+/** Reads locks, elections, semaphores, services, configuration and leases. */
 export async function readCoordination(coordinator: Coordinator, nowMs: number): Promise<Coordination> {
   const [lines, services, { values }, leaseIds] = await Promise.all([
     readLines(coordinator.backend, nowMs),

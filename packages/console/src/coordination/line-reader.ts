@@ -13,7 +13,7 @@ const mostPlaces = 2_000;
 const placePattern = /^(.+)\/(r?)([0-9a-f]+)$/;
 const longestOwner = 200;
 
-/** Who holds what, and who waits for it, under the names that Flotilla gives unless it is told otherwise. */
+/** Reads the holders and waiters of all locks, elections and semaphores under Flotilla's default prefixes. */
 export async function readLines(backend: CoordinationBackend, nowMs: number): Promise<LineView[]> {
   const found = await Promise.all(
     prefixes.map(async ([prefix, kind]) => {
@@ -49,7 +49,7 @@ function linesOf(kvs: readonly KeyValue[], prefixLength: number, kind: LineView[
     .map(([name, line]) => ({ name, kind, ...partedLine(line, kind) }));
 }
 
-/** The first in line holds it; of those who share it, all who came before somebody who wants it alone. */
+/** Splits a queue into holders and waiters: the first entry holds, and so do all shared entries ahead of the first exclusive one. */
 function partedLine(line: readonly Place[], kind: LineView['kind']): Pick<LineView, 'holders' | 'waiting'> {
   const view = ({ hasPermit: _, ...place }: Place): PlaceView => place;
   if (kind === 'semaphore') {

@@ -3,12 +3,12 @@ import { z } from 'zod';
 
 const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
 
-/** What a put is asked with. */
+/** The schema of a put request. */
 export const dataPut = z.object({ key: bytes, value: bytes, before: bytes.nullable() });
-/** What a deletion is asked with. */
+/** The schema of a delete request. */
 export const dataDelete = z.object({ key: bytes, before: bytes.nullable() });
 
-/** A key is not what it was when it was shown. */
+/** The value of a key has changed since it was shown. */
 export class ChangedMeanwhileError extends Error {
   override readonly name = 'ChangedMeanwhileError';
   readonly code = 'conflict';

@@ -3,7 +3,7 @@ import { prefixEnd } from '@flotilla/region';
 import type { DataPage, DataValue } from '../api/data.ts';
 
 const pairsOfPage = 100;
-/** What a list shows of a value. */
+/** The number of leading bytes of a value that a list shows. */
 const shownBytes = 256;
 
 /** One page of the keys that begin with `prefix`, behind `after` unless that is empty. */

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Decisions, SettingPreview, Settings } from '../api/regions.ts';
 import { operatorView } from '../region/operator-view.ts';
 
-/** What the scheduler does, has done, and refused lately. */
+/** Reads the scheduler's running and finished operators and its recent refusals. */
 export async function readDecisions(client: OperatorClient): Promise<Decisions> {
   const [operators, schedulers] = await Promise.all([client.listOperators(), client.listSchedulers()]);
   return {
@@ -24,7 +24,7 @@ export async function readSettings(client: OperatorClient): Promise<Settings> {
   };
 }
 
-/** What a preview is asked with. */
+/** The schema of a preview request. */
 export const settingChange = z.object({ name: z.string().min(1).max(100), value: z.string().max(1_000) });
 
 /**

@@ -2,7 +2,7 @@ import type { Finding, Health, StoreGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import type { RegionTally } from './region-tally.ts';
 
-/** What is known of a cluster when its health is judged. */
+/** The facts from which a cluster's health is judged. */
 export interface ClusterCondition {
   /** Why the scheduler did not answer; `undefined` when it did. */
   readonly schedulerRefusal: string | undefined;

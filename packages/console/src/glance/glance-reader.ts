@@ -11,7 +11,7 @@ import { perSecond, TrafficSeries } from './traffic-series.ts';
 const leastIntervalMs = 2_000;
 const intervalPerStoreMs = 150;
 
-/** Puts together what scheduler and stores tell, for the page "At a glance". */
+/** Combines the reports of scheduler and stores for the page "At a glance". */
 export class GlanceReader {
   readonly #access: ClusterAccess;
   readonly #regions: RegionWatch;
@@ -30,7 +30,7 @@ export class GlanceReader {
     this.#nowMs = nowMs;
   }
 
-  /** From one look to the next: each store is asked, and the more there are, the more seldom. */
+  /** The interval between reads. Each read asks every store, so the interval grows with their number. */
   get intervalMs(): number {
     return Math.max(leastIntervalMs, this.#stores.length * intervalPerStoreMs);
   }
@@ -58,7 +58,7 @@ export class GlanceReader {
     return { clusterId: this.#access.cluster.clusterId, atMs, health, stores, regionCount: regions?.length ?? 0 };
   }
 
-  /** The traffic of the last hour. Nobody is asked while a page is shown that looks at the cluster as well. */
+  /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
   async traffic(): Promise<Traffic> {
     if (this.#nowMs() - this.#memory.askedAtMs > this.intervalMs + trafficIntervalMs) await this.#askAll();
     return this.#traffic.until(this.#memory.askedAtMs);
@@ -68,7 +68,7 @@ export class GlanceReader {
     return this.#stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);
   }
 
-  /** Asks scheduler and stores, once for all who want to know at the same time; resolves as `askScheduler` does. */
+  /** Asks scheduler and stores, once for all concurrent callers; resolves as `askScheduler` does. */
   #askAll(): Promise<string | undefined> {
     this.#asking ??= (async () => {
       const refusal = await this.#askScheduler();
@@ -81,7 +81,7 @@ export class GlanceReader {
     return this.#asking;
   }
 
-  /** Resolves with the reason when the scheduler does not answer; what it told last stands then. */
+  /** Resolves with the reason when the scheduler does not answer; its last answer is kept then. */
   async #askScheduler(): Promise<string | undefined> {
     try {
       const operators = await this.#access.operators();

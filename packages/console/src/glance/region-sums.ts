@@ -3,7 +3,7 @@ import { type RegionTally, tallyRegions } from './region-tally.ts';
 
 type Regions = readonly flotillapb.RegionInfo[];
 
-/** Figures over all regions, which are summed up again only when the regions are others, or other stores are lost. */
+/** Caches sums over all regions until the regions or the set of lost stores change. */
 export class RegionSums {
   #sizes: { readonly of: Regions; readonly bytes: ReadonlyMap<number, number> } | undefined;
   #tally: { readonly of: Regions; readonly about: string; readonly tally: RegionTally } | undefined;
@@ -19,7 +19,7 @@ export class RegionSums {
     return bytes;
   }
 
-  /** As `tallyRegions` counts. */
+  /** The cached result of `tallyRegions`. */
   tally(regions: Regions, lostStores: ReadonlySet<number>, wantedReplicas: number): RegionTally {
     const about = [wantedReplicas, ...lostStores].join();
     if (this.#tally?.of === regions && this.#tally.about === about) return this.#tally.tally;

@@ -3,11 +3,11 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 /** Regions with something unusual about them. */
 export interface RegionTally {
   readonly regions: number;
-  /** Too few of their replicas answer: nobody can read or write their keys. */
+  /** Regions of which too few replicas answer: their keys can be neither read nor written. */
   readonly withoutMajority: number;
-  /** They have a majority, and a replica on a store that does not answer. */
+  /** Regions that have a majority, and a replica on a store that does not answer. */
   readonly weakened: number;
-  /** They have fewer replicas than they are to have. */
+  /** Regions with fewer replicas than configured. */
   readonly short: number;
   /** Replicas that are behind their leader. */
   readonly laggingReplicas: number;

@@ -10,7 +10,7 @@ interface Slot {
   readonly readDelays: number[];
 }
 
-/** What a slot comes to, in the order of `Traffic`'s columns. */
+/** The figures of one time slot, in the order of `Traffic`'s columns. */
 type Figures = readonly (number | null)[];
 
 /** Puts the samples of all stores together: one point for every interval since the first that a store has told of. */
@@ -18,7 +18,7 @@ export class TrafficSeries {
   readonly #intervalMs: number;
   readonly #keptMs: number;
   readonly #slots = new Map<number, Slot>();
-  /** Of slots to which nothing was added since. */
+  /** The cached figures of slots that have not changed. */
   readonly #figures = new Map<number, Figures>();
 
   constructor({ intervalMs, keptMs }: { readonly intervalMs: number; readonly keptMs: number }) {
@@ -26,7 +26,7 @@ export class TrafficSeries {
     this.#keptMs = keptMs;
   }
 
-  /** Adds what a store tells; each sample once. */
+  /** Adds the samples of a store; each sample must be added only once. */
   add(samples: readonly flotillapb.TrafficSample[]): void {
     for (const sample of samples) {
       const point = Math.floor(sample.atMs / this.#intervalMs);
@@ -40,7 +40,7 @@ export class TrafficSeries {
     }
   }
 
-  /** The traffic until `toMs`. The interval that this is in has not ended, and is left out. */
+  /** The traffic until `toMs`, without the unfinished interval that contains `toMs`. */
   until(toMs: number): Traffic {
     const end = Math.floor(toMs / this.#intervalMs);
     const oldest = Math.floor((toMs - this.#keptMs) / this.#intervalMs) + 1;
@@ -77,7 +77,7 @@ export class TrafficSeries {
   }
 }
 
-/** How many of a sample's requests there were a second. */
+/** Converts a count of a sample into a rate per second. */
 export function perSecond(count: number, { intervalMs }: Pick<flotillapb.TrafficSample, 'intervalMs'>): number {
   return intervalMs === 0 ? 0 : (count * 1_000) / intervalMs;
 }
@@ -86,7 +86,7 @@ function addDelays(sums: number[], delays: readonly number[]): void {
   for (const [bucket, count] of delays.entries()) sums[bucket] = (sums[bucket] ?? 0) + count;
 }
 
-/** Where that fraction of the times ends, as if they were spread evenly within their bucket; `null` when there were none. */
+/** A percentile of a latency histogram, interpolated linearly within its bucket; `null` when the histogram is empty. */
 export function percentileMs(buckets: readonly number[], fraction: number): number | null {
   const rank = fraction * buckets.reduce((sum, count) => sum + count, 0);
   let before = 0;
@@ -101,7 +101,7 @@ export function percentileMs(buckets: readonly number[], fraction: number): numb
   return null;
 }
 
-/** Three digits say all that there is to see. */
+/** Rounds to three significant digits. */
 function rounded(value: number): number {
   return Number(value.toPrecision(3));
 }

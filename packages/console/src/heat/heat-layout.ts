@@ -27,7 +27,7 @@ export class HeatLayout {
   readonly #regions: readonly KeyedRegion[];
   /** The row of each region. */
   readonly #rowOf: Int32Array;
-  /** Minutes share their ranges: each is looked for once. */
+  /** Caches the lookup of each range, since many minutes share the same ranges. */
   readonly #places = new Map<ClusterRange, Place>();
 
   /** @param regions In key order. */
@@ -92,7 +92,7 @@ export class HeatLayout {
   }
 }
 
-/** The place of the first region that is behind something. */
+/** The index of the first region for which `isBehind` holds, by binary search. */
 function search(regions: readonly KeyedRegion[], isBehind: (region: KeyedRegion) => boolean): number {
   let low = 0;
   let high = regions.length;
@@ -104,7 +104,7 @@ function search(regions: readonly KeyedRegion[], isBehind: (region: KeyedRegion)
   return low;
 }
 
-/** Rows as regions from and to: the busiest alone, and their neighbours together. */
+/** Groups regions into rows: each of the busiest gets its own row, and the regions between them share rows. */
 function groupsOf(totals: Float64Array): Place[] {
   if (totals.length <= busyRows + sharedRows) return Array.from(totals, (_, from) => ({ from, to: from + 1 }));
   const busy = Array.from(totals.keys()).filter((place) => (totals[place] ?? 0) > 0);
@@ -120,7 +120,7 @@ function groupsOf(totals: Float64Array): Place[] {
   return groups;
 }
 
-/** All that an eye can tell apart. */
+/** Rounds to two significant digits: colours cannot show more. */
 function twoDigits(value: number): number {
   if (value === 0) return 0;
   const unit = 10 ** (Math.floor(Math.log10(value)) - 1);

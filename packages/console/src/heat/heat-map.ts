@@ -3,28 +3,28 @@ import { heatKeptMs } from '../history/store-history.ts';
 import { HeatLayout, type KeyedRegion } from './heat-layout.ts';
 import type { HeatMinutes } from './heat-memory.ts';
 
-/** The heat map at a moment. What is the same object in a later one has not changed. */
+/** The heat map at one moment. Unchanged parts are the same objects in later pictures. */
 export interface HeatPicture {
   readonly layout: HeatLayout;
   /** A minute each, without gaps. */
   readonly columns: readonly HeatColumn[];
 }
 
-/** What the heat map is made of. */
+/** The source of the heat map's data. */
 export interface HeatSource {
   readonly minutes: HeatMinutes;
   takeChanged(): ReadonlySet<number>;
 }
 
 const minuteMs = 60_000;
-/** A young cluster's map has so many minutes, most of them cold. */
+/** The least number of minutes that a map shows, even for a cluster that is younger. */
 const leastMinutes = 10;
-/** Which regions share a row is decided the more seldom the more there are: with ten thousand once a minute. */
+/** The interval between layouts grows with the number of regions: ten thousand are laid out once a minute. */
 const layoutIntervalPerRegionMs = 6;
 
 interface DrawnColumn {
   readonly column: HeatColumn;
-  /** Of the minute, that had passed. */
+  /** The seconds of the minute that had passed. */
   readonly seconds: number;
 }
 
@@ -77,7 +77,7 @@ export function wholeHeat({ layout, columns }: HeatPicture): Heat {
   };
 }
 
-/** What to tell somebody who has seen the map `before`: the minutes that have changed, or the whole when rows have. */
+/** The event for a viewer who has the map `before`: the changed minutes, or the whole map when its rows have changed. */
 export function heatNews(picture: HeatPicture, before: HeatPicture | undefined): Heat | HeatChange | undefined {
   if (picture.layout !== before?.layout) return wholeHeat(picture);
   const seen = new Set(before.columns);

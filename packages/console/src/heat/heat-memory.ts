@@ -4,17 +4,17 @@ import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import type { ClusterRange } from '../cluster/key-label.ts';
 import { heatKeptMs } from '../history/store-history.ts';
 
-/** What was busy in a minute, by one store: figures stand in the order of their ranges, of which many minutes have the same. */
+/** One store's busy ranges in one minute. The figures are in the order of the ranges, which many minutes share. */
 export interface StoreMinute {
   readonly ranges: readonly ClusterRange[];
   readonly keysWritten: readonly number[];
   readonly keysRead: readonly number[];
 }
 
-/** What stores tell of the minute that began then, by their ids. */
+/** The samples by the start of their minute, then by store id. */
 export type HeatMinutes = ReadonlyMap<number, ReadonlyMap<number, StoreMinute>>;
 
-/** Regions that all stores together tell of a minute; the more stores, the fewer of each. */
+/** The number of regions per minute that is fetched from all stores together. */
 const regionsOfMinute = 1_000;
 const mostOfStore = 200;
 const leastOfStore = 10;
@@ -26,7 +26,7 @@ export class HeatMemory {
   readonly #minutes = new Map<number, Map<number, StoreMinute>>();
   /** The newest minute that each store has told of. */
   readonly #latest = new Map<number, number>();
-  /** By region: most have the same keys for hours. */
+  /** The last key range of each region: most ranges stay the same for hours. */
   readonly #ranges = new Map<number, ClusterRange>();
   #changed = new Set<number>();
 
@@ -34,19 +34,19 @@ export class HeatMemory {
     this.#access = access;
   }
 
-  /** What the stores have told; what one that does not answer has told before stays until it is too old. */
+  /** The fetched samples. Those of a store that does not answer stay until they are too old. */
   get minutes(): HeatMinutes {
     return this.#minutes;
   }
 
-  /** The minutes of which something else is known than at the last call. */
+  /** The minutes whose samples have changed since the last call. */
   takeChanged(): ReadonlySet<number> {
     const changed = this.#changed;
     this.#changed = new Set();
     return changed;
   }
 
-  /** Asks the stores for what is new. */
+  /** Fetches new samples from the stores. */
   async refresh(storeIds: readonly number[], nowMs: number, signal: AbortSignal): Promise<void> {
     const share = Math.floor(regionsOfMinute / Math.max(1, storeIds.length));
     const maxHeatRegions = Math.min(mostOfStore, Math.max(leastOfStore, share));

@@ -26,7 +26,7 @@ export class HeatCounter {
     });
   }
 
-  /** What happened so far in the minute that began at `atMs`; `undefined` when nothing did. */
+  /** The sample so far of the minute that began at `atMs`; `undefined` when there was no traffic. */
   look(atMs: number): flotillapb.HeatSample | undefined {
     const regions = busiest([...this.#regions.values()], this.#maxRegions);
     return regions.length === 0 ? undefined : { atMs, regions };

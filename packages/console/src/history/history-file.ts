@@ -25,7 +25,7 @@ export class HistoryFile {
     this.#logger = logger;
   }
 
-  /** What earlier runs have left, the oldest first. A file that cannot be read counts as empty. */
+  /** Reads the samples of earlier runs, the oldest first. A file that cannot be read counts as empty. */
   async read(): Promise<flotillapb.StoreHistoryResponse[]> {
     const previous = await this.#recordsOf('previous');
     const current = await this.#recordsOf('current');
@@ -33,7 +33,7 @@ export class HistoryFile {
     return [...previous, ...current];
   }
 
-  /** Adds a sample, in the background; a disk that takes none costs the history, and one line in the log. */
+  /** Appends a sample in the background. A failed write loses history and is logged once. */
   append(sample: flotillapb.StoreHistoryResponse): void {
     this.#writing = this.#writing.then(async () => {
       try {

@@ -5,19 +5,19 @@ import { busiest, HeatCounter } from './heat-counter.ts';
 import { HistoryFile } from './history-file.ts';
 import { TrafficCounter } from './traffic-counter.ts';
 
-/** A store as far as its history goes. */
+/** The part of a store that its history reads. */
 export interface RememberedStore {
   metrics(): StoreMetricsSnapshot;
 }
 
-/** What a history needs. */
+/** The options of a {@link StoreHistory}. */
 export interface StoreHistoryOptions {
   readonly runtime: Runtime;
-  /** Where it is kept from one start to the next. */
+  /** The directory in which the history survives restarts. */
   readonly directory: string;
 }
 
-/** From one sample of the traffic to the next. */
+/** The interval between traffic samples. */
 export const trafficIntervalMs = 10_000;
 const minuteMs = 60_000;
 /** How long samples of the traffic are kept. */
@@ -28,8 +28,8 @@ export const heatKeptMs = 120 * minuteMs;
 const maxHeatRegions = 200;
 
 /**
- * What a store has done in the last hours: its traffic every ten seconds, and its busiest regions minute by minute. It goes on while
- * nobody looks, so that whoever comes to look sees what was before; a sample costs some microseconds.
+ * Records a store's last hours: its traffic every ten seconds, and its busiest regions of each minute. Recording goes on without viewers,
+ * so that a new viewer sees the past; a sample costs some microseconds.
  */
 export class StoreHistory {
   readonly #runtime: Runtime;
@@ -67,12 +67,12 @@ export class StoreHistory {
     this.#stopSampling = () => timer.cancel();
   }
 
-  /** Takes note of what a region's leader here reports to the scheduler. */
+  /** Records a heartbeat that a leader on this store sends to the scheduler. */
   noteRegion(report: schedulerpb.RegionHeartbeatRequest): void {
     this.#heatCounter.add(report);
   }
 
-  /** What consoles ask for; the minute that has not ended is among the others. */
+  /** Answers a console's request for samples, the unfinished minute included. */
   read({ sinceMs, maxHeatRegions: most }: flotillapb.StoreHistoryRequest): flotillapb.StoreHistoryResponse {
     const present = most === 0 ? undefined : this.#heatCounter.look(this.#minuteAtMs);
     const minutes = present === undefined ? this.#heat : [...this.#heat, present];

@@ -4,18 +4,18 @@ import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
 /** The figures of a store that its traffic is read from. */
 export type TrafficFigures = Pick<StoreMetricsSnapshot, 'proposeToApply' | 'readLatency'>;
 
-/** Turns a store's figures since it was opened into what it did from one look to the next. */
+/** Turns a store's cumulative counters into the differences between samples. */
 export class TrafficCounter {
   #last: TrafficFigures;
   #lastAtMs: number;
 
-  /** @param atMs Unix time in milliseconds of the first look, as for all others. */
+  /** @param atMs The time of the first reading, as Unix time in milliseconds like all times here. */
   constructor(figures: TrafficFigures, atMs: number) {
     this.#last = figures;
     this.#lastAtMs = atMs;
   }
 
-  /** What was done since the last look. */
+  /** The traffic since the previous sample. */
   next(figures: TrafficFigures, atMs: number): flotillapb.TrafficSample {
     const last = this.#last;
     const intervalMs = Math.max(0, atMs - this.#lastAtMs);

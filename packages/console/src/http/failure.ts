@@ -7,7 +7,7 @@ export interface RequestFailure {
   readonly message: string;
 }
 
-/** Codes of errors that tell of the request, and not of the cluster. */
+/** The HTTP status for error codes that blame the request, and not the cluster. */
 const statusOfCode: Readonly<Record<string, number>> = {
   invalidArgument: 400,
   validation: 400,
@@ -18,7 +18,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   timeout: 504,
 };
 
-/** Says what went wrong with a request, in words that its maker can act on. */
+/** Converts an error into a status and a message that the sender can act on. */
 export function failureOf(error: unknown): RequestFailure {
   if (error instanceof ZodError) {
     const message = error.issues.map((issue) => `${issue.path.join('.') || 'body'}: ${issue.message}`).join('; ');
@@ -31,7 +31,7 @@ export function failureOf(error: unknown): RequestFailure {
   return { statusCode: statusOfCode[String(code)] ?? 503, message: reasonOf(error) };
 }
 
-/** Why something failed, in words that do not take its reader to know how it was asked for. */
+/** The message of an error, worded for a reader who does not know the internal calls. */
 export function reasonOf(error: unknown): string {
   if (isSchedulerError(error, 'unavailable')) return 'the scheduler does not answer';
   return error instanceof Error ? error.message : String(error);

@@ -3,18 +3,18 @@ import { reasonOf } from './failure.ts';
 
 /** Something that pages show live. */
 export interface Topic {
-  /** From one look to the next while somebody watches. */
+  /** The interval between reads while the topic has viewers. */
   readonly intervalMs: () => number;
-  /** What there is to show now. */
+  /** Reads the current value. */
   readonly read: (signal: AbortSignal) => Promise<unknown>;
   /**
-   * What to tell of it to somebody who has seen `before`, or nothing yet; `undefined` when that is all there is. The value itself unless
-   * given.
+   * Builds the event for a viewer who has seen `before` (or nothing yet); `undefined` when there is no news. By default the event is the
+   * value itself.
    */
   readonly tell?: ((value: unknown, before: unknown) => unknown) | undefined;
 }
 
-/** Takes what there is to show; `false` when it cannot take more now, and gets the newest later. */
+/** Receives events. A viewer returns `false` when it cannot take more now, and gets the newest value later. */
 export interface Viewer {
   send(topic: string, json: string): void;
   readonly isBusy: boolean;
@@ -24,11 +24,11 @@ interface Watcher {
   readonly viewer: Viewer;
   seen: unknown;
   json: string;
-  /** Whether the last that was said is why there is nothing new. */
+  /** Whether the viewer's last event was a failure notice. */
   isWarned: boolean;
 }
 
-/** Whoever waits for longer is told that nothing comes. */
+/** Viewers get a failure notice when a read takes longer than this. */
 const patienceMs = 4_000;
 
 /** Reads one topic for all who watch it, and not at all while nobody does. */

@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { LiveFeed } from './live-feed.ts';
 import { pageHeaders } from './page-files.ts';
 
-/** A connection on which nothing is said for longer may be cut by whatever is between. */
+/** The interval of keep-alive comments: proxies may cut a connection that is silent for longer. */
 const signOfLifeMs = 15_000;
 
 /**

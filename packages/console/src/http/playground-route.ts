@@ -4,7 +4,7 @@ import { type PlaygroundOrder, playgroundActions } from '../api/playground.ts';
 
 const playgroundOrder = z.object({ node: z.string().max(100), action: z.enum(playgroundActions) });
 
-/** Adds what kills nodes of a playground, and brings them back. */
+/** Adds the route that kills and restarts the nodes of a playground. */
 export function addPlaygroundRoute(
   api: FastifyInstance,
   playground: { order(order: PlaygroundOrder): Promise<string> },

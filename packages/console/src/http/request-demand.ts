@@ -1,10 +1,10 @@
 import { prefixEnd } from '@flotilla/region';
 import { type Demand, type KeyArea, spanOfKey, spanOfRange } from '@flotilla/security';
 
-/** What a request asks for, as its route has read it. */
+/** The parts of a request that decide which permissions it needs. */
 export interface AskedRequest {
   readonly method: string;
-  /** Without the question. */
+  /** The path without its query string. */
   readonly path: string;
   readonly query: unknown;
   readonly body: unknown;
@@ -14,10 +14,10 @@ const monitor: Demand = { type: 'monitor' };
 const noKey = new Uint8Array(0);
 const seesAll = (area: KeyArea): Demand => ({ type: 'keys', area, access: 'read', start: noKey, end: undefined });
 
-/** What shows the bounds of regions, which are keys of users. */
+/** The topics that show the bounds of regions, which are users' keys. */
 const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
 
-/** What it takes to ask for something of the console, where it is known who asks. */
+/** The permissions that a request needs where senders are authenticated. */
 export function demandsOf({ body, method, path, query }: AskedRequest): readonly Demand[] {
   const topic = /^\/api\/([^/]+)$/.exec(path)?.[1] ?? '';
   const asked = query as Readonly<Record<string, unknown>>;

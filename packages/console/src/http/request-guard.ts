@@ -1,19 +1,19 @@
 import { isIP } from 'node:net';
 
-/** What a request says of where it comes from. */
+/** The headers that show where a request comes from. */
 export interface RequestOrigin {
   readonly method: string;
   readonly host: string | undefined;
   readonly origin: string | undefined;
-  /** What the browser says of the site that asks: `sec-fetch-site`. */
+  /** The browser's `sec-fetch-site` header. */
   readonly site: string | undefined;
   /** The header {@link guardHeader}. */
   readonly mark: string | undefined;
 }
 
 /**
- * Every request that changes something has this header. A page of another site cannot set it without asking first, and is not answered
- * then.
+ * Every request that changes something has this header. A page of another site cannot set it without a CORS preflight, which is never
+ * granted.
  */
 export const guardHeader = 'x-flotilla-console';
 

@@ -7,7 +7,7 @@ import { changeData, dataDelete, dataPut } from '../data/data-change.ts';
 import { readData, readValue } from '../data/data-reader.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
 
-/** What the routes work on. */
+/** The dependencies of the routes. */
 export interface RequestRouteOptions {
   readonly access: () => ClusterAccess;
   /** Whether anything may be changed from here. */
@@ -22,7 +22,7 @@ const dataQuery = z.object({ prefix: z.base64().default(''), after: z.base64().d
 const valueQuery = z.object({ key: z.base64() });
 const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
 
-/** Adds what pages ask once, and what they change. */
+/** Adds the routes for single reads and for changes. */
 export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: RequestRouteOptions): void {
   api.post('/api/settings/preview', async ({ body }) => {
     return previewSetting(await access().operators(), settingChange.parse(body));

@@ -5,11 +5,11 @@ import { regionRow } from './region-row.ts';
 
 /** All regions as the page shows them, in key order. */
 export interface RegionMatrix {
-  /** Each is one above that of the matrix before. */
+  /** Rises by one with each new matrix. */
   readonly version: number;
   readonly rows: readonly RegionRow[];
   readonly stores: readonly number[];
-  /** What has changed since the matrix before. */
+  /** The rows that have changed since the previous matrix. */
   readonly changed: readonly RegionRow[];
 }
 
@@ -18,16 +18,16 @@ interface KnownRow {
   readonly row: RegionRow;
 }
 
-/** Rows that are made in one go: others are served between. */
+/** The number of rows that are built before yielding to the event loop. */
 const rowsAtOnce = 500;
 
-/** Makes one matrix after the other, and of each only what has changed. */
+/** Builds successive matrices, and reuses the rows that have not changed. */
 export class RegionMatrixMaker {
   readonly #letOthers: () => Promise<void>;
   #known = new Map<number, KnownRow>();
   #version = 0;
 
-  /** @param letOthers Resolves once what waits has had its turn. */
+  /** @param letOthers Yields to the event loop. */
   constructor(letOthers: () => Promise<void>) {
     this.#letOthers = letOthers;
   }
@@ -57,7 +57,7 @@ export class RegionMatrixMaker {
   }
 }
 
-/** What has changed since somebody has seen the matrix `before`, all of it if nobody has; `undefined` when nothing has. */
+/** The event for a viewer who has the matrix `before`: the changed rows, all rows for a new viewer, or `undefined` without changes. */
 export function regionNews(matrix: RegionMatrix, before: RegionMatrix | undefined): Regions | undefined {
   const { version, rows, stores } = matrix;
   if (version === before?.version) return undefined;
@@ -71,7 +71,7 @@ export function regionNews(matrix: RegionMatrix, before: RegionMatrix | undefine
   return changed.length === 0 && Object.keys(news).length === 0 ? undefined : { ...news, rows: changed };
 }
 
-/** For somebody who has missed a matrix. */
+/** Finds the changed rows for a viewer who has missed a matrix. */
 function othersThan({ rows: known }: RegionMatrix, rows: readonly RegionRow[]): readonly RegionRow[] {
   const seen = new Set(known);
   return rows.filter((row) => !seen.has(row));

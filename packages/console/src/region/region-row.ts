@@ -2,7 +2,7 @@ import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import type { RegionRow, ReplicaState } from '../api/regions.ts';
 import { labelOfRange } from '../cluster/key-label.ts';
 
-/** A row that was made before, and of what. */
+/** An earlier row and the region that it was built from. */
 export interface FormerRow {
   readonly info: flotillapb.RegionInfo;
   readonly row: RegionRow;

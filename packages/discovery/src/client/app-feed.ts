@@ -5,10 +5,10 @@ import type { Instance } from '../instance.ts';
 import { type DiscoveredInstance, toServiceInfos } from './discovered-instance.ts';
 import type { ZoneSchedule } from './zone-weights.ts';
 
-/** The last good list of one app, and who wants to hear of changes. */
+/** The last good instance list of one app, and its listeners. */
 export class AppFeed implements InstanceFeed {
   readonly name: string;
-  /** The registry refuses nothing that time does not heal. */
+  /** Always 0: all failures of this registry are temporary. */
   readonly refusals = 0;
   /** The timestamp of the list, at the node that it came from. */
   known = 0n;
@@ -21,7 +21,7 @@ export class AppFeed implements InstanceFeed {
   readonly #clock: Clock;
   readonly #listeners = new Set<() => void>();
   #instances: readonly DiscoveredInstance[] | undefined;
-  /** Whether the registry lists nobody any more, so that the list is of those who were there last. */
+  /** Whether the registry lists no instance any more, so that the last non-empty list is kept. */
   #isRetained = false;
   #staleSince: Date | undefined;
 
@@ -60,7 +60,7 @@ export class AppFeed implements InstanceFeed {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Takes a list. An empty one replaces none: better to call who was there last than nobody. */
+  /** Takes a new list. An empty list never replaces the last one: calling instances that may be gone is better than calling none. */
   take(source: readonly Instance[], known: bigint): void {
     const isEmpty = source.length === 0;
     this.#isRetained = isEmpty && this.instances.length > 0;
@@ -74,7 +74,7 @@ export class AppFeed implements InstanceFeed {
     this.#tell();
   }
 
-  /** A node has answered: what is known is current. */
+  /** Marks the list as current, because a node has answered. */
   confirm(): void {
     this.lastFailure = undefined;
     if (this.#staleSince === undefined) return;
@@ -82,7 +82,7 @@ export class AppFeed implements InstanceFeed {
     this.#tell();
   }
 
-  /** No node answers. */
+  /** Marks the list as stale, because no node answers. */
   doubt(failure: unknown): void {
     this.lastFailure = failure;
     this.#staleSince ??= new Date(this.#clock.wallMs());

@@ -8,7 +8,7 @@ import { AppFeed } from './app-feed.ts';
 import type { NodeChoice } from './node-choice.ts';
 import type { ZoneSchedule } from './zone-weights.ts';
 
-/** What the feeds of a client work with. */
+/** The dependencies of {@link AppFeeds}. */
 export interface AppFeedsOptions {
   readonly env: string;
   readonly zone: string;
@@ -18,16 +18,15 @@ export interface AppFeedsOptions {
   readonly runtime: Runtime;
 }
 
-/** Longer than nodes hold a poll. */
+/** The timeout of a poll: longer than nodes hold one. */
 const pollTimeoutMs = 40_000;
-/** After an error, before the next node is asked. */
+/** The pause after an error, before the next node is asked. */
 const pauseMs = 1_000;
 /** A client moves to another node so often, so that load spreads again after a node was away. */
 const stayMs = 1_800_000;
 
 /**
- * Follows all apps that somebody uses, with one poll for all of them. The nodes of the registry are followed as well: who is asked
- * next is known from them.
+ * Follows all apps in use with a single poll. The same poll follows the registry's own nodes, from which the next node to ask is chosen.
  */
 export class AppFeeds implements InstanceFeeds {
   readonly #options: AppFeedsOptions;
@@ -177,7 +176,7 @@ function instancesOf(list: Record<string, unknown>): Instance[] {
   return zones.flatMap((each) => (Array.isArray(each) ? each : []).flatMap((instance) => instanceOf(instance) ?? []));
 }
 
-/** A list with what changed of it: those that came or changed, and those that left. */
+/** Applies a delta to a list: instances that were added or changed, and instances that were removed. */
 function merged(known: readonly Instance[], list: Record<string, unknown>): Instance[] {
   const removed = Array.isArray(list['removed']) ? list['removed'].filter(isObject) : [];
   const changed = instancesOf(list);
@@ -185,7 +184,7 @@ function merged(known: readonly Instance[], list: Record<string, unknown>): Inst
   return [...known.filter(({ zone, hostname }) => !replaced.has(JSON.stringify([zone, hostname]))), ...changed];
 }
 
-/** What an operator's schedule, `{"clients":{"zone1":{"zones":{"zone2":{"weight":1}}}}}`, says to callers in `zone`. */
+/** The zone weights for callers in `zone`, from an operator's schedule: `{"clients":{"zone1":{"zones":{"zone2":{"weight":1}}}}}`. */
 function scheduleOf(scheduler: unknown, zone: string): ZoneSchedule | undefined {
   const clients = memberOf(scheduler, 'clients');
   const zones = memberOf(memberOf(clients, zone), 'zones');

@@ -4,11 +4,11 @@ import { type ReadAnswer, readAnswer } from '../wire/read-answer.ts';
 import { resultCode } from '../wire/result-code.ts';
 import type { NodeChoice } from './node-choice.ts';
 
-/** A question to any node. */
+/** A request that any node can answer. */
 export interface NodeQuestion {
-  /** What follows `/discovery/` in the path, query string included. */
+  /** The path after `/discovery/`, query string included. */
   readonly name: string;
-  /** A form, where something is to be changed. */
+  /** The form-encoded body of a write. */
   readonly body?: string | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;

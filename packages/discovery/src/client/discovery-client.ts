@@ -33,7 +33,7 @@ import { KeptAppInstance, statusOf } from './kept-app-instance.ts';
 import { NodeChoice } from './node-choice.ts';
 import { zoneShares } from './zone-weights.ts';
 
-/** How a process uses the registry. */
+/** The options of {@link createDiscoveryClient}. */
 export interface DiscoveryClientOptions {
   /** Nodes of the registry, `host:port`; the others are learnt from them. */
   readonly nodes: readonly string[];
@@ -42,9 +42,9 @@ export interface DiscoveryClientOptions {
   /** Where this process runs: it is registered there, and prefers instances of that zone. `zone01` unless given. */
   readonly zone?: string | undefined;
   readonly region?: string | undefined;
-  /** The name by which this process polls; by chance unless given. */
+  /** The name by which this process polls; random unless given. */
   readonly hostname?: string | undefined;
-  /** Renewals come so often; 30 s unless given. */
+  /** The interval between renewals; 30 s unless given. */
   readonly renewMs?: number | undefined;
   readonly runtime?: Runtime | undefined;
   readonly network?: PeerNetwork | undefined;
@@ -57,7 +57,7 @@ export interface AppRegistration extends ServiceRegistration {
   readonly version?: string | undefined;
 }
 
-/** The client of the available registry. It has all that `@flotilla/coordination`'s registry means alike, and a choice by zones. */
+/** The client of the available registry: the methods that it shares with `@flotilla/coordination`'s registry, and a choice by zones. */
 export interface DiscoveryClient extends ServiceDirectory {
   register(registration: AppRegistration, options?: RegistryCallOptions): Promise<KeptAppInstance>;
   /**

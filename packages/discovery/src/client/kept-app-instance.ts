@@ -8,7 +8,7 @@ import { askNodes } from './ask-nodes.ts';
 import { type DiscoveredInstance, toServiceInfos } from './discovered-instance.ts';
 import type { NodeChoice } from './node-choice.ts';
 
-/** What a registration works with. */
+/** The dependencies of a {@link KeptAppInstance}. */
 export interface KeptAppInstanceOptions {
   readonly instance: Instance;
   readonly nodes: NodeChoice;
@@ -20,7 +20,7 @@ export interface KeptAppInstanceOptions {
 
 /** Nodes answer writes at once. */
 const callTimeoutMs = 3_000;
-/** After all nodes have failed. */
+/** The pause after all nodes have failed. */
 const pauseMs = 1_000;
 
 /** Keeps an instance registered: renews it, registers it again where it is not known, and changes nodes when one fails. */

@@ -1,8 +1,8 @@
 import type { Random } from '@flotilla/runtime';
 
 /**
- * Which node a client talks to: one of those that the registry itself lists in the client's zone, for as long as it answers. The
- * configured ones come last, for the day on which all that is known is old.
+ * Which node a client talks to: one of those that the registry itself lists in the client's zone, for as long as it answers. The configured
+ * ones come last, as a fallback when all listed nodes are gone.
  */
 export class NodeChoice {
   readonly #configured: readonly string[];
@@ -25,7 +25,7 @@ export class NodeChoice {
     return this.#nodes[this.#index] as string;
   }
 
-  /** The next node's turn, unless somebody else has moved on from `address` already. */
+  /** Moves on to the next node, unless another caller has moved on from `address` already. */
   leave(address: string): void {
     if (address === this.current) this.#index = (this.#index + 1) % this.#nodes.length;
   }

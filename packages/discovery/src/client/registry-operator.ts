@@ -8,7 +8,7 @@ import { resultCode } from '../wire/result-code.ts';
 import { askNodes } from './ask-nodes.ts';
 import { NodeChoice } from './node-choice.ts';
 
-/** What an operator's calls go through. */
+/** The options of a {@link RegistryOperator}. */
 export interface RegistryOperatorOptions {
   /** Nodes of the registry, `host:port`: the first that answers is asked. */
   readonly nodes: readonly string[];
@@ -28,16 +28,16 @@ export interface RegistryNode {
   readonly isLost: boolean | undefined;
 }
 
-/** What an operator changes of an instance. */
+/** An operator's change of an instance. */
 export interface InstanceChange {
   readonly status?: InstanceStatus | undefined;
-  /** Merged into what there is. */
+  /** Merged into the existing metadata. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
 /**
- * Looks at a registry and changes what others have registered. Every method rejects with a `CoordinationError`: `connection` when no
- * node answers, `conflict` when there is no such instance.
+ * Inspects a registry and changes instances that other processes have registered. Every method rejects with a `CoordinationError`:
+ * `connection` when no node answers, `conflict` when there is no such instance.
  */
 export class RegistryOperator {
   readonly #options: RegistryOperatorOptions;
@@ -77,7 +77,7 @@ export class RegistryOperator {
     });
   }
 
-  /** Says what an instance counts as, whatever its process says; undefined takes that back. */
+  /** Overrides the status of an instance, whatever its process reports; undefined removes the override. */
   async override(id: InstanceId, status: InstanceStatus | undefined): Promise<void> {
     await this.#change('override', id, { status: status ?? '' });
   }

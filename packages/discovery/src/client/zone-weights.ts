@@ -1,7 +1,7 @@
 /** How callers of one zone spread their requests: a weight for each zone that they may call. */
 export type ZoneSchedule = Readonly<Record<string, number>>;
 
-/** What a weight is worked out from. */
+/** The fields of an instance that its weight is computed from. */
 export interface WeighedInstance {
   readonly zone: string;
   readonly metadata: Readonly<Record<string, string>>;
@@ -9,7 +9,7 @@ export interface WeighedInstance {
 
 /** Existing clients take this for an instance that names no weight, or none above 0. */
 const standardWeight = 10n;
-/** Shares are exact to so many bits. */
+/** The precision of shares, in bits. */
 const shareBits = 60n;
 
 /**
@@ -33,7 +33,7 @@ export function zoneShares(
   return sharesOf(weights.map((weight, index) => (isNear && instances[index]?.zone !== zone ? 0n : weight)));
 }
 
-/** Undefined when nobody would get anything. */
+/** The calibrated weights; undefined when all of them would be zero. */
 function calibrate(
   instances: readonly WeighedInstance[],
   weights: readonly bigint[],

@@ -21,16 +21,16 @@ import { answerFetch, answerFetchAll, answerNodes } from './reads.ts';
 import { Startup } from './startup.ts';
 import { Writes } from './writes.ts';
 
-/** What a node works with. */
+/** The dependencies of a {@link DiscoveryNode}. */
 export interface DiscoveryNodeOptions {
   readonly config: DiscoveryNodeConfig;
   readonly runtime: Runtime;
   readonly network: PeerNetwork;
-  /** Hears that the node cannot go on. */
+  /** Called when the node fails and cannot continue. */
   readonly onFailure: (cause: unknown) => void;
 }
 
-/** How a node is. */
+/** The status of a node. */
 export interface DiscoveryNodeStatus {
   readonly address: string;
   readonly region: string;
@@ -68,8 +68,8 @@ const farewellMs = 700;
 const client: Origin = { isReplica: false, isFromZone: false };
 
 /**
- * A node of the registry: requests, timers and answers of peers are messages in its mailbox, handled in order. What follows from a
- * batch goes out at its end: answers to polls, and news to peers.
+ * A node of the registry: requests, timers and answers of peers are messages in its mailbox, handled in order. Answers to polls and changes
+ * for peers are sent at the end of each batch.
  */
 export class DiscoveryNode {
   readonly #options: DiscoveryNodeOptions;
@@ -147,9 +147,9 @@ export class DiscoveryNode {
   }
 
   /**
-   * Answers a request as it came over the wire. The returned function gives it up, which matters for polls.
+   * Answers a request as it came over the wire. The returned function abandons the request, which matters for polls.
    *
-   * Paths and methods that there are not have a status of their own; everything else is HTTP 200 with a code, as clients expect.
+   * Unknown paths and wrong methods get their own HTTP status; everything else is HTTP 200 with a code, as clients expect.
    */
   handle(wire: WireRequest, reply: Reply): () => void {
     const method = methodOf(wire.name);
@@ -182,7 +182,7 @@ export class DiscoveryNode {
     };
   }
 
-  /** Takes in how callers are to spread over zones, for all apps of which an operator says so. Pollers are told what is new. */
+  /** Replaces the zone schedules of all apps, and wakes the pollers of apps whose schedule has changed. */
   schedule(schedules: readonly AppSchedule[]): void {
     this.#post({ type: 'schedules', schedules });
   }
@@ -204,12 +204,12 @@ export class DiscoveryNode {
     };
   }
 
-  /** What the node holds now, for whoever shows it. */
+  /** The apps that the node holds now, for display. */
   apps(): Iterable<App> {
     return this.#registry.apps();
   }
 
-  /** Tells the peers that the node leaves, answers who polls, and ends. */
+  /** Tells the peers that the node leaves, answers the held polls, and stops. */
   async close(): Promise<void> {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
@@ -393,7 +393,7 @@ export class DiscoveryNode {
     for (const stranger of this.#peers.strangers()) this.#introduce(stranger);
   }
 
-  /** Makes the node known to a peer that does not list it. What else there is to tell follows once the peer is listed here. */
+  /** Registers this node with a peer that does not list it. Other changes follow once the peer is listed here. */
   #introduce({ address, marks }: Stranger): void {
     const own = this.#registry.find(this.#ownId);
     if (own === undefined) return;

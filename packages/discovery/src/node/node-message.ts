@@ -18,7 +18,7 @@ export interface PendingRequest {
 /** Everything that a node reacts to. */
 export type NodeMessage =
   | { readonly type: 'request'; readonly pending: PendingRequest }
-  /** Whoever asked is gone. */
+  /** The sender of a request has disconnected. */
   | { readonly type: 'abandoned'; readonly pending: PendingRequest }
   /** All that a peer holds, read at the start. */
   | { readonly type: 'copied'; readonly instances: readonly Instance[]; readonly wallMs: number | undefined }
@@ -28,7 +28,7 @@ export type NodeMessage =
   | { readonly type: 'cancelled'; readonly id: InstanceId; readonly cancelledAt: bigint }
   /** The peers were read as far as they answered: the node registers itself. */
   | { readonly type: 'synced' }
-  /** All that operators say of how callers are to spread over zones. */
+  /** The zone schedules of all apps. */
   | { readonly type: 'schedules'; readonly schedules: readonly AppSchedule[] }
   | { readonly type: 'openReads' }
   | { readonly type: 'renewOwn' }
@@ -36,5 +36,5 @@ export type NodeMessage =
   | { readonly type: 'recount' }
   | { readonly type: 'probe' }
   | { readonly type: 'endPolls' }
-  /** The node leaves: it cancels itself and answers who polls. */
+  /** The node leaves: it cancels its own instance and answers the held polls. */
   | { readonly type: 'leave' };

@@ -7,13 +7,13 @@ import type { PolledApp, PollRequest } from '../wire/discovery-request.ts';
 import { resultCode } from '../wire/result-code.ts';
 import type { PendingRequest } from './node-message.ts';
 
-/** What the poll desk works with. */
+/** The dependencies of a {@link PollDesk}. */
 export interface PollDeskOptions {
   readonly registry: Registry;
   readonly board: PollBoard<PendingRequest>;
   readonly runtime: Runtime;
   readonly holdMs: number;
-  /** Hears that polls have waited long enough; answers with `endLate`. */
+  /** Called when held polls have timed out; the owner then calls `endLate`. */
   readonly onEnd: () => void;
 }
 

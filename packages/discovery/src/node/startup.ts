@@ -11,20 +11,20 @@ export interface SyncSource {
   readonly isOwnZone: boolean;
 }
 
-/** What the start works with. */
+/** The dependencies of {@link Startup}. */
 export interface StartupOptions {
   readonly sources: readonly SyncSource[];
   readonly network: PeerNetwork;
   readonly runtime: Runtime;
   readonly durations: Durations;
   readonly onCopied: (instances: readonly Instance[], wallMs: number | undefined) => void;
-  /** Hears of a peer that answered only after the first round: it does not know this node yet. */
+  /** Called for a peer that answered only after the first round, and so does not know this node yet. */
   readonly onLateCopy: (address: string, source: SyncSource) => void;
 }
 
 /**
- * Copies what the configured peers hold. Those that do not answer are asked again until they do, else nodes that start in the same
- * second would stay strangers for good.
+ * Copies the instances of the configured peers. Silent peers are asked again until they answer; otherwise nodes that start in the same
+ * second would never find each other.
  */
 export class Startup {
   readonly #options: StartupOptions;

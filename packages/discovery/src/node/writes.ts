@@ -22,7 +22,7 @@ interface Outcome {
 const done: Outcome = { code: resultCode.done };
 const notFound: Outcome = { code: resultCode.notFound };
 
-/** Changes the registry, and notes for the peers what they are to hear of it. */
+/** Applies writes to the registry, and queues them for the peers. */
 export class Writes {
   readonly #registry: Registry;
   readonly #peers: Peers;

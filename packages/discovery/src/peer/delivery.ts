@@ -2,36 +2,36 @@ import { stringify } from 'node:querystring';
 import type { Instance, InstanceId } from '../instance.ts';
 import type { SetRequest } from '../wire/discovery-request.ts';
 
-/** What has become of a delivery so far. */
+/** The progress of a delivery. */
 interface DeliveryState {
   /** Whether an answer is awaited. */
   isSent: boolean;
-  /** How often it was not taken. */
+  /** The number of failed attempts. */
   tries?: number;
   /** When it is to be sent again, by the monotonic clock. */
   dueMs?: number;
 }
 
-/** A change that a peer is to hear of. */
+/** A change to be replicated to a peer. */
 export type Delivery = DeliveryState & { readonly id: InstanceId } & (
     | {
-        /** What is held when it is sent counts, so that a register that waits is never outdated. */
+        /** The instance is read when the delivery is sent, so that a queued register is never outdated. */
         readonly type: 'register' | 'renew';
       }
     | { readonly type: 'cancel'; readonly region: string; readonly cancelledAt: bigint }
-    /** One of the instances that a set has changed; all that still wait of one set go together. */
+    /** One of the instances that a set has changed; all queued deliveries of one set are sent together. */
     | { readonly type: 'set'; readonly request: SetRequest }
   );
 
-/** Who a delivery is for: the own zone's nodes tell nobody further, another zone's node tells its own. */
+/** The replication flags of a delivery: a node of the own zone does not forward it, a node of another zone forwards it within that zone. */
 export interface DeliveryMarks {
   readonly replication: boolean;
   readonly from_zone: true;
 }
 
 /**
- * What is to be sent of an instance when something new happens to it before `waiting` was sent: the newest counts. Whatever is
- * lost by that, the next renewal finds, as it compares versions.
+ * Chooses the delivery to keep when an instance changes again before `waiting` was sent: the newest wins. The next renewal compares
+ * versions, and so repairs anything that this drops.
  */
 export function newestOf(waiting: Delivery | undefined, next: Delivery): Delivery {
   if (waiting === undefined || waiting.isSent || next.type === 'register' || next.type === 'cancel') return next;
@@ -65,18 +65,18 @@ function overrideFields({ override }: Instance) {
   return { override_status: status ?? '', override_timestamp: setAt, own_status: ownStatus };
 }
 
-/** The same of a renewal. */
+/** Parameters of a renew request for a peer, as a form. */
 export function renewForm(instance: Instance, idleMs: number, marks: DeliveryMarks): string {
   const { region, dirtyTimestamp } = instance;
   return stringify({ ...idOf(instance), region, dirty_timestamp: dirtyTimestamp, ...idleField(idleMs), ...marks });
 }
 
-/** The same of a cancel. */
+/** Parameters of a cancel request for a peer, as a form. */
 export function cancelForm(instance: InstanceId & Pick<Instance, 'region'>, cancelledAt: bigint, marks: DeliveryMarks) {
   return stringify({ ...idOf(instance), region: instance.region, latest_timestamp: cancelledAt, ...marks });
 }
 
-/** The same of a set, for those of its instances whose hostnames are given. */
+/** Parameters of a set request for a peer, as a form, limited to the given hostnames. */
 export function setForm(request: SetRequest, hostnames: ReadonlySet<string>, marks: DeliveryMarks): string {
   const { region, env, appid, zone, setAt } = request;
   const changes = request.changes.filter(({ hostname }) => hostnames.has(hostname));
@@ -97,7 +97,7 @@ function idOf({ env, appid, zone, hostname }: InstanceId) {
   return { env, appid, zone, hostname };
 }
 
-/** Silence of less than a second is that of a renewal on its way. */
+/** The field for the time since the last renewal. Less than a second is only transit time, and is left out. */
 function idleField(idleMs: number) {
   return idleMs < 1_000 ? {} : { idle_ms: Math.round(idleMs) };
 }

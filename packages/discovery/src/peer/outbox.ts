@@ -14,7 +14,7 @@ import {
 } from './delivery.ts';
 import type { PeerAnswer, PeerNetwork } from './peer-network.ts';
 
-/** What an outbox works with. */
+/** The dependencies of an {@link Outbox}. */
 export interface OutboxOptions {
   /** The nodes that may take its deliveries: one in the own zone, all of another zone, of which one is told. */
   readonly targets: readonly string[];
@@ -24,19 +24,19 @@ export interface OutboxOptions {
   readonly timers: Timers;
   readonly times: { readonly peerTimeoutMs: number; readonly retryMs: number; readonly maxRetryMs: number };
   readonly find: (id: InstanceId) => InstanceRecord | undefined;
-  /** Hears of an instance that the peer holds in a newer version, and how long ago it was renewed. */
+  /** Called with an instance that the peer holds in a newer version, and the peer's wall clock, which dates its last renewal. */
   readonly onNewer: (instance: Instance, wallMs: number | undefined) => void;
-  /** Hears that the peer knows of a later cancel. */
+  /** Called when the peer knows of a later cancel. */
   readonly onCancelled: (id: InstanceId, cancelledAt: bigint) => void;
-  /** Hears that the target in use began or ceased to answer. */
+  /** Called when the current target becomes reachable or unreachable. */
   readonly onReachable: (address: string, isReachable: boolean) => void;
 }
 
-/** Peers that take no batches get so many requests at once, in order but for different instances, once they keep up. */
+/** The most concurrent requests to a peer that takes no batches. Requests about the same instance stay in order. */
 const maxWindow = 16;
-/** Before a peer has shown how fast it is; one that does not answer a request still gets others. */
+/** The concurrency before a peer's speed is known; above 1, so that one unanswered request does not block the others. */
 const firstWindow = 4;
-/** So many changes make a batch, or as many as have this length together. */
+/** The limits of a batch: the number of changes, and their total length. */
 const maxBatch = 1_000;
 const maxBatchLength = 1_000_000;
 
@@ -47,14 +47,14 @@ interface Parcel {
 }
 
 /**
- * What a peer is still to hear, in order. A change that the peer did not take is sent again until it does; of each instance only
- * the newest change waits, so that a peer that is away for long costs no more than the instances there are.
+ * The ordered queue of changes for a peer. A failed change is retried until the peer takes it. Only the newest change of each instance is
+ * queued, so the number of instances bounds the queue, however long the peer is away.
  */
 export class Outbox {
   #options: OutboxOptions;
   /** By instance key. */
   readonly #waiting = new Map<string, Delivery>();
-  /** Keys of instances that an answer is awaited for: news of one instance overtake each other nowhere. */
+  /** Keys of instances with a request in flight: changes of one instance never overtake each other. */
   readonly #underWay = new Set<string>();
   #target = 0;
   #sent = 0;
@@ -92,7 +92,7 @@ export class Outbox {
     this.#waiting.set(key, newestOf(this.#waiting.get(key), delivery));
   }
 
-  /** Sends what may be sent now. */
+  /** Sends the deliveries that are due, as far as the window allows. */
   flush(): void {
     if (this.#isClosed || this.#isDown) return;
     if (this.#takesBatches) {
@@ -220,8 +220,8 @@ export class Outbox {
   }
 
   /**
-   * What was not taken is sent to the next node of the zone at once, and after a pause when all had their turn. Others go on
-   * meanwhile: the peer may be well, and refuse this one.
+   * Retries failed deliveries: at once with the next node of the zone, and after a pause when all nodes have been tried. Other deliveries
+   * go on meanwhile, since a healthy peer may refuse only this one.
    */
   #failed(address: string, parcels: readonly Parcel[]): void {
     const { clock, targets, times, timers } = this.#options;
@@ -240,7 +240,7 @@ export class Outbox {
     this.flush();
   }
 
-  /** Finds out whether a target is there. When none is, all that waits is kept back, and sent in its order once one answers. */
+  /** Probes the targets. When none answers, all queued changes are held back, and sent in order once a target answers. */
   async #check(): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;

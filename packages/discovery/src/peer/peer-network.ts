@@ -1,6 +1,6 @@
 /** A call to a peer. */
 export interface PeerCall {
-  /** What follows `/discovery/` in the path, query string included; POST if there is a body, GET otherwise. */
+  /** The path after `/discovery/`, query string included; POST if there is a body, GET otherwise. */
   readonly name: string;
   /** A form. */
   readonly body?: string | undefined;
@@ -10,7 +10,7 @@ export interface PeerCall {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a peer answered. */
+/** The answer of a peer. */
 export interface PeerAnswer {
   readonly status: number;
   readonly text: string;
@@ -20,7 +20,7 @@ export interface PeerAnswer {
   readonly wallMs: number | undefined;
 }
 
-/** The way to other nodes. */
+/** The transport to other nodes. */
 export interface PeerNetwork {
   /** Rejects when the peer gives no answer. */
   call(address: string, call: PeerCall): Promise<PeerAnswer>;

@@ -8,7 +8,7 @@ import type { Delivery, DeliveryMarks } from './delivery.ts';
 import { Outbox, type OutboxOptions } from './outbox.ts';
 import type { PeerNetwork } from './peer-network.ts';
 
-/** What a node knows of its place among the others. */
+/** The identity of a node and its configured peers. */
 export interface PeersOptions {
   readonly address: string;
   readonly env: string;
@@ -23,20 +23,20 @@ export interface PeersOptions {
   readonly onCancelled: OutboxOptions['onCancelled'];
 }
 
-/** A configured node that is not listed, and how to tell it something. */
+/** A configured node that is not listed, and the replication flags for requests to it. */
 export interface Stranger {
   readonly address: string;
   readonly marks: DeliveryMarks;
 }
 
-/** What nodes of the own zone hear they keep to themselves. */
+/** The flags for nodes of the own zone, which do not forward a change. */
 export const nearMarks: DeliveryMarks = Object.freeze({ replication: true, from_zone: true });
-/** What a node of another zone hears it tells its own zone. */
+/** The flags for a node of another zone, which forwards a change within its zone. */
 export const farMarks: DeliveryMarks = Object.freeze({ replication: false, from_zone: true });
 
 /** A peer as people see it. */
 export interface PeerStatus extends ListedNode {
-  /** Changes that it is still to hear. */
+  /** The number of changes queued for the peer. */
   readonly waiting: number;
 }
 
@@ -79,7 +79,7 @@ export class Peers {
     return [...near, ...far].map((peer) => ({ ...peer, isLost: this.#lost.has(peer.address) }));
   }
 
-  /** Notes a change for everybody who is to hear of it from here. */
+  /** Queues a change for all peers that this node has to forward it to. */
   tell(delivery: Delivery, { isReplica, isFromZone }: Origin): void {
     if (isReplica) return;
     for (const outbox of this.#near.values()) outbox.push({ ...delivery });
@@ -87,14 +87,14 @@ export class Peers {
     for (const outbox of this.#far.values()) outbox.push({ ...delivery });
   }
 
-  /** Sends what was noted. */
+  /** Sends the queued changes. */
   flush(): void {
     for (const outbox of this.#outboxes()) outbox.flush();
   }
 
   /**
-   * Nodes of the configuration that are not listed: they never registered, left, or were cut off for so long that each took the other
-   * for dead. Of another zone that is not listed there is one, another one each time.
+   * Nodes of the configuration that are not listed: they never registered, left, or were cut off for so long that each took the other for
+   * dead. For an unlisted zone, each call returns one of its nodes in turn.
    */
   strangers(): Stranger[] {
     const { address: own, zone: ownZone, nodes, zones } = this.#options;
@@ -109,12 +109,12 @@ export class Peers {
     ];
   }
 
-  /** Asks the nodes of the own zone that were told nothing lately whether they are there. */
+  /** Probes the nodes of the own zone that were sent nothing lately. */
   probe(): void {
     for (const outbox of this.#near.values()) outbox.probe(this.#options.durations.probeMs);
   }
 
-  /** Goes by the nodes that have registered themselves. */
+  /** Rebuilds the peer list from the nodes that have registered themselves. */
   follow(): void {
     const { env, registry, zone: own, runtime } = this.#options;
     const near = new Set<string>();

@@ -18,7 +18,7 @@ export interface Departure {
   readonly leftAt: bigint;
 }
 
-/** So many departures are remembered for pollers that want to hear of changes alone. */
+/** The number of departures that are remembered for delta answers. */
 const maxDepartures = 1_000;
 
 /** Something that polls compare timestamps with: an app, or its instances in one zone. */
@@ -73,12 +73,12 @@ export class App extends Version implements Versioned {
   readonly env: string;
   readonly appid: string;
   readonly zones = new Map<string, AppZone>();
-  /** The latest that left, the oldest first; those up to `forgottenUntil` are not there any more. */
+  /** The latest departures, the oldest first; those up to `forgottenUntil` have been dropped. */
   readonly departures: Departure[] = [];
   forgottenUntil: bigint;
   /** How callers are to spread over its zones, as JSON; undefined while no operator says. */
   schedule: string | undefined;
-  /** Moves with every renewal as well, so that lists can be kept as text while nothing at all has moved. */
+  /** Rises with every change and every renewal, so that the JSON of lists can be cached in between. */
   revision = 0;
 
   constructor(env: string, appid: string, latest: bigint) {

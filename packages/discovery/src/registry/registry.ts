@@ -19,15 +19,15 @@ import { App, AppZone, type InstanceRecord, type Versioned } from './app.ts';
 import { evictionLimit, type GuardVerdict, RenewalGuard } from './renewal-guard.ts';
 import { nanosOf, StampClock, stampAfter } from './stamp-clock.ts';
 
-/** What came of registering. */
+/** The outcome of a registration. */
 export type RegisterOutcome =
   | { readonly type: 'registered'; readonly instance: Instance }
-  /** What is held is newer. */
+  /** The held version is newer. */
   | { readonly type: 'outdated' }
   /** The instance was cancelled after the registration that a peer tells of. */
   | { readonly type: 'cancelled'; readonly cancelledAt: bigint };
 
-/** What came of a renewal. */
+/** The outcome of a renewal. */
 export type RenewOutcome =
   | { readonly type: 'renewed'; readonly instance: Instance }
   /** The sender's version is older than `instance`. */
@@ -35,13 +35,13 @@ export type RenewOutcome =
   /** Not held here, or the sender's version is newer: it should register the instance. */
   | { readonly type: 'unknown'; readonly isHeld: boolean };
 
-/** What came of a cancel; a late one of a peer is void. */
+/** The outcome of a cancel; a peer's outdated cancel is void. */
 export type CancelOutcome =
   | { readonly type: 'cancelled'; readonly region: string; readonly cancelledAt: bigint }
   | { readonly type: 'void' }
   | { readonly type: 'unknown' };
 
-/** What came of a set; `setAt` is the new version of the instances that it changed. */
+/** The outcome of a set; `setAt` is the new version of the instances that it changed. */
 export type SetOutcome =
   | { readonly type: 'set'; readonly setAt: bigint; readonly hostnames: ReadonlySet<string> }
   | { readonly type: 'unknown'; readonly hostname: string };
@@ -53,26 +53,26 @@ export interface CancelMark extends InstanceId {
   readonly seenAtMs: number;
 }
 
-/** What one round of evictions did. */
+/** The result of one round of evictions. */
 export interface EvictionRound extends GuardVerdict {
   readonly evicted: readonly InstanceId[];
   /** Instances that were silent for longer than a lease and stay. */
   readonly retained: number;
 }
 
-/** How long silence is borne. */
+/** How long an instance may be silent before it is evicted. */
 export interface LeaseRules {
   readonly leaseMs: number;
   readonly protectedLeaseMs: number;
   readonly cancelMemoryMs: number;
 }
 
-/** What a registry works with. */
+/** The dependencies of a {@link Registry}. */
 export interface RegistryOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly rules: LeaseRules;
-  /** Hears of each change of an app's list, with the zone that it happened in. */
+  /** Called for each change of an app's list, with the zone that it happened in. */
   readonly onChange: (env: string, appid: string, zone: string) => void;
 }
 
@@ -85,7 +85,7 @@ export class Registry {
   readonly #options: RegistryOptions;
   readonly #stamps: StampClock;
   readonly #apps = new Map<string, App>();
-  /** Operators' words by instance key; they outlive the instances. */
+  /** Status overrides by instance key; they outlive the instances. */
   readonly #overrides = new Map<string, Pick<StatusOverride, 'status' | 'setAt'>>();
   /** How callers are to spread over zones, as JSON, by app key; also of apps that are not there. */
   #schedules: ReadonlyMap<string, string> = new Map();
@@ -115,7 +115,7 @@ export class Registry {
     return this.#apps.get(appKey(env, appid));
   }
 
-  /** What a poll for a zone of an app, or for all of it when the zone is empty, compares timestamps with. */
+  /** The version that a poll compares its timestamp with: that of one zone of an app, or of the whole app when `zone` is empty. */
   versionOf(env: string, appid: string, zone: string): Versioned | undefined {
     const app = this.app(env, appid);
     return zone === '' ? app : app?.zones.get(zone);
@@ -220,7 +220,7 @@ export class Registry {
     return { type: 'set', setAt, hostnames };
   }
 
-  /** Notes an operator's word on an instance, which counts from now on; false when it is not held. */
+  /** Sets or removes the status override of an instance; false when the instance is not held. */
   override(request: OverrideRequest): boolean {
     const held = this.find(request);
     if (held === undefined) return false;
@@ -231,7 +231,7 @@ export class Registry {
     return true;
   }
 
-  /** Takes in all that operators say of how callers are to spread over zones. An app of which that is news has changed. */
+  /** Replaces the zone schedules of all apps. An app whose schedule differs counts as changed. */
   schedule(schedules: readonly AppSchedule[]): void {
     this.#schedules = new Map(
       schedules.map(({ env, appid, clients, remark }) => [appKey(env, appid), JSON.stringify({ clients, remark })]),
@@ -292,7 +292,7 @@ export class Registry {
     return { ...verdict, evicted, retained: late - count };
   }
 
-  /** An instance whose status is its process's, as it counts by what the newest word of an operator says, if there is one. */
+  /** Applies the newest status override, if there is one, to an instance that carries its process's own status. */
   #withOverride<Content extends InstanceId & Pick<Instance, 'status'>>(own: Content, told: StatusOverride | undefined) {
     const key = instanceKey(own);
     let word = this.#overrides.get(key);
@@ -361,7 +361,7 @@ export class Registry {
     this.guard.instanceRenewed();
   }
 
-  /** When a lease began that was last heard of so long ago, unless it was heard of later here. */
+  /** The start of a lease that was renewed `idleMs` ago, or of the held lease if that is later. */
   #leaseFrom(held: InstanceRecord | undefined, idleMs: number): number {
     return Math.max(this.#options.clock.monotonicMs() - idleMs, held?.renewedAtMs ?? Number.NEGATIVE_INFINITY);
   }
@@ -384,7 +384,7 @@ export class Registry {
   }
 }
 
-/** What stays of a request; the texts are copied, since parts of a text keep the whole request in memory. */
+/** The fields of a request that are stored. Strings are copied, since a substring keeps the whole request in memory. */
 function contentOf(request: RegisterRequest) {
   return {
     env: request.env,

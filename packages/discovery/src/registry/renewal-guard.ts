@@ -1,4 +1,4 @@
-/** What the guard found when a round ended. */
+/** The guard's verdict at the end of a round. */
 export interface GuardVerdict {
   readonly isProtected: boolean;
   /** Renewals of the round that ended. */

@@ -13,14 +13,14 @@ import { batchHeader } from './peer-client.ts';
 import { PlainConnection } from './plain-connection.ts';
 import { writePieces } from './write-pieces.ts';
 
-/** Answers what is no request of the protocol: pages, metrics, health. */
+/** Handles requests outside the protocol: pages, metrics, health. */
 export type OtherRequests = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** What the server works with. */
+/** The options of a {@link DiscoveryServer}. */
 export interface DiscoveryServerOptions {
   readonly host: string;
   readonly port: number;
-  /** With certificates, everything is encrypted, and clients have to show who they are. */
+  /** With certificates, all connections use mutual TLS. */
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'logger'>;
   readonly handleOther: OtherRequests;
 }
@@ -45,14 +45,14 @@ const backlog = 4_096;
 const jsonHeaders = ['content-type', 'application/json; charset=utf-8', batchHeader, '1'];
 
 /**
- * The protocol over HTTP. Requests as clients send them by the thousand are read and answered right on the socket, which costs a
- * fraction of what a general server takes. A connection on which anything else comes is Node's HTTP server's from then on.
+ * The protocol over HTTP. Requests as clients send them by the thousand are read and answered right on the socket, which costs a fraction
+ * of what a general server takes. A connection that carries any other request is handed over to Node's HTTP server for good.
  */
 export class DiscoveryServer {
   readonly #options: DiscoveryServerOptions;
   readonly #server: NetServer;
   readonly #secure: SecureConnections | undefined;
-  /** Why clients that have not shown who they are get nothing but health. */
+  /** The reason for refusing each unauthenticated connection, which gets only the health endpoints. */
   readonly #refusals = new WeakMap<Socket, string>();
   readonly #general: Server;
   readonly #encoder: AnswerEncoder;
@@ -100,7 +100,7 @@ export class DiscoveryServer {
     this.#node = node;
   }
 
-  /** Accepts nobody any more, and resolves when all connections have ended; those that wait for nothing end at once. */
+  /** Stops accepting connections, and resolves when all have ended; idle ones end at once. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#secure?.close();
@@ -109,7 +109,7 @@ export class DiscoveryServer {
     });
   }
 
-  /** Ends what is left. */
+  /** Destroys the remaining connections. */
   closeAllConnections(): void {
     for (const socket of this.#sockets) socket.destroy();
   }

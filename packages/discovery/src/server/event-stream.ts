@@ -5,8 +5,8 @@ import type { PollRequest } from '../wire/discovery-request.ts';
 const headers = { 'content-type': 'text/event-stream; charset=utf-8', 'cache-control': 'no-store' };
 
 /**
- * Sends a poller each answer as an event, on one connection: what `polls` would have answered, without the questions. A poll
- * without news becomes a comment, by which both sides see that the other is there.
+ * Streams the answers of repeated `polls` as server-sent events on one connection. A poll without news becomes a comment, which serves as a
+ * keep-alive.
  */
 export function streamEvents(node: DiscoveryNode, first: PollRequest, response: ServerResponse): void {
   let request = first;

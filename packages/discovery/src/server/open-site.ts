@@ -1,7 +1,7 @@
 import type { OtherRequests } from './discovery-server.ts';
 import type { SiteOptions } from './site.ts';
 
-/** The site of a node; it is loaded when somebody first asks for it, as a node's start is worth more than a page's. */
+/** Loads the site of a node at its first request, so that the node starts faster. */
 export function openSite(options: SiteOptions): OtherRequests {
   let site: Promise<OtherRequests> | undefined;
   return (request, response) => {

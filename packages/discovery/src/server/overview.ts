@@ -2,7 +2,7 @@ import { instanceStatus } from '../instance.ts';
 import type { DiscoveryNode, DiscoveryNodeStatus } from '../node/discovery-node.ts';
 import type { App } from '../registry/app.ts';
 
-/** What the page shows of an app. */
+/** An app as the page lists it. */
 export interface AppSummary {
   readonly env: string;
   readonly appid: string;
@@ -11,7 +11,7 @@ export interface AppSummary {
   readonly zones: readonly string[];
 }
 
-/** What the page shows of an instance. */
+/** An instance as the page lists it. */
 export interface InstanceView {
   readonly zone: string;
   readonly hostname: string;
@@ -23,24 +23,24 @@ export interface InstanceView {
   readonly isOverridden: boolean;
 }
 
-/** What the page shows. */
+/** The data of the page. */
 export interface Overview {
   readonly status: DiscoveryNodeStatus;
-  /** The first of those that were found, by name. */
+  /** The first matching apps, by name. */
   readonly apps: readonly AppSummary[];
   readonly found: number;
   /** The instances of the app that is open, if there is one. */
   readonly open: readonly InstanceView[] | null;
 }
 
-/** What somebody looks at. */
+/** The viewer's search text and opened app. */
 export interface OverviewQuery {
   readonly search: string;
   readonly env: string;
   readonly appid: string;
 }
 
-/** A page of more would be read by nobody. */
+/** The most apps that the page lists. */
 const mostApps = 100;
 const mostInstances = 500;
 

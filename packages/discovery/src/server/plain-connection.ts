@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Answer } from '../wire/answer.ts';
 import { type PlainRequest, readPlainRequest } from './plain-request.ts';
 
-/** What a connection needs of its server. */
+/** The dependencies of a {@link PlainConnection}. */
 export interface PlainConnectionOptions {
   readonly socket: Socket;
   /** Answers a request; the returned function gives it up. */

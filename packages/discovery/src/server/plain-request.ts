@@ -1,7 +1,7 @@
-/** A request that is all there. */
+/** A completely received request. */
 export interface PlainRequest {
   readonly method: string;
-  /** What follows `/discovery/` in the path. */
+  /** The path after `/discovery/`. */
   readonly name: string;
   readonly query: string;
   readonly body: string;
@@ -19,15 +19,15 @@ const headEnd = Buffer.from('\r\n\r\n');
 /** The paths whose answers are short. Everything else is for people, or for peers. */
 const requestLine =
   /^(GET|POST) \/discovery\/(register|renew|cancel|set|override|fetchs?|polls?|nodes)(?:\?([!-~]*))? HTTP\/1\.1\r\n/;
-/** What changes how a request is to be read, and what no well-behaved client sends. */
+/** Headers that change how a request is framed, and characters that no well-behaved client sends. */
 const unusualHead =
   /\r\n(?:transfer-encoding|expect|upgrade|trailer|connection[ \t]*:(?![ \t]*keep-alive[ \t]*\r\n))|\r\n[ \t]|\r(?!\n)|[^\r]\n|\0/i;
 const contentLengths = /\r\ncontent-length[ \t]*:([^\r]*)/gi;
 const hosts = /\r\nhost[ \t]*:/gi;
 
 /**
- * Reads the request that `bytes` begin with, if it is one as the registry's clients send them by the thousand. Whatever is in doubt is
- * `unusual`, so that there is no second opinion about where a request ends.
+ * Reads the request that `bytes` begin with, if it is one as the registry's clients send them by the thousand. Any doubtful request is
+ * `unusual`, so that two parsers never disagree about where a request ends.
  */
 export function readPlainRequest(bytes: Buffer): PlainRead {
   const headLength = bytes.indexOf(headEnd);

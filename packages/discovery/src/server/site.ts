@@ -21,7 +21,7 @@ const pageHeaders = {
   'cache-control': 'no-cache',
 };
 
-/** What a site shows. */
+/** The data sources of the site. */
 export interface SiteOptions {
   /** The node; undefined while it is being made. */
   readonly node: () => DiscoveryNode | undefined;
@@ -29,10 +29,7 @@ export interface SiteOptions {
   readonly logger: Logger;
 }
 
-/**
- * What people and their tools ask a node beside the protocol: a page that shows the registry, `/livez`, `/readyz`, `/metrics`
- * and `/status`.
- */
+/** Creates the endpoints outside the protocol: a page that shows the registry, `/livez`, `/readyz`, `/metrics` and `/status`. */
 export async function createSite(options: SiteOptions): Promise<OtherRequests> {
   const { logger } = options;
   const app = fastify({ logger: false, bodyLimit: 1_024 });

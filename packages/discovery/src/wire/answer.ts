@@ -10,7 +10,7 @@ export interface Answer {
   readonly latest?: ReadonlyMap<string, bigint> | undefined;
 }
 
-/** The names that nodes of one zone go by in `nodes`. */
+/** A node as the answer of `nodes` lists it. */
 export interface ListedNode {
   readonly address: string;
   readonly isLost: boolean;
@@ -73,14 +73,14 @@ export function appText(app: App, zone: string, statuses: number): string {
   return `{"instances":${objectOf(lists)},"latest_timestamp":${app.latest}${scheduleText(app)}}`;
 }
 
-/** Left out where there is none: some clients fail at anything but the shape that they know. */
+/** The `scheduler` field, left out when the app has no schedule: some clients fail on any shape but the one they know. */
 function scheduleText({ schedule }: App): string {
   return schedule === undefined ? '' : `,"scheduler":${schedule}`;
 }
 
 /**
- * What changed of the ready instances of an app since a poller's list: those that came or changed, and those that are to go from it.
- * Undefined when the app does not remember so much.
+ * The delta of an app's ready instances since a poller's list: instances that were added or changed, and instances to remove. Undefined
+ * when the app's departures do not reach back that far.
  */
 export function appDeltaText(app: App, zone: string, since: bigint): string | undefined {
   if (since < app.forgottenUntil || since === 0n) return undefined;

@@ -36,23 +36,23 @@ export interface RenewRequest extends InstanceId, Origin {
 /** An instance leaves. */
 export interface CancelRequest extends InstanceId, Origin {
   readonly type: 'cancel';
-  /** As the sender knows it; empty where it does not say. */
+  /** The region as the sender knows it; empty when not given. */
   readonly region: string;
   /** When it was cancelled; 0 for now. */
   readonly cancelledAt: bigint;
 }
 
-/** What a set changes of one instance. */
+/** The change that a set makes to one instance. */
 export interface SetChange {
   readonly hostname: string;
   readonly status: InstanceStatus | undefined;
   readonly metadata: Metadata | undefined;
 }
 
-/** Somebody else than their processes changes instances of an app in one zone: all of them or none. */
+/** Changes instances of an app in one zone from outside their processes: all of them or none. */
 export interface SetRequest extends Origin {
   readonly type: 'set';
-  /** As the sender knows it; empty where it does not say. */
+  /** The region as the sender knows it; empty when not given. */
   readonly region: string;
   readonly env: string;
   readonly appid: string;
@@ -62,7 +62,7 @@ export interface SetRequest extends Origin {
   readonly setAt: bigint;
 }
 
-/** An operator says what an instance counts as, whatever its process says; or takes that back. */
+/** Sets or removes an operator's override of an instance's status. */
 export interface OverrideRequest extends InstanceId, Origin {
   readonly type: 'override';
   readonly status: InstanceStatus | undefined;
@@ -96,9 +96,9 @@ export interface PollRequest {
   readonly env: string;
   readonly apps: readonly PolledApp[];
   readonly zone: string;
-  /** Who polls. */
+  /** The name of the poller. */
   readonly poller: string;
-  /** Whether the poller can make do with what changed since its list. */
+  /** Whether the poller accepts deltas in place of whole lists. */
   readonly takesDeltas: boolean;
   readonly isSingle: boolean;
 }

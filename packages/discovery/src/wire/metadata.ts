@@ -1,6 +1,6 @@
 import { ParameterError } from './parameters.ts';
 
-/** What an instance says of itself besides its addresses: pairs of text. */
+/** The metadata of an instance: string keys and values. */
 export type Metadata = Readonly<Record<string, string>>;
 
 /** Texts and numbers of JSON. */

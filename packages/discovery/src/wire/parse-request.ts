@@ -14,12 +14,12 @@ import { ParameterError, Parameters } from './parameters.ts';
 /** A request as it came over the wire. */
 export interface WireRequest {
   readonly method: string;
-  /** What follows `/discovery/` in the path. */
+  /** The path after `/discovery/`. */
   readonly name: string;
   /** The query string, without its question mark. */
   readonly query: string;
   readonly body: string;
-  /** Where it came from: tells pollers apart that give no name. */
+  /** The sender's address, which distinguishes pollers that give no name. */
   readonly remote: string;
 }
 
@@ -128,7 +128,7 @@ function parseRegister(parameters: Parameters): RegisterRequest {
   };
 }
 
-/** What a peer knows of an operator's word. */
+/** Parses the status override that a peer sends with an instance. */
 function overrideOf(parameters: Parameters, status: InstanceStatus): StatusOverride | undefined {
   const setAt = parameters.integer('override_timestamp');
   if (setAt <= 0n) return undefined;

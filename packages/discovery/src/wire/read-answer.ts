@@ -14,7 +14,7 @@ export interface ReadAnswer {
  */
 const timestamps = /_timestamp"\s*:\s*(-?\d+)/g;
 
-/** Reads an answer; undefined when it is none. */
+/** Parses an answer; undefined when the text is malformed. */
 export function readAnswer(text: string): ReadAnswer | undefined {
   let parsed: unknown;
   try {
@@ -31,7 +31,7 @@ export function readAnswer(text: string): ReadAnswer | undefined {
   };
 }
 
-/** All instances of an answer to `fetch/all`; what is no instance is left out. */
+/** All instances of an answer to `fetch/all`; malformed entries are left out. */
 export function instancesOfAll(data: unknown): Instance[] {
   if (!isObject(data)) return [];
   return Object.values(data).flatMap((list) =>
@@ -39,7 +39,7 @@ export function instancesOfAll(data: unknown): Instance[] {
   );
 }
 
-/** An instance in an answer; undefined when it lacks what it is known by. */
+/** Parses an instance of an answer; undefined when a field of its identity is missing. */
 export function instanceOf(value: unknown): Instance | undefined {
   if (!isObject(value)) return undefined;
   const { env, appid, zone, hostname, region, version, status } = value;
