@@ -11,9 +11,9 @@ export interface ScopeOptions {
 }
 
 /**
- * How long a call goes on: until it is done, its caller's signal aborts, its time is over, or something that it relies on ends.
- * The signal's reason is the error that the call ends with. To be closed when the call is done, so that nothing stays behind on
- * the signals it listens to.
+ * The lifetime of a call: until it is done, its caller's signal aborts, its time is over, or something that it relies on ends. The signal's
+ * reason is the error that the call ends with. To be closed when the call is done, so that nothing stays behind on the signals it listens
+ * to.
  */
 export class CallScope implements Disposable {
   readonly #controller = new AbortController();

@@ -16,7 +16,7 @@ export function throwIfCancelled(signal: AbortSignal | undefined, action: string
 }
 
 /**
- * What `promise` comes to, or a rejection with `error()` as soon as `signal` aborts; the promise then goes on unheard. Leaves no
+ * Settles like `promise`, or rejects with `error()` as soon as `signal` aborts; the outcome of `promise` is then ignored. Leaves no
  * listener on the signal.
  */
 export async function unlessAborted<T>(

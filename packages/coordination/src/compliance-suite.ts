@@ -8,7 +8,7 @@ import { writeCompliance } from './compliance/write-compliance.ts';
 
 export type { ComplianceCase, ComplianceHarness } from './compliance/compliance-fixture.ts';
 
-/** What every implementation of `CoordinationBackend` is held to, by part. Independent of any test runner. */
+/** The cases that every implementation of `CoordinationBackend` has to pass, by topic. Independent of any test runner. */
 export const coordinationCompliance: Readonly<Record<string, readonly ComplianceCase[]>> = {
   reads: rangeCompliance,
   writes: writeCompliance,

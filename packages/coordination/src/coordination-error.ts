@@ -1,16 +1,15 @@
 import { BackendError } from './backend/backend-error.ts';
 
 /**
- * How a call of registry, locks or configuration ended that did not succeed. All but `outcomeUnknown` promise that nothing was
- * changed.
+ * The reason why a call of registry, locks or configuration failed. All but `outcomeUnknown` promise that nothing was changed.
  *
- * - `connection`: the backend could not be reached in time, did not let us in, or has no room.
+ * - `connection`: the backend could not be reached in time, refused the credentials, or has no room.
  * - `validation`: the call itself is wrong, or a value is refused; the message names the field.
- * - `conflict`: somebody else was first: another version is stored, or the lock is held.
+ * - `conflict`: another client was first: another version is stored, or the lock is held.
  * - `timeout`: the time was over.
  * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
  * - `cancelled`: the caller's signal aborted.
- * - `closed`: the coordinator, or what the call was made on, was closed.
+ * - `closed`: the coordinator, or the object that the call was made on, was closed.
  */
 export type CoordinationErrorCode =
   | 'connection'
@@ -21,7 +20,7 @@ export type CoordinationErrorCode =
   | 'cancelled'
   | 'closed';
 
-/** A call of registry, locks or configuration that failed; `cause` holds what it failed of. */
+/** A failed call of registry, locks or configuration; `cause` holds the underlying error. */
 export abstract class CoordinationError extends Error {
   abstract readonly code: CoordinationErrorCode;
 
@@ -41,7 +40,7 @@ export class ValidationError extends CoordinationError {
   readonly code = 'validation';
 }
 
-/** What the call relied on is not so: another version is stored, the lock is held, a lease is gone; nothing has changed. */
+/** A precondition of the call does not hold: another version is stored, the lock is held, a lease is gone; nothing has changed. */
 export class ConflictError extends CoordinationError {
   readonly code = 'conflict';
 }
@@ -61,15 +60,15 @@ export class CancelledError extends CoordinationError {
   readonly code = 'cancelled';
 }
 
-/** The coordinator, or what the call was made on, was closed. */
+/** The coordinator, or the object that the call was made on, was closed. */
 export class ClosedError extends CoordinationError {
   readonly code = 'closed';
 }
 
 /**
- * The error to give to callers for one of a backend, with the backend's as `cause`.
+ * Converts a backend's error into the error for callers, with the original as `cause`.
  *
- * @param action What failed, for the message: "reading a value of configuration".
+ * @param action The failed action, for the message: "reading a value of configuration".
  */
 export function coordinationErrorOf(error: BackendError, action: string): CoordinationError {
   const message = `${action}: ${error.message}`;
@@ -105,7 +104,7 @@ export function coordinationErrorOf(error: BackendError, action: string): Coordi
 /**
  * Runs a call of a backend; a `BackendError` becomes a `CoordinationError`, and every other error is left as it is.
  *
- * @param action What is being done, for the message.
+ * @param action The name of the action, for the message.
  */
 export async function withCoordinationErrors<T>(action: string, call: () => Promise<T>): Promise<T> {
   try {

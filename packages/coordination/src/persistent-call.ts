@@ -7,12 +7,11 @@ const firstWaitMs = 50;
 const longestWaitMs = 1_000;
 
 /**
- * Makes a call again and again while no server answers it, until it comes to something or `signal` aborts. For calls that may be
- * carried out twice and come to the same.
+ * Retries a call while no server answers it, until it has a result or `signal` aborts. Only for idempotent calls.
  *
- * @param action What is being done, for the message of an error.
+ * @param action The name of the action, for the message of an error.
  * @throws the signal's reason once it has aborted.
- * @throws {CoordinationError} for what time cannot heal.
+ * @throws {CoordinationError} for a permanent failure.
  */
 export async function callPersistently<T>(
   runtime: Runtime,
@@ -33,7 +32,7 @@ export async function callPersistently<T>(
   }
 }
 
-/** Whether a later try may come to something else, and this one is not known to have done anything. */
+/** Whether a failure is temporary, and the attempt is not known to have had an effect. */
 function isPassing({ code }: BackendError): boolean {
   return code === 'unavailable' || code === 'timeout' || code === 'outcomeUnknown';
 }

@@ -48,7 +48,7 @@ export interface RaftConfig {
   readonly quietStartTicks: number;
   /** Followers drop proposals rather than pass them to the leader. */
   readonly disableProposalForwarding: boolean;
-  /** Lets a leader append changes of membership that do not fit the present one. For those who check elsewhere. */
+  /** Lets a leader append changes of membership that do not fit the present one. For callers that validate changes themselves. */
   readonly disableConfChangeValidation: boolean;
   /** A leader that applies its own removal, or its demotion to learner, becomes a follower. */
   readonly stepDownOnRemoval: boolean;

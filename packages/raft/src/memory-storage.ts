@@ -17,11 +17,11 @@ export const emptySnapshot: Snapshot = Object.freeze({
   metadata: Object.freeze({ confState: noConfState, index: 0, term: 0 }),
 });
 
-/** A `RaftStorage` in memory, for tests, examples and benchmarks. What it is given it keeps, and does not copy. */
+/** A `RaftStorage` in memory, for tests, examples and benchmarks. It keeps the objects that it is given without copying them. */
 export class MemoryStorage implements RaftStorage {
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   #snapshot: Snapshot = emptySnapshot;
-  /** Index and term of what precedes the log. */
+  /** Index and term of the entry before the first one in the log. */
   #before: { readonly index: number; readonly term: number } = { index: 0, term: 0 };
   #entries: Entry[] = [];
 
@@ -65,7 +65,7 @@ export class MemoryStorage implements RaftStorage {
     this.#snapshot = snapshot;
   }
 
-  /** Replaces what there is from the first new index on; entries that have been compacted are skipped. */
+  /** Replaces the log from the first new index on; entries that have been compacted are skipped. */
   append(entries: readonly Entry[]): void {
     const fresh = entries.filter((entry) => entry.index > this.#before.index);
     if (fresh.length === 0) return;

@@ -1,10 +1,10 @@
 import type { Message } from './message.ts';
 
 /**
- * Whether a message says something that its type can mean: entries of an append follow each other and what precedes them,
- * with terms that do not fall; a snapshot message has a snapshot.
+ * Whether a message is well formed for its type: entries of an append follow each other and what precedes them, with terms that do not
+ * fall; a snapshot message has a snapshot.
  *
- * A peer that keeps to the protocol sends nothing else. What it does not keep to must not get into the log.
+ * A peer that keeps to the protocol sends nothing else. A malformed message must not get into the log.
  */
 export function isWellFormed(message: Message): boolean {
   switch (message.type) {
@@ -20,13 +20,12 @@ export function isWellFormed(message: Message): boolean {
 /** No node enters a term above this. Terms travel as safe integers, and a node that could reach none higher could never campaign again. */
 const highestTerm = 2 ** 52;
 
-/** Terms between two members of a group: an election in every millisecond makes so many in seven weeks. */
+/** The largest plausible difference of terms within a group: an election in every millisecond takes seven weeks to reach it. */
 const widestTermGap = 2 ** 32;
 
 /**
- * Whether elections can have brought a peer to the term that a message names, as a node in `ownTerm` sees it. One message of a
- * higher term draws a whole group there, so that nobody may be believed who names an impossible one. A node that knows no term
- * yet has nothing to compare with.
+ * Whether elections can have brought a peer to the term that a message names, as a node in `ownTerm` sees it. One message of a higher term
+ * draws a whole group there, so that an impossible term must be refused. A node that knows no term yet has nothing to compare with.
  */
 export function isTermPlausible({ term }: Message, ownTerm: number): boolean {
   return term <= highestTerm && (ownTerm === 0 || term - ownTerm <= widestTermGap);

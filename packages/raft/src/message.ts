@@ -1,4 +1,4 @@
-/** What an entry carries. */
+/** The kind of an entry's payload. */
 export type EntryType = 'normal' | 'confChange' | 'confChangeV2';
 
 /** One slot of the replicated log. Immutable once made; its `data` is never written to. */
@@ -9,7 +9,7 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must survive a crash beside the log. All zero at first. */
+/** The state that must survive a crash beside the log. All zero at first. */
 export interface HardState {
   readonly term: number;
   /** The candidate voted for in `term`; 0 is none. */
@@ -28,7 +28,7 @@ export interface ConfState {
   readonly autoLeave: boolean;
 }
 
-/** What a snapshot replaces: the log up to `index`, under the configuration it ended with. */
+/** Describes the part of the log that a snapshot replaces: up to `index`, under the configuration it ended with. */
 export interface SnapshotMetadata {
   readonly confState: ConfState;
   readonly index: number;

@@ -18,7 +18,7 @@ import { type BasicStatus, basicStatusOf, type Status, statusOf } from './status
 import type { RaftStorage } from './storage.ts';
 import { membershipOf } from './tracker/membership.ts';
 
-/** What became of a snapshot that a leader sent. */
+/** The outcome of a snapshot that a leader sent. */
 export type SnapshotStatus = 'finished' | 'failed';
 
 /**
@@ -32,10 +32,10 @@ export class RawNode {
   readonly #ready: ReadyBuilder;
 
   /**
-   * Starts as a follower from what storage has.
+   * Starts as a follower from the stored state.
    *
    * @throws {RaftConfigError} when the configuration cannot be used.
-   * @throws {InvariantError} when what storage has does not fit together.
+   * @throws {InvariantError} when the stored state is inconsistent.
    */
   constructor(config: Partial<RaftConfig> & { readonly id: number }, storage: RaftStorage, deps: RaftDeps) {
     const raft = new RaftState(resolveRaftConfig(config), storage, deps);
@@ -103,8 +103,8 @@ export class RawNode {
   }
 
   /**
-   * Takes up ticking after a time without. A leader sends heartbeats at once and gives its quorum a whole election timeout to
-   * answer; any other has heard nothing from its leader for `silentTicks`.
+   * Resumes ticking after a pause. A leader sends heartbeats at once and gives its quorum a whole election timeout to answer; any other
+   * node has heard nothing from its leader for `silentTicks`.
    */
   resume(silentTicks: number): void {
     const raft = this.#raft;
@@ -117,7 +117,7 @@ export class RawNode {
     step(this.#raft, draftMessage('MsgHup', this.#raft.id));
   }
 
-  /** Proposes `data`, which becomes the core's: an accepted proposal may still be lost. */
+  /** Proposes `data`, which the core then owns. An accepted proposal may still be lost. */
   propose(data: Uint8Array): ProposeOutcome {
     return this.#propose('normal', data) === 'ok' ? 'accepted' : 'proposalDropped';
   }
@@ -148,7 +148,7 @@ export class RawNode {
     return applyConfChange(this.#raft, change);
   }
 
-  /** Takes in a message from a peer, or from one of this node's storage threads. It becomes the core's. */
+  /** Takes in a message from a peer, or from one of this node's storage threads. The core then owns the message. */
   step(message: Message): StepOutcome {
     if (!isStorageThread(message.from)) {
       if (isLocalType(message.type)) return 'stepLocalMessage';
@@ -191,7 +191,7 @@ export class RawNode {
     for (const message of this.#ready.advance()) step(this.#raft, message);
   }
 
-  /** Asks the leader, this node or another, to hand leadership to `id`. What comes of it shows in the soft state. */
+  /** Asks the leader, this node or another, to hand leadership to `id`. The outcome shows in the soft state. */
   transferLeader(id: number): void {
     const message = draftMessage('MsgTransferLeader', this.#raft.id);
     message.from = id;
@@ -199,11 +199,11 @@ export class RawNode {
   }
 
   /**
-   * Asks for an index at which a linearizable read may be made; `context`, which becomes the core's, comes back with it in
+   * Asks for an index at which a linearizable read may be made; `context`, which the core then owns, comes back with it in
    * `Ready.readStates`. A read that is accepted may still get no answer, when leadership changes or a message is lost.
    *
-   * `isLeaseHeld` is the caller's word that a quorum keeps silent towards other candidates at this moment: a leader then
-   * answers without asking it, unless it knows of a reason not to rely on that.
+   * `isLeaseHeld` is the caller's assurance that a quorum refuses votes to other candidates at this moment: a leader then answers without
+   * asking it, unless it knows of a reason not to rely on that.
    */
   readIndex(context: Uint8Array, isLeaseHeld = false): ReadOutcome {
     const raft = this.#raft;
@@ -235,8 +235,8 @@ export class RawNode {
   }
 
   /**
-   * Whether a quorum's silence towards others, which the caller has timed, proves that nobody else leads: not before this leader's first
-   * commit, not while it hands over or has told somebody to campaign, and not between two configurations.
+   * Whether the lease that the caller has timed proves that no other node leads. It does not before this leader's first commit, during a
+   * transfer or after a member was told to campaign, or in a joint configuration.
    */
   get mayUseLease(): boolean {
     return mayUseLease(this.#raft);
@@ -249,7 +249,7 @@ export class RawNode {
     step(this.#raft, message);
   }
 
-  /** Says what became of the snapshot sent to `id`. Must be called for each: until then nothing else is sent there. */
+  /** Reports the outcome of the snapshot sent to `id`. Must be called for each: until then nothing else is sent there. */
   reportSnapshot(id: number, status: SnapshotStatus): void {
     const message = draftMessage('MsgSnapStatus', this.#raft.id);
     message.from = id;
@@ -258,8 +258,8 @@ export class RawNode {
   }
 
   /**
-   * Follower: forgets the leader, so as to grant votes and pre-votes at once, without campaigning itself any sooner. For
-   * one who knows that the leader is gone. Refused with lease-based reads.
+   * Follower: forgets the leader, so as to grant votes and pre-votes at once, without campaigning itself any sooner. For a caller that
+   * knows that the leader is gone. Refused with lease-based reads.
    */
   forgetLeader(): void {
     step(this.#raft, draftMessage('MsgForgetLeader', this.#raft.id));
@@ -270,7 +270,7 @@ export class RawNode {
     this.#raft.electionTimeout = ticks;
   }
 
-  /** A copy of everything worth seeing. */
+  /** A copy of the node's full status. */
   status(): Status {
     return statusOf(this.#raft);
   }
@@ -288,8 +288,8 @@ export class RawNode {
 }
 
 /**
- * Takes up what storage has. The commit index may have been stored less eagerly than what it speaks of: what a snapshot
- * covers, or has been applied, was committed.
+ * Restores the stored hard state. The stored commit index may lag, so it is raised to cover the snapshot and the applied entries, which
+ * were committed.
  */
 function restoreHardState(raft: RaftState, state: HardState): void {
   const { applied } = raft.config;

@@ -30,9 +30,8 @@ export function leaseMsOf({ electionTicks, maxClockDriftPercent, tickIntervalMs 
 /**
  * A leader's knowledge that nobody else can lead yet, by a clock that counts what a suspended machine slept through.
  *
- * The lease runs from the moment at which a round of heartbeats was sent, not answered: whoever answered it heard it later.
- * It is looked at when a read is served, so that a pause of the process ends it. What else ends it, the core knows:
- * `mayUseLease`.
+ * The lease runs from the moment at which a round of heartbeats was sent, not answered: each voter received the round later. The lease is
+ * checked when a read is served, so that a pause of the process ends it. The core decides when it must end early: see `mayUseLease`.
  *
  * Invariant: no round of `#sent` left before its `atMs`; ascending in both.
  */
@@ -59,7 +58,7 @@ export class ReadLease {
     this.#forgetUntil(nowMs);
   }
 
-  /** Whether a quorum that followed this leader lately keeps silent towards others at `nowMs`. */
+  /** Whether a quorum that followed this leader lately still refuses votes to others at `nowMs`. */
   isHeld(node: RawNode, nowMs: number): boolean {
     if (!node.isLeader) return false;
     this.#followTerm(node);

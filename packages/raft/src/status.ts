@@ -3,7 +3,7 @@ import type { Membership } from './tracker/membership.ts';
 import type { ProgressState } from './tracker/progress.ts';
 import type { ProgressTracker } from './tracker/progress-tracker.ts';
 
-/** The few numbers that one asks for often. Indexes and terms as in the paper. */
+/** The frequently needed part of a node's status. Indexes and terms as in the paper. */
 export interface BasicStatus {
   readonly id: number;
   readonly term: number;
@@ -18,7 +18,7 @@ export interface BasicStatus {
   readonly transferee: number;
 }
 
-/** What a leader knows of one member. */
+/** A leader's view of one member's progress. */
 export interface ProgressStatus {
   readonly id: number;
   readonly state: ProgressState;
@@ -29,7 +29,7 @@ export interface ProgressStatus {
   /** Index of the snapshot on its way; 0 is none. */
   readonly pendingSnapshot: number;
   readonly recentActive: boolean;
-  /** Ticks since something came from it; at most since this node began to lead, or the member was added. 0 for the node itself. */
+  /** Ticks since the member's last message; at most since this node began to lead, or the member was added. 0 for the node itself. */
   readonly inactiveTicks: number;
   /** Append messages that have not been acknowledged. */
   readonly inflightCount: number;

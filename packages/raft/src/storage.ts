@@ -4,8 +4,8 @@ import type { ConfState, Entry, HardState, Snapshot } from './message.ts';
 export type LogGap = 'compacted' | 'unavailable';
 
 /**
- * What the core reads of its stable state. Every call is synchronous and cheap; the core calls it again rather than
- * remembering the answer.
+ * The core's read access to its stable state. Every call is synchronous and cheap; the core calls it again rather than remembering the
+ * answer.
  */
 export interface RaftStorage {
   /** Read once, when the core is made. */

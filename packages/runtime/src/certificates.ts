@@ -1,6 +1,6 @@
-/** What a process proves its identity with, and what it checks that of others by; texts in PEM form. */
+/** A process's certificate and key, and the authorities by which it verifies others, in PEM form. */
 export interface CertificateSet {
-  /** The certificates of those who may sign; several while one authority takes the place of another. */
+  /** The certificates of the trusted authorities; several while one authority takes the place of another. */
   readonly authorities: Buffer;
   readonly certificate: Buffer;
   readonly key: Buffer;
@@ -10,7 +10,7 @@ export interface CertificateSet {
 export interface CertificatePlace {
   readonly directory: string;
   readonly name: string;
-  /** The token of whoever has logged in with a password, and uses the certificate of somebody else. */
+  /** The token of a user who has logged in with a password over another user's certificate. */
   readonly login?: string | undefined;
 }
 
@@ -22,6 +22,6 @@ export interface Certificates {
   readonly daysLeft: number;
   /** Where another thread of this process reads them. */
   readonly place: CertificatePlace;
-  /** Calls `listener` after each exchange; the answer ends that. */
+  /** Calls `listener` after each exchange; the returned function unsubscribes. */
   follow(listener: (current: CertificateSet) => void): () => void;
 }

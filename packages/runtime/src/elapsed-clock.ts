@@ -4,9 +4,9 @@ import type { Clock } from './clock.ts';
 const toleranceMs = 10;
 
 /**
- * A reading of time that also counts what a suspended machine slept through: the monotonic clock stands still then, and a wall clock
- * that has moved on tells. For decisions that are wrong when too late, such as the end of a leader's lease; a wall clock that is set
- * forward makes them early. Never goes back.
+ * A reading of time that also counts the time in which the machine was suspended: the monotonic clock stands still then, and the wall clock
+ * shows the gap. For decisions that are wrong when too late, such as the end of a leader's lease; a wall clock that is set forward makes
+ * them early. Never goes back.
  */
 export function createElapsedClock(clock: Clock): () => number {
   let monotonicMs = clock.monotonicMs();

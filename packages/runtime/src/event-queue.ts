@@ -10,7 +10,7 @@ interface Event {
 }
 
 /**
- * What a simulated world still has to do: deferred tasks in first-in first-out order, and timers by time.
+ * The pending events of a simulated world: deferred tasks in first-in first-out order, and timers by time.
  *
  * Invariant: two timers due at the same time fire in the order they were armed, so that one seed gives one history.
  */
@@ -26,7 +26,7 @@ export class EventQueue {
     return this.#deferred.length > this.#deferredHead || this.#oneShotCount > 0;
   }
 
-  /** Arms a timer; returns what cancels it. A periodic one does not count for `isBusy`. */
+  /** Arms a timer; returns a function that cancels it. A periodic one does not count for `isBusy`. */
   arm(atMs: number, isPeriodic: boolean, callback: () => void): () => void {
     const event: Event = { atMs, sequence: this.#nextSequence, isPeriodic, isCancelled: false, callback };
     this.#nextSequence += 1;

@@ -1,4 +1,4 @@
-/** A source of chance. Every twin made from one seed draws the same numbers in the same order. */
+/** A source of random numbers. All sources made from one seed draw the same numbers in the same order. */
 export interface Random {
   /** A whole number, `minimum` ≤ n < `end`; both and their difference safe integers, `end` > `minimum`. */
   integer(minimum: number, end: number): number;

@@ -4,12 +4,12 @@ import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
 import type { Timers } from './timers.ts';
 
-/** The world as a package sees it: passed through constructors, never reached for. */
+/** The clock, timers, random numbers and logger of a package: passed through constructors, never taken from globals. */
 export interface Runtime {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** With them every connection of the cluster is encrypted, and both ends show who they are; without, none is. */
+  /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */
   readonly certificates?: Certificates | undefined;
 }

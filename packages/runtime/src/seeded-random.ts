@@ -5,10 +5,10 @@ import { assert } from './assert.ts';
 import type { Random } from './random.ts';
 
 /**
- * A source of chance determined by `seed`, a safe integer.
+ * A source of random numbers determined by `seed`, a safe integer.
  *
- * The seed is hashed before use: the first number that xoroshiro128+ draws is its seed almost unchanged, and peers with
- * neighbouring seeds would draw neighbouring election timeouts.
+ * The seed is hashed before use: the first number that xoroshiro128+ draws is its seed almost unchanged, and peers with neighbouring seeds
+ * would draw neighbouring election timeouts.
  */
 export function createSeededRandom(seed: number): Random {
   assert(Number.isSafeInteger(seed), 'a seed must be a safe integer', { seed });

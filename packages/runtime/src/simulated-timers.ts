@@ -13,7 +13,7 @@ export class SimulatedTimers implements Timers {
   readonly #queue: EventQueue;
   readonly #now: () => number;
   #isHalted = false;
-  /** What fell due in a pause; `undefined` while the node runs. */
+  /** The callbacks that fell due in a pause; `undefined` while the node runs. */
   #held: (() => void)[] | undefined;
 
   /** `now` reads the virtual time in milliseconds. */

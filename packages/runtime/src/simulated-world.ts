@@ -34,7 +34,7 @@ const eventsPerImmediate = 1_024;
 export class SimulatedWorld {
   /** The seed that replays this world. */
   readonly seed: number;
-  /** Chance that belongs to the world itself: faults, delays, the order of things. */
+  /** The world's own random numbers, for faults, delays and the order of events. */
   readonly random: Random;
   readonly #queue = new EventQueue();
   #nowMs = 0;
@@ -50,7 +50,7 @@ export class SimulatedWorld {
     return this.#nowMs;
   }
 
-  /** A runtime for the node called `label`: its own wall clock and source of chance, the world's time. */
+  /** A runtime for the node called `label`: its own wall clock and random numbers, the world's time. */
   createRuntime(label: string, logger: Logger = silentLogger): SimulatedRuntime {
     const now = (): number => this.#nowMs;
     const timers = new SimulatedTimers(this.#queue, now);
@@ -132,7 +132,7 @@ function settleByTick(): Promise<void> {
   });
 }
 
-/** The same, for a caller that may be anything, and letting the process see its timers and signals. */
+/** Like `settleByTick`, but works from any caller, and lets the process handle its timers and signals. */
 function settleByImmediate(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);

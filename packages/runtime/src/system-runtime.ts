@@ -6,16 +6,16 @@ import type { Runtime } from './runtime.ts';
 import { createSeededRandom } from './seeded-random.ts';
 import { createSystemTimers } from './system-timers.ts';
 
-/** What the runtime of a process needs. */
+/** The options of {@link createSystemRuntime}. */
 export interface SystemRuntimeOptions {
   readonly logger: Logger;
-  /** The seed of all chance in this process, a safe integer; by default drawn from the system. */
+  /** The seed of all random numbers in this process, a safe integer; by default drawn from the system. */
   readonly seed?: number;
   /** When true, a pending timer alone does not keep the process alive; false by default. */
   readonly unref?: boolean;
 }
 
-/** The runtime of this process: its clock, timers and logger, and chance from one seed. */
+/** The runtime of this process: its clock, timers and logger, and random numbers from one seed. */
 export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
   return {
     clock: systemClock,
@@ -25,7 +25,9 @@ export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
   };
 }
 
-/** Chance from a seed of the system, which is drawn at the first use: a short command needs none, and need not load `node:crypto`. */
+/**
+ * Random numbers from a seed of the system, which is drawn at the first use: a short command needs none, and need not load `node:crypto`.
+ */
 function systemRandom(): Random {
   let seeded: Random | undefined;
   const random = (): Random => {

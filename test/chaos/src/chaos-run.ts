@@ -20,11 +20,11 @@ const quickly = [
   ...['--region-heartbeat-interval-ms', '500', '--store-heartbeat-interval-ms', '500'],
   ...['--log-gc-interval-ms', '1000', '--log-gc-max-entries', '500', '--split-check-interval-ms', '1000'],
 ];
-/** What a minute adds to the size from which on regions are split: long runs have more data, not many more regions. */
+/** The split size grows by this much for each minute of the run: long runs have more data, not many more regions. */
 const regionBytesPerMinute = 48 * 1024;
 const leastRegionBytes = 64 * 1024;
 const clients = 8;
-/** Operations in a second: what two cores do beside the cluster, and what checkers get through. */
+/** Operations per second: a rate that two cores manage beside the cluster, and that the checkers can judge. */
 const rate = 200;
 const startLimitMs = 120_000;
 /** How long a cluster may take to be whole and writable again after the end of a fault. */
@@ -32,7 +32,7 @@ const recoveryLimitMs = 60_000;
 /** A fault is held for no more than this share of the run. */
 const longestShare = 1 / 10;
 
-/** What went wrong, by whose fault. */
+/** The violations of a run, by the part that is to blame. */
 interface Violations {
   readonly process: string[];
   readonly recovery: string[];

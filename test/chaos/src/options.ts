@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { allFaultKinds, type FaultKind, faultKinds, isFaultKind } from './fault/fault-kind.ts';
 
-/** What a run was asked to be. */
+/** The options of a run. */
 export interface ChaosOptions {
   readonly minutes: number;
   readonly nodes: number;
@@ -16,13 +16,13 @@ export interface ChaosOptions {
   readonly summaryPath: string | undefined;
 }
 
-/** What the command line says, or what is wrong with it. */
+/** The parsed command line, or its errors. */
 export type ParsedOptions =
   | { readonly type: 'run'; readonly options: ChaosOptions }
   | { readonly type: 'help' }
   | { readonly type: 'invalid'; readonly complaints: readonly string[] };
 
-/** What is not on the command line. */
+/** The defaults of options that the command line leaves out. */
 export interface OptionDefaults {
   /** Drawn when none is given. */
   readonly seed: number;
@@ -31,7 +31,7 @@ export interface OptionDefaults {
 
 const kindLines = allFaultKinds.map((kind) => `  ${kind.padEnd(16)} ${faultKinds[kind].what}`).join('\n');
 
-/** What `--help` prints. */
+/** The text of `--help`. */
 export const usage = `usage: npm run chaos -- [option ...]
 
 Runs a scheduler and storage nodes as processes, lets clients write, read and scan, does harm to the processes meanwhile, and

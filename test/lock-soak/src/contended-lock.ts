@@ -18,10 +18,10 @@ export interface ContendedLock {
 }
 
 const name = 'soak';
-/** Between two tries of etcd3's locks, which do not wait. */
+/** The pause between two tries of etcd3's locks, which do not wait. */
 const retryMs = 50;
 
-/** The way to the lock that a task is about. */
+/** Opens the lock that a task names. */
 export async function openContendedLock(task: HolderTask, runtime: Runtime): Promise<ContendedLock> {
   return task.kind === 'etcd3' ? openEtcd3Lock(task, runtime) : openFlotillaLock(task, runtime);
 }

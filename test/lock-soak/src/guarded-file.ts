@@ -17,8 +17,8 @@ interface WrittenLine {
 const lock = 'soak';
 
 /**
- * The file that the lock guards: it holds a number, which each write raises by one. Whoever shows a token is held to the fence;
- * whoever has none is let in, and judged by who acquired the lock last.
+ * The file that the lock guards: it holds a number, which each write raises by one. A use with a token is checked by the fence; a use
+ * without one is admitted, and judged against the latest holder.
  */
 export class GuardedFile {
   readonly #path: string;

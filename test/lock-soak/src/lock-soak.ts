@@ -10,7 +10,7 @@ import { endOf, type LockStore, startLockStore } from './lock-store.ts';
 import type { HolderMessage, LockKind, SoakMessage } from './message.ts';
 import { SoakTally, type SoakVerdict } from './soak-tally.ts';
 
-/** What a run is to be. */
+/** The options of a run. */
 export interface LockSoakOptions {
   readonly kind: LockKind;
   readonly store: LockStore['type'];
@@ -31,7 +31,7 @@ interface Holder {
 /** `dist` also where this file runs from its source. */
 const entry = fileURLToPath(new URL('../dist/holder.js', import.meta.url));
 const goSource = fileURLToPath(new URL('../go-holder/main.go', import.meta.url));
-/** With more of them out nobody might be left to contend. */
+/** The most holders that are paused or dead at once: with more, none might be left to contend. */
 const mostOut = 2;
 
 /** Runs a soak and judges it. @throws when `mixed` is asked for and Go, or the sources of etcd's client, are missing. */

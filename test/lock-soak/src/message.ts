@@ -6,7 +6,7 @@ import type { LockStore } from './lock-store.ts';
  */
 export type LockKind = 'flotilla' | 'etcd3' | 'mixed';
 
-/** What a holder process is told at its start. */
+/** The task that a holder process gets at its start. */
 export interface HolderTask {
   readonly kind: LockKind;
   readonly store: LockStore;
@@ -23,7 +23,7 @@ export type HolderMessage =
   | { readonly type: 'use'; readonly id: number; readonly token: bigint | undefined; readonly base: number | undefined }
   /** A use was refused; whether the holder thought that it held the lock when it heard of that. */
   | { readonly type: 'refused'; readonly believed: boolean }
-  /** It found out, before a use, that the lock is lost. */
+  /** The holder found out, before a use, that the lock is lost. */
   | { readonly type: 'lost' }
   | { readonly type: 'released' }
   | { readonly type: 'failed'; readonly message: string };

@@ -1,9 +1,9 @@
 import type { Clock } from '@flotilla/runtime';
 import type { GuardedFile } from './guarded-file.ts';
 
-/** What a run came to. */
+/** The verdict on a run. */
 export interface SoakVerdict {
-  /** What was not to be; empty when all is well. */
+  /** The violations; empty when the run passed. */
   readonly complaints: readonly string[];
   /** Counts, for people. */
   readonly counts: Readonly<Record<string, number>>;
@@ -12,11 +12,11 @@ export interface SoakVerdict {
 /** How much longer than the ttl the lock may lie idle. */
 const idleGraceMs = 2000;
 
-/** Follows who holds the lock, and counts. */
+/** Tracks the holder of the lock, and counts events. */
 export class SoakTally {
-  /** Who acquired the lock last; 0 for nobody. */
+  /** The holder that acquired the lock last; 0 for none. */
   latest = 0;
-  /** Who holds it, as far as was heard; 0 for nobody. */
+  /** The current holder, as far as reported; 0 for none. */
   holding = 0;
   pauses = 0;
   kills = 0;

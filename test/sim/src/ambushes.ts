@@ -11,20 +11,20 @@ import { Blows, type BlowsOptions, electionMs } from './blows.ts';
 import { type Moment, MomentWatch } from './moment.ts';
 import type { Rivals } from './rivals.ts';
 
-/** A region and who leads it. */
+/** A region and its leader. */
 interface Target {
   readonly regionId: number;
   readonly leader: TestNode;
 }
 
-/** What ambushes act on. */
+/** The dependencies of {@link Ambushes}. */
 export interface AmbushesOptions extends BlowsOptions {
   readonly rivals: Rivals;
   /** Whether nobody is to order changes of members now. */
   readonly areMembersFrozen: () => boolean;
 }
 
-/** Somebody who waits for a moment. */
+/** An ambush that waits for its moment. */
 interface Watcher {
   readonly moment: Moment;
   readonly regionId: number | undefined;
@@ -168,8 +168,8 @@ export class Ambushes {
   }
 
   /**
-   * Divides the members just when a change among them is committed. Orders none while they are frozen: a store whose disk is
-   * damaged is one that the members of then can do without, and fewer of them might not.
+   * Divides the members just when a change among them is committed. Orders none while they are frozen: a store whose disk is damaged is
+   * dispensable for the members at that time, but might not be for fewer.
    */
   async #divide({ regionId }: Target, random: Random): Promise<void> {
     const { areMembersFrozen, cluster } = this.#options;
@@ -188,8 +188,8 @@ export class Ambushes {
   }
 
   /**
-   * Removes one of few members, and lets it lead before that is committed: the leader does not hear that others have the removal,
-   * and crashes. What the next leader tells first to be committed is lost.
+   * Removes one of few members, and lets it lead before that is committed: the leader does not hear that others have the removal, and
+   * crashes. The next leader's first announcement of a commit is lost.
    */
   async #dismiss({ regionId, leader }: Target, random: Random): Promise<void> {
     const { areMembersFrozen, cluster, timeScale } = this.#options;
@@ -231,7 +231,7 @@ export class Ambushes {
     await this.#pass((2 + random.fraction() * 3) * electionMs);
   }
 
-  /** Waits until a message of that kind is sent, and strikes then; whom, or `undefined` when it is never sent. */
+  /** Waits until a message of that kind is sent, and strikes then; returns the victim, or `undefined` when it is never sent. */
   async #awaitMoment(
     moment: Moment,
     regionId: number | undefined,
@@ -263,7 +263,7 @@ export class Ambushes {
     return regionId === undefined || leader === undefined ? undefined : { regionId, leader };
   }
 
-  /** Has a leader hand its region to another member; to whom. */
+  /** Has a leader hand its region to another member; returns that member. */
   #transfer({ regionId, leader }: Target, random: Random): TestNode | undefined {
     const { region, peer } = this.#options.cluster.statusOf(leader, regionId) ?? {};
     const others = region?.peers.filter(({ id }) => id !== peer?.id) ?? [];

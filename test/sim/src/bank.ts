@@ -14,12 +14,12 @@ import { bytesOf, textOf } from './key-space.ts';
 const accounts = ['a0', 'a1', 'a2', 'a3'] as const;
 const firstBalance = 100;
 
-/** What every bank of a simulation begins with. */
+/** The initial balances of every bank of a simulation. */
 export const bank: Bank = { balances: Object.fromEntries(accounts.map((account) => [account, firstBalance])) };
 
 /** One bank: its accounts are neighbouring keys, its owner alone writes them, and everybody may count the money. */
 export interface OpenBank {
-  /** What the keys of its accounts begin with. */
+  /** The prefix of the keys of its accounts. */
   readonly prefix: string;
   readonly balances: Map<string, number>;
   /** Whether the write that opened it has been acknowledged. */
@@ -99,7 +99,7 @@ export async function readBank(
   return !isOpen && Object.keys(found).length === 0 ? undefined : found;
 }
 
-/** What a store answers, unless it ends before. */
+/** A store's answer, unless the store ends first. */
 async function whileRunning<T>(node: TestNode, answer: Promise<T>): Promise<T | undefined> {
   const { run } = node;
   const lost = new Promise<undefined>((resolve) => {

@@ -5,7 +5,7 @@ import type { EventTrace } from './event-trace.ts';
 /** Milliseconds of an election timeout, at a pace of 1. */
 export const electionMs = 1_000;
 
-/** What blows are dealt to. */
+/** The dependencies of {@link Blows}. */
 export interface BlowsOptions {
   readonly cluster: TestCluster;
   readonly trace: EventTrace;
@@ -14,7 +14,7 @@ export interface BlowsOptions {
   readonly crashFor: (node: TestNode, ms: number) => Promise<void>;
 }
 
-/** What ambushes do to a store; whoever deals a blow heals the network afterwards. */
+/** The faults that ambushes inflict on a store; the caller heals the network afterwards. */
 export class Blows {
   readonly #options: BlowsOptions;
   /** Crashes whose stores have not started again. */
@@ -24,7 +24,7 @@ export class Blows {
     this.#options = options;
   }
 
-  /** Any of these. */
+  /** Inflicts one of the faults below, at random. */
   hurt(node: TestNode, random: Random): void {
     const dice = random.fraction();
     if (dice < 0.3) this.isolate(node);
@@ -41,7 +41,7 @@ export class Blows {
     cluster.network.partition([[node.storeId], this.#othersOf(node)]);
   }
 
-  /** So late that some of what it sends now arrives. */
+  /** Isolates the store after a delay, so that some of its current messages still arrive. */
   isolateSoon(node: TestNode, random: Random): void {
     const { cluster } = this.#options;
     const { maxDelayMs } = cluster.network.faults;
@@ -63,7 +63,7 @@ export class Blows {
     this.#options.cluster.network.partition([[node.storeId, ...company], rest]);
   }
 
-  /** It crashes at once, and starts again after so long. */
+  /** Crashes the store at once, and restarts it after `ms`. */
   crash(node: TestNode, ms: number): void {
     this.#follow(this.#options.crashFor(node, ms));
   }
@@ -81,7 +81,7 @@ export class Blows {
     this.#crashes.push(crash);
   }
 
-  /** It crashes within an election timeout, and starts again within another. */
+  /** Crashes the store within an election timeout, and restarts it within another. */
   async crashSoon(node: TestNode, random: Random): Promise<void> {
     const { cluster, crashFor, timeScale } = this.#options;
     await cluster.clock.timers.sleep(random.fraction() ** 2 * electionMs * timeScale);

@@ -108,7 +108,7 @@ async function strike(context: FaultContext, node: TestNode, random: Random, end
   if (!isOver()) end();
 }
 
-/** Comes back in the middle of writes, half of the time. */
+/** Half of the time, resolves while writes are in flight. */
 async function beWriting({ cluster, plan, rivals }: FaultContext, random: Random): Promise<void> {
   if (!plan.active.has('rivals') || random.fraction() < 0.5) return;
   void rivals.burst(random, 50);

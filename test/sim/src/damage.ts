@@ -12,10 +12,10 @@ import { cutNode, isDamageError, start } from './crashes.ts';
 import { type Fault, type FaultContext, randomNode } from './fault-context.ts';
 import { pass } from './faulty-cluster.ts';
 
-/** What happens to the disk of a store that is down. */
+/** The kinds of damage to the disk of a store that is down. */
 const downDamages = [damageLog, damageLog, damageState, damageState, loseDatabase] as const;
 
-/** What disks do beside failing: bits flip, files are cut short or gone, whole disks are. */
+/** Damages disks: bits flip, files are truncated or lost, whole disks are lost. */
 export const damage: Fault = async (context, random) => {
   if (random.fraction() < 0.4) {
     rotSnapshot(context, random);

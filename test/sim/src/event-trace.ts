@@ -13,8 +13,8 @@ interface Entry {
 }
 
 /**
- * What happened in a simulation, in order: every message between stores, every operation of a client, every fault. All of it
- * goes into a hash, so that two runs can be compared; the latest of it is kept for people.
+ * The events of a simulation, in order: every message between stores, every operation of a client, every fault. All of it goes into a hash,
+ * so that two runs can be compared; the latest of it is kept for people.
  */
 export class EventTrace {
   readonly #now: () => number;

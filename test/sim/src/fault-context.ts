@@ -6,7 +6,7 @@ import type { FaultyCluster } from './faulty-cluster.ts';
 import type { Losses } from './losses.ts';
 import type { Rivals } from './rivals.ts';
 
-/** What faults act on. */
+/** The cluster and the state that faults act on. */
 export interface FaultContext extends FaultyCluster {
   readonly trace: EventTrace;
   readonly rivals: Rivals;
@@ -15,10 +15,10 @@ export interface FaultContext extends FaultyCluster {
   readonly ambushes: Ambushes;
 }
 
-/** One kind of fault: what it does each time. */
+/** One kind of fault, as a function that injects it once. */
 export type Fault = (context: FaultContext, random: Random) => Promise<void> | void;
 
-/** A running store, which no other fault has in its hands; `undefined` when chance finds none. */
+/** A random running store that no other fault is acting on; `undefined` when the draw finds none. */
 export function randomNode({ cluster, excused }: FaultContext, random: Random): TestNode | undefined {
   const node = cluster.nodes[random.integer(0, cluster.nodes.length)];
   return node?.store === undefined || excused.has(node) ? undefined : node;

@@ -140,7 +140,7 @@ const faults: Partial<Record<Disturbance, Fault>> = {
     runtime.clock.driftWall(random.fraction() < 0.2 ? 9_000_000 : (random.fraction() - 0.5) * 100_000);
   },
 
-  /** With leases within what they allow for, between the slowest and the fastest; without, as wrong as a clock can be. */
+  /** Changes clock rates: within the drift that leases allow if leases are on, and without that limit otherwise. */
   clockDrift(context, random) {
     const node = nodeOrLeader(context, random);
     if (node === undefined) return;

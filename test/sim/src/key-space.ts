@@ -23,12 +23,12 @@ export function linkKey(client: number, chain: number, link: number): string {
   return `${spread(client * 1_000 + chain * 10 + link)}/c/${client}/${chain}/${link}`;
 }
 
-/** What the keys of all accounts of a client's bank begin with. */
+/** The prefix of all accounts of a client's bank. */
 export function bankPrefix(client: number, bank: number): string {
   return `${spread(client * 100 + bank + 50)}/b/${client}/${bank}/`;
 }
 
-/** What the keys of all elements of a set begin with. */
+/** The prefix of all elements of a set. */
 export function setPrefix(set: number): string {
   return `${spread(set)}/s/${set}/`;
 }
@@ -55,8 +55,8 @@ export function elementOf(key: Uint8Array, value: Uint8Array): string {
 }
 
 /**
- * The value stored for an id: the id repeated, many sizes, so that regions grow and none with a part of another passes; for
- * the empty id nothing, which is a value too.
+ * The value stored for an id: the id repeated to varying lengths, so that regions grow and a mix of two values passes for neither. The
+ * empty id gives the empty value.
  */
 export function bytesOf(id: string): Buffer {
   if (id === '') return Buffer.alloc(0);

@@ -210,7 +210,10 @@ async function useOnce(
   }
 }
 
-/** What the scheduler gave out; of each kind, nothing may be at or below what was given out before it was asked for. */
+/**
+ * The highest values that the scheduler has given out. Each new value must be above all of its kind that were given out before it was
+ * requested.
+ */
 class GivenMarks {
   readonly trace: string[] = [];
   latest = { id: 0, timestamp: 0n, safePoint: 0 };

@@ -10,7 +10,7 @@ export const moments = ['campaign', 'birth', 'vote', 'lead', 'commit', 'handover
  */
 export type Moment = (typeof moments)[number];
 
-/** What has been seen of one region. */
+/** The observed state of one region. */
 interface RegionSight {
   /** The highest term in which a leader has shown. */
   term: number;
@@ -26,7 +26,7 @@ const { MessageType, EntryType } = eraftpb;
 export class MomentWatch {
   readonly #regions = new Map<number, RegionSight>();
 
-  /** The moments that a message is; none for most. */
+  /** The moments that a message marks; none for most messages. */
   see({ regionId, message }: raft_serverpb.RaftMessage): readonly Moment[] {
     switch (message?.msgType) {
       case MessageType.MsgRequestVote:

@@ -12,12 +12,12 @@ const kinds = [
   MessageType.MsgPreVote,
   MessageType.MsgTimeoutNow,
 ];
-/** Ids from here on are nobody's. */
+/** No real member has an id this high. */
 const strangerId = 2 ** 40;
 
 /**
- * Somebody who is faulty, or of another cluster, writes to a store: as a stranger anything, in the name of a member what no member
- * can have sent. Nothing of it may take a region away.
+ * Sends a store the messages of a faulty or foreign peer: anything under a stranger's id, and impossible messages under a member's id. None
+ * of them may make a region unavailable.
  */
 export const nonsense: Fault = (context, random) => {
   const node = randomNode(context, random);

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { profiles } from './plan.ts';
 
-/** What `npm run sim` is told. */
+/** The options of `npm run sim`. */
 export interface SimOptions {
   readonly from: number;
   readonly seeds: number;

@@ -32,9 +32,9 @@ export const disturbances = [
 /** One kind of fault or change. */
 export type Disturbance = (typeof disturbances)[number];
 
-/** What profiles hold always; the other kinds are drawn, each with its own chance for each seed. */
+/** The disturbances that each profile always has; the other kinds are drawn, each with its own chance for each seed. */
 export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
-  /** Anything, by chance. */
+  /** A random choice of disturbances. */
   swarm: [],
   /** All at once. */
   storm: disturbances,
@@ -44,9 +44,9 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   regions: ['members', 'transfers', 'splits', 'merges', 'shortLogs', 'rivals'],
   /** Faults at the worst moment. */
   ambush: ['ambushes', 'rivals', 'smallMessages', 'slowDisk'],
-  /** The same where leaders read without asking. */
+  /** Ambushes while leaders serve lease reads. */
   leases: ['ambushes', 'rivals', 'leaseReads', 'transfers'],
-  /** The same while members come and go. */
+  /** Ambushes while members come and go. */
   upheaval: ['ambushes', 'rivals', 'members', 'loss', 'crashes'],
   /** Many transactions, while what they read and lock moves. */
   transactions: ['transfers', 'splits', 'clientLoss'],
@@ -70,7 +70,7 @@ export interface SimulationPlan {
   readonly busyMs: number;
   readonly meanPauseMs: number;
   readonly active: ReadonlySet<Disturbance>;
-  /** Between two faults of one kind, on average. */
+  /** The mean time between two faults of one kind. */
   readonly gapMs: number;
   readonly config: Partial<RaftStoreConfig>;
   readonly syncMs: { readonly min: number; readonly max: number };

@@ -15,18 +15,18 @@ import type { EventTrace } from './event-trace.ts';
 import { bytesOf, rivalKey, textOf } from './key-space.ts';
 import type { Histories } from './sim-client.ts';
 
-/** How often a burst comes by. */
+/** The number of rounds in a burst. */
 const rounds = 3;
 /** How often those that may have lost their leadership are asked. */
 const contestRounds = 4;
-/** Keys that whoever comes to lead is asked for. */
+/** The number of recent keys that each new leader is asked for. */
 const recentKeys = 6;
-/** Regions from which on none is split by rivals. */
+/** Rivals split no region once there are this many. */
 const mostRegions = 6;
 /** Processes from here on are no clients; each operation has one of its own. */
 const firstProcess = 1_000;
 
-/** What rivals act on. */
+/** The dependencies of {@link Rivals}. */
 export interface RivalsOptions {
   readonly cluster: TestCluster;
   readonly histories: Histories;
@@ -37,8 +37,8 @@ export interface RivalsOptions {
 }
 
 /**
- * Clients that ask every store at once, and believe each that holds itself for a region's leader: what two leaders of one
- * region tell, at the same moment, is where they differ. Of the other members they ask reads as well.
+ * Clients that ask every store at once, and believe each store that considers itself a region's leader, so that two simultaneous leaders
+ * show in differing answers. They also send reads to the other members.
  */
 export class Rivals {
   readonly #options: RivalsOptions;
@@ -134,7 +134,7 @@ export class Rivals {
     });
   }
 
-  /** Writes through a new leader; once that is acknowledged, whoever else holds itself for the leader has to know it. */
+  /** Writes through a new leader; once that is acknowledged, any other store that answers as leader has to show the write. */
   async #contest(node: TestNode, regionId: number): Promise<void> {
     const { cluster, timeScale } = this.#options;
     const { region } = cluster.statusOf(node, regionId) ?? {};
@@ -222,7 +222,7 @@ export class Rivals {
   }
 }
 
-/** The regions with a key that a store holds itself for the leader of. */
+/** The regions that contain a key and that a store believes it leads. */
 function ledRegionsOf({ store }: TestNode, key: string): metapb.Region[] {
   return (store?.status() ?? []).flatMap(({ role, region }) =>
     role === flotillapb.RaftRole.Leader && region !== undefined && isWithin(region, key) ? [region] : [],

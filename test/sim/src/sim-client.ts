@@ -32,7 +32,7 @@ export interface Histories {
   readonly banks: HistoryRecorder;
 }
 
-/** What all clients share. */
+/** The state that all clients share. */
 export interface SimClientOptions {
   readonly cluster: TestCluster;
   readonly histories: Histories;
@@ -270,7 +270,7 @@ export class SimClient {
   }
 }
 
-/** What the history calls a chain. */
+/** The name of a chain in the history. */
 function chainName(client: number, chain: number): string {
   return `chain ${client}/${chain}`;
 }

@@ -127,7 +127,7 @@ export class SimulatedMembers {
     return hasArrived && !this.#loses(to, from.address);
   }
 
-  /** What reaches a process that stands still waits there until it goes on. */
+  /** Delivers a message; a paused process gets it when it resumes. */
   #deliver(life: Life, deliver: (member: SchedulerMember) => void): Promise<boolean> {
     const { random } = this.world;
     return new Promise((resolve) => {

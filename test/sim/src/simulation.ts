@@ -47,11 +47,11 @@ export interface SimulationOutcome {
   readonly virtualMs: number;
   readonly operations: number;
   readonly regions: number;
-  /** What was wrong first, with the end of the trace; `undefined` when all held. */
+  /** The first violation, with the end of the trace; `undefined` when all held. */
   readonly failure: { readonly message: string; readonly tail: readonly string[] } | undefined;
-  /** What all clients did and saw, as NDJSON; `undefined` unless it was asked for. */
+  /** The history of all clients, as NDJSON; `undefined` unless it was asked for. */
   readonly history: string | undefined;
-  /** Those of them that are transactions over lists, as Elle reads them. */
+  /** The history of transactions over lists, in Elle's format. */
   readonly elleHistory: string | undefined;
 }
 
@@ -81,7 +81,7 @@ class Simulation {
   readonly #trace: EventTrace;
   readonly #messages = new RaftMessageChecker();
   readonly #histories: Histories;
-  /** What transactions did and saw. */
+  /** The histories of transactions. */
   readonly #transactions: { readonly lists: HistoryRecorder; readonly banks: HistoryRecorder };
   readonly #excused = new Set<TestNode>();
   #clients: SimClient[] = [];
@@ -202,7 +202,7 @@ class Simulation {
     await this.#cluster.run(this.#txnClients[0]?.open() ?? Promise.resolve());
   }
 
-  /** What transactions saw is what snapshot isolation allows, and what dead clients have left can be cleaned up. */
+  /** Checks that transactions saw snapshot isolation, and that the locks of dead clients can be cleaned up. */
   async #judgeTransactions(): Promise<void> {
     const [first] = this.#txnClients;
     if (first === undefined) return;
@@ -261,7 +261,7 @@ class Simulation {
     await transactions.close();
   }
 
-  /** With the rest of the damage comes that which only the comparison of replicas finds. */
+  /** In plans with disk damage, also corrupts a value silently, which only the comparison of replicas finds. */
   async #letValueRot(): Promise<void> {
     if (!this.#plan.active.has('damage')) return;
     const cluster = this.#cluster;

@@ -14,7 +14,7 @@ const firstBalance = 100;
 /** The accounts that transactions move money between. */
 export const transactionalBank = { balances: Object.fromEntries(accounts.map((account) => [account, firstBalance])) };
 
-/** What transactional clients share. */
+/** The state that transactional clients share. */
 export interface TxnClientOptions {
   readonly cluster: TestCluster;
   readonly trace: EventTrace;
@@ -42,7 +42,7 @@ export class TxnClient {
     this.#life = this.#begin();
   }
 
-  /** Puts the money of the bank there. */
+  /** Writes the initial balances of the bank. */
   async open(): Promise<void> {
     await this.#life.client.transaction(async (tx) => {
       for (const account of accounts) tx.put(accountKey(account), String(firstBalance));
@@ -72,7 +72,7 @@ export class TxnClient {
     await this.#play(steps, 'snapshot', { locks: false, pauseMs: 0 });
   }
 
-  /** Ends what dead clients have left; tells whether any lock had to be left alone. */
+  /** Resolves the locks of dead clients; returns the number of locks that had to be left. */
   async cleanUp(): Promise<number> {
     for (let attempt = 1; ; attempt += 1) {
       try {

@@ -3,8 +3,8 @@ import { importsOf } from './imports.ts';
 import type { Rule, Tree, Violation, WorkspacePackage } from './tree.ts';
 
 /**
- * What each package may import of the others, by short name. The table is the architecture: a package reaches only to
- * its left, and `raft` only to the seams and the wire types.
+ * The packages that each package may import, by short name. The table is the architecture: a package reaches only to its left, and `raft`
+ * only to the seams and the wire types.
  */
 export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
@@ -88,7 +88,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** What holds programs: a tool that measures them, and the one package that people install. */
+/** The packages that may import apps: the tool that measures them, and the one package that people install. */
 const hosts: readonly string[] = ['tools/bench', 'packages/flotilla'];
 
 /**

@@ -2,7 +2,7 @@ import type { Rule } from './tree.ts';
 
 const drawers = ['utils', 'util', 'common', 'helpers', 'helper', 'misc', 'types'];
 
-/** Names: files are kebab-case and named after the noun inside, never after a drawer. */
+/** Names: files are kebab-case and named after the noun inside, never by a catch-all such as `utils`. */
 export const namesRule: Rule = {
   name: 'names',
   check: (tree) =>

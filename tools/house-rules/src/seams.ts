@@ -8,8 +8,8 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
 ];
 
 /**
- * Where the seams end and the world begins; the simulated world lets real promises settle between its events, and threads that share a
- * database have to hear of each other's end.
+ * The files that may use real time, randomness and the process directly. Among them, the simulated world lets real promises settle between
+ * its events, and threads that share a database have to notice each other's end.
  */
 const edges = [
   'packages/runtime/src/system-timers.ts',
@@ -19,7 +19,7 @@ const edges = [
   'packages/engine/src/shared-databases.ts',
 ];
 
-/** Seams: packages reach time, chance and the process through what they are given. */
+/** Seams: packages reach time, randomness and the process only through injected dependencies. */
 export const seamsRule: Rule = {
   name: 'seams',
   check: (tree) =>

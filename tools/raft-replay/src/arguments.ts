@@ -1,6 +1,6 @@
 import type { Argument, ScenarioCase } from './scenario.ts';
 
-/** What a command answers instead of doing its work; its text ends the command's output. */
+/** The error of a command; its text ends the command's output. */
 export class CommandError extends Error {
   readonly code = 'scenarioCommand';
 

@@ -11,7 +11,7 @@ import { InteractionNode, type NodeOptions } from './interaction-node.ts';
 import { Output } from './output.ts';
 import { printMessage, printReady } from './print.ts';
 
-/** Whom to deliver to, or whose messages to drop. */
+/** A node whose messages are delivered or dropped. */
 export interface Recipient {
   readonly id: number;
   readonly drop: boolean;

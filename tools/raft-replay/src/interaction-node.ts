@@ -13,10 +13,10 @@ import {
 import { createSeededRandom, silentLogger } from '@flotilla/runtime';
 import { CommandError } from './arguments.ts';
 
-/** What `add-nodes` configures. */
+/** The options that `add-nodes` sets. */
 export type NodeOptions = Omit<RaftConfig, 'id' | 'applied'>;
 
-/** What a write makes durable. */
+/** The data that a write makes durable. */
 export interface StorageWork {
   readonly hardState: HardState | undefined;
   readonly entries: readonly Entry[];

@@ -4,7 +4,7 @@ import type { NodeOptions } from './interaction-node.ts';
 import { quoteText } from './quote.ts';
 import type { ScenarioCase } from './scenario.ts';
 
-/** What `add-nodes` asks for. */
+/** The parsed arguments of `add-nodes`. */
 export interface NodesToAdd {
   readonly count: number;
   readonly options: NodeOptions;

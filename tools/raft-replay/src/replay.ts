@@ -9,7 +9,7 @@ import { parseScenario, type ScenarioCase } from './scenario.ts';
 /** The kinds of scenario files, named by their parent folders. */
 export const scenarioKinds = ['interaction', 'confchange', 'quorum'] as const;
 
-/** What a scenario file is about. */
+/** The kind of a scenario file. */
 export type ScenarioKind = (typeof scenarioKinds)[number];
 
 /** Where a file's output first differed from what it expects. */

@@ -51,7 +51,7 @@ export type ReplayCase = (CommandCase | EncodingCase | SessionCase) & { readonly
 export interface CaseFile {
   readonly path: string;
   readonly cases: readonly ReplayCase[];
-  /** What in it is no case. */
+  /** Descriptions of the entries that are not valid cases. */
   readonly problems: readonly string[];
 }
 

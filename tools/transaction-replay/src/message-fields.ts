@@ -80,7 +80,7 @@ export function printAnswer(name: string, value: unknown): Json | undefined {
   return Object.fromEntries(fields);
 }
 
-/** What a case expects, in the same form. */
+/** The expected answer of a case, in the form of `printAnswer`. */
 export function normaliseAnswer(name: string, value: Json): Json | undefined {
   if (value === null || value === false || value === 0) return name === 'values' ? value : undefined;
   if (Array.isArray(value)) {

@@ -1,6 +1,6 @@
 import { maxTimestamp, timestampOf } from '@flotilla/transaction';
 
-/** A case that does not say what it should. */
+/** A case whose notation is invalid. */
 export class NotationError extends Error {
   constructor(message: string) {
     super(message);

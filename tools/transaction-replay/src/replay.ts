@@ -4,13 +4,13 @@ import { checkEncoding } from './encoding-runner.ts';
 import { NotationError } from './notation.ts';
 import { playSession } from './session-runner.ts';
 
-/** What a case came to. */
+/** The outcome of a case. */
 export type ReplayOutcome =
   | { readonly type: 'passed' }
   | { readonly type: 'failed'; readonly difference: string }
   | { readonly type: 'skipped'; readonly reason: string };
 
-/** What cases may need; all of it is built. */
+/** The features that cases may require; all are implemented. */
 const features: ReadonlySet<string> = new Set([
   'heartBeat',
   'wait',

@@ -13,7 +13,7 @@ import { type Stage, StageGate, type StopMode } from './stage-gate.ts';
 
 /** How long a call may take. */
 const maxCallMs = 15_000;
-/** A call that has not settled by now waits for somebody else's. */
+/** A call that has not settled after this time counts as blocked by another transaction. */
 const waitsAfterMs = 500;
 /** Time enough for a client that is stopped at some point of its commit. */
 const endlessMs = 3_600_000;

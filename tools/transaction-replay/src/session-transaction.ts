@@ -49,7 +49,7 @@ async function end(tx: Transaction<Uint8Array>, verb: 'commit' | 'rollback'): Pr
   return 'ok';
 }
 
-/** Reading has no writes, and a snapshot no end of its own; the session refuses the former, and adds the latter. */
+/** A session over a snapshot: it refuses writes, and adds the end that a snapshot lacks. */
 class ReadOnlySession implements SessionTransaction {
   readonly #view: ReadView<Uint8Array>;
   readonly #giveUp: () => Promise<void>;
@@ -72,7 +72,7 @@ class ReadOnlySession implements SessionTransaction {
   }
 }
 
-/** What the closure of `transaction` is to do next. */
+/** The next step for the closure of `transaction`. */
 interface Turn {
   readonly verb: string;
   readonly args: readonly string[];

@@ -6,14 +6,14 @@ import type { TransactionClientOptions } from '@flotilla/transaction';
 /** A point of a commit: the keys that are prewritten, or committed, by then. */
 export type Stage = 'secondaries' | 'prewritten' | 'primary';
 
-/** What happens to a client at a stage; `dead` also stands for a client that has gone before any. */
+/** The way in which a client is stopped at a stage; `dead` also stands for a client that has gone before any. */
 export type StopMode = 'pause' | 'silent' | 'crash' | 'lost';
 
 type Scheduler = TransactionClientOptions['schedulerClient'];
 
 const { TinyKv } = tinykvpb;
 
-/** Stands between a client and the stores, and stops its commit at a stage by what becomes of its messages. */
+/** Stands between a client and the stores, and stops its commit at a stage by holding or dropping its messages. */
 export class StageGate implements StoreChannels {
   readonly #inner: StoreChannels;
   readonly #timers: Timers;

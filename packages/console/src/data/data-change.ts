@@ -15,10 +15,10 @@ export class ChangedMeanwhileError extends Error {
 }
 
 /**
- * Writes a value, or deletes the key when there is none, if it is still what was shown. A write that comes between the look and the
- * change is overwritten: raw keys have no compare-and-set.
+ * Writes a value, or deletes the key when no value is given, provided the key still has the value that was shown. A write between the check
+ * and the change is overwritten: raw keys have no compare-and-set.
  *
- * @throws {ChangedMeanwhileError} when it is not; nothing is written then.
+ * @throws {ChangedMeanwhileError} when the value has changed; nothing is written then.
  */
 export async function changeData(
   client: RawClient,

@@ -28,9 +28,9 @@ export async function readSettings(client: OperatorClient): Promise<Settings> {
 export const settingChange = z.object({ name: z.string().min(1).max(100), value: z.string().max(1_000) });
 
 /**
- * What a change of a setting would move; nothing is changed.
+ * Lists the moves that a change of a setting would cause; nothing is changed.
  *
- * @throws {SchedulerError} with code `invalidArgument` for a value that will not do.
+ * @throws {SchedulerError} with code `invalidArgument` for an invalid value.
  */
 export async function previewSetting(
   client: OperatorClient,

@@ -22,7 +22,7 @@ export const guardHeader = 'x-flotilla-console';
  *
  * - A name in `Host` that is not this machine's could have been pointed here by whoever owns it, and its pages would count as ours.
  *   Addresses cannot be.
- * - What changes something has to come from a page of this very address, or from a program.
+ * - A request that changes something has to come from a page of this very address, or from a program.
  */
 export function refusalOf(request: RequestOrigin, ownNames: readonly string[]): string | undefined {
   const { method, host, origin, site, mark } = request;

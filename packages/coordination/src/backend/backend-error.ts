@@ -1,9 +1,9 @@
 /**
- * How a call of a backend ended that did not succeed. All but `outcomeUnknown` promise that nothing was changed.
+ * The reason why a call of a backend failed. All but `outcomeUnknown` promise that nothing was changed.
  *
  * - `invalidArgument`: the request itself is wrong: an empty key, too many operations, the same key put twice.
  * - `keyNotFound`: `keepValue` or `keepLease` of a key that is not there.
- * - `leaseNotFound`: the lease never was, was revoked, or has expired.
+ * - `leaseNotFound`: the lease never existed, was revoked, or has expired.
  * - `leaseExists`: a grant of an id that is taken.
  * - `compacted`: the revision asked for is compacted; `revision` has the oldest that is left.
  * - `futureRevision`: the revision asked for is yet to come.
@@ -33,7 +33,7 @@ export type BackendErrorCode =
   | 'cancelled'
   | 'closed';
 
-/** A call of a backend that failed; `cause` holds what it failed of. */
+/** A failed call of a backend; `cause` holds the underlying error. */
 export class BackendError extends Error {
   readonly code: BackendErrorCode;
   /** With `compacted`: the oldest revision that can be read. */

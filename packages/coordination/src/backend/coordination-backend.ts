@@ -14,7 +14,7 @@ import type { Watch, WatchRequest } from './watch.ts';
 export interface CallOptions {
   /** Gives the call up; a write that was sent by then rejects with `outcomeUnknown`. */
   readonly signal?: AbortSignal | undefined;
-  /** The whole time of the call, retries included; the backend's own unless given. */
+  /** The timeout of the whole call, retries included; the backend's default unless given. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -34,13 +34,13 @@ export interface LeaseGrant {
   readonly revision: bigint;
 }
 
-/** The rest of a lease. */
+/** The remaining time of a lease, and its keys. */
 export interface LeaseStatus {
   readonly leaseId: bigint;
   readonly grantedTtlMs: number;
   /** Measured when it was answered, so that it is less by now. */
   readonly remainingMs: number;
-  /** The keys that hang on it, when asked for. */
+  /** The keys attached to the lease, when asked for. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -48,13 +48,13 @@ export interface LeaseStatus {
 export type BackendLocation =
   | { readonly type: 'etcd'; readonly options: unknown }
   | { readonly type: 'cluster'; readonly options: unknown }
-  /** Only where it is: a node in the same process, or a simulated world. */
+  /** A backend that no other thread can open: a node in the same process, or a simulated world. */
   | { readonly type: 'here' };
 
 /**
  * A replicated store of keys with one revision per write, as etcd has it: what registry, locks and configuration are made of.
  *
- * Reads and writes are linearizable unless a read says `serializable`. Every method rejects with a `BackendError`. What is not
+ * Reads and writes are linearizable unless a read says `serializable`. Every method rejects with a `BackendError`. A call that is not
  * idempotent is not sent twice: a write whose answer was lost rejects with `outcomeUnknown`.
  */
 export interface CoordinationBackend extends AsyncDisposable {
@@ -67,7 +67,7 @@ export interface CoordinationBackend extends AsyncDisposable {
   delete(request: DeleteRequest, options?: CallOptions): Promise<DeleteResult>;
   transact(request: TransactionRequest, options?: CallOptions): Promise<TransactionResult>;
 
-  /** Forgets what was overwritten or deleted before `revision`; reads and watches of older revisions are `compacted`. */
+  /** Discards the versions that were overwritten or deleted before `revision`; reads and watches of older revisions are `compacted`. */
   compact(revision: bigint, options?: CallOptions): Promise<void>;
 
   grantLease(request: LeaseRequest, options?: CallOptions): Promise<LeaseGrant>;
@@ -87,8 +87,8 @@ export interface CoordinationBackend extends AsyncDisposable {
   /** Resolves when a quorum has answered. */
   ping(options?: CallOptions): Promise<void>;
   /**
-   * Ends watches and connections; what is under way rejects with `closed`, or, being a write that was sent, with
-   * `outcomeUnknown`. Leases are left to expire.
+   * Ends watches and connections; a pending call rejects with `closed`, or, being a write that was sent, with `outcomeUnknown`. Leases are
+   * left to expire.
    */
   close(): Promise<void>;
 }

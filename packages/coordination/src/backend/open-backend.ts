@@ -3,7 +3,7 @@ import type { EtcdLocation } from '../etcd/etcd-options.ts';
 import { BackendError } from './backend-error.ts';
 import type { BackendLocation, CoordinationBackend } from './coordination-backend.ts';
 
-/** Where a cluster was reached, so that it can be reached again. */
+/** The address of a cluster, by which another thread can connect to it. */
 interface ClusterLocation {
   readonly schedulers: readonly string[];
   readonly timeoutMs?: number;
@@ -11,9 +11,9 @@ interface ClusterLocation {
 }
 
 /**
- * Opens a backend again where it is, as on another thread. Only what is needed there is loaded.
+ * Opens a backend from its location, typically on another thread. Only the modules for that kind of backend are loaded.
  *
- * @throws {BackendError} `invalidArgument` for one that is nowhere else, and what the backend itself rejects with.
+ * @throws {BackendError} `invalidArgument` for a location of type `here`, and the backend's own errors.
  */
 export async function openBackend(location: BackendLocation, runtime: Runtime): Promise<CoordinationBackend> {
   switch (location.type) {

@@ -3,8 +3,8 @@ import type { KeyRange, KeyValue } from './key-value.ts';
 /** The target of a watch. */
 export interface WatchRequest extends KeyRange {
   /**
-   * The first revision of interest, of the past too unless compacted; what follows the call unless given. At the compacted revision
-   * itself a backend may say `compacted`: etcd forgets its deletions.
+   * The first revision to deliver, which may lie in the past unless it is compacted; by default the watch delivers changes after the call.
+   * At the compacted revision itself a backend may report `compacted`, because etcd drops that revision's deletions.
    */
   readonly startRevision?: bigint | undefined;
   /** Brings each key as it was before the change, as far as that is not compacted. */
@@ -24,15 +24,18 @@ export interface WatchEvent {
 export type WatchUpdate =
   /** All changes of interest up to `revision`, in revision order, none twice; a revision is never cut in two. */
   | { readonly type: 'events'; readonly revision: bigint; readonly events: readonly WatchEvent[] }
-  /** There is nothing of interest up to `revision` but what was yielded before. The first update is one: the watch stands. */
+  /**
+   * All matching events up to `revision` have been yielded. The first update of a watch is of this type, and means that the watch is
+   * established.
+   */
   | { readonly type: 'progress'; readonly revision: bigint }
-  /** The events up to `compactRevision` are compacted, and lost. The watch ends; whoever goes on reads the range first. */
+  /** The events up to `compactRevision` are compacted, and lost. The watch ends; to continue, read the range and start a new watch. */
   | { readonly type: 'compacted'; readonly compactRevision: bigint };
 
 /**
- * A watch. Read by one reader; what it does not fetch waits on the server or is read again, and no memory grows meanwhile.
- * It outlives broken connections and changes of leader by itself. Ends with `return`, `close` or the caller's signal, silently,
- * and after `compacted`. Rejects with a `BackendError` that time cannot heal, such as a refused password.
+ * A watch with a single reader. Events that are not fetched wait on the server or are read again, so memory does not grow. The watch
+ * survives broken connections and changes of leader. It ends without an error on `return`, `close` or the caller's signal, and after
+ * `compacted`. It rejects with a `BackendError` for a permanent failure, such as a refused password.
  */
 export interface Watch extends AsyncIterableIterator<WatchUpdate>, AsyncDisposable {
   /** Asks for a `progress` update soon, with a revision of at least the one that is current now. */

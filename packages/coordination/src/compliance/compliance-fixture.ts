@@ -19,7 +19,7 @@ export interface ComplianceCase {
   run(harness: ComplianceHarness): Promise<void>;
 }
 
-/** What a watch may take to yield something that is due, and what any poll may take. */
+/** The timeout for an expected update of a watch, and for any polled condition. */
 export const patienceMs = 15_000;
 
 /** The range of every key. */
@@ -107,13 +107,13 @@ export async function eventually(
   fail(`it never came to be that ${what}`);
 }
 
-/** Reads a watch and holds each update to what all of them promise. */
+/** Reads a watch, and checks each update against the guarantees of watches. */
 export class WatchReader {
   readonly watch: Watch;
   readonly #harness: ComplianceHarness;
   /** All events so far, in the order in which they came. */
   readonly events: WatchEvent[] = [];
-  /** What the last `progress` or `events` went up to. */
+  /** The revision of the last `progress` or `events` update. */
   revision = 0n;
   #updates = 0;
 
@@ -138,7 +138,7 @@ export class WatchReader {
     return update;
   }
 
-  /** Reads up to the first update, which says that the watch stands. */
+  /** Reads up to the first update, which says that the watch is established. */
   async stands(): Promise<this> {
     equal((await this.next())?.type, 'progress');
     return this;

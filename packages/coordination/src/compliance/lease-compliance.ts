@@ -16,7 +16,7 @@ import {
   WatchReader,
 } from './compliance-fixture.ts';
 
-/** Leases. */
+/** The compliance cases for leases. */
 export const leaseCompliance: readonly ComplianceCase[] = [
   { name: 'grants leases, of its own ids or of ids that it is given', run: grants },
   { name: 'grants no less time than was asked for, and no revision', run: grantsTime },

@@ -15,7 +15,7 @@ import {
   text,
 } from './compliance-fixture.ts';
 
-/** Reads. */
+/** The compliance cases for reads. */
 export const rangeCompliance: readonly ComplianceCase[] = [
   { name: 'reads a key with value, revisions, version and lease', run: readsKey },
   { name: 'reads nothing where nothing is, with the revision of the store', run: readsNothing },

@@ -19,7 +19,7 @@ import {
   text,
 } from './compliance-fixture.ts';
 
-/** Transactions. */
+/** The compliance cases for transactions. */
 export const transactionCompliance: readonly ComplianceCase[] = [
   { name: 'compares versions, revisions, leases and values, with every result', run: compares },
   { name: 'takes an absent key for revision, version and lease 0, and for no value', run: comparesAbsent },

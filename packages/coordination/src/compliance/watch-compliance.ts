@@ -17,7 +17,7 @@ import {
   WatchReader,
 } from './compliance-fixture.ts';
 
-/** Watches. */
+/** The compliance cases for watches. */
 export const watchCompliance: readonly ComplianceCase[] = [
   { name: 'says first that it stands, and then brings what follows', run: stands },
   { name: 'brings what came before the call, from any revision on', run: startsInThePast },

@@ -62,7 +62,7 @@ export class ConfigCenter {
     this.#namespace = namespace;
   }
 
-  /** @throws {ConfigCenterConfigError} with code `invalidConfig`; {ValidationError} for keys of encryption that are none. */
+  /** @throws {ConfigCenterConfigError} with code `invalidConfig`; {ValidationError} for invalid encryption keys. */
   static open(options: ConfigCenterOptions): ConfigCenter {
     const { backend, clock, encryptionKeys } = options;
     const config = resolveConfigCenterConfig(options.config);
@@ -80,7 +80,7 @@ export class ConfigCenter {
     return new ConfigCenter(this.#parts, `${this.#namespace}${name}/`);
   }
 
-  /** Has values checked from now on, where `enableValidation` is set; what is stored stays. */
+  /** Adds a schema that later writes are checked against, if `enableValidation` is set; stored values are not checked. */
   addSchema(rule: ConfigSchemaRule): void {
     const inside = this.#namespace;
     this.#parts.schemas.add(
@@ -181,7 +181,7 @@ export class ConfigCenter {
     throw new ValidationError(`version: ${shown(key)} has no version ${version} in its history`);
   }
 
-  /** What changed from one version to another, later or earlier. @throws {ValidationError} when one is not kept. */
+  /** The difference between two versions, in either order. @throws {ValidationError} when one is not kept. */
   async diff(key: string, from: bigint, to: bigint, options: ConfigCallOptions = {}): Promise<ConfigDiff> {
     return diffVersions(
       await this.getHistoryVersion(key, from, options),
@@ -275,7 +275,7 @@ export class ConfigCenter {
     });
   }
 
-  /** Options for one call after another, which share the time. */
+  /** Call options for a series of calls that share one timeout. */
   #callOptions({ signal, timeoutMs }: ConfigCallOptions): () => CallOptions {
     if (timeoutMs === undefined) return () => ({ signal });
     const { clock } = this.#parts;
@@ -290,7 +290,7 @@ export class ConfigCenter {
   }
 }
 
-/** What is too large in writes that a backend has refused, said of the values themselves; `undefined` when nothing is. */
+/** Explains a backend's refusal of writes by the size of their values; `undefined` when no value is too large. */
 function sizeComplaint(writes: readonly ConfigWrite[], cause: unknown): ValidationError | undefined {
   if (!(cause instanceof BackendError && cause.code === 'invalidArgument')) return undefined;
   const sizes = writes.map(({ key, value = '' }) => ({ key, bytes: Buffer.byteLength(value) }));
@@ -308,7 +308,7 @@ function shown(key: string): string {
   return `configuration ${JSON.stringify(key)}`;
 }
 
-/** What is not well formed could not be read back as it was. */
+/** Refuses text that is not well-formed Unicode, which could not be read back unchanged. */
 function checkText(field: string, text: string): void {
   if (typeof text !== 'string') throw new ValidationError(`${field}: must be a text, got ${typeof text}`);
   if (/\p{Surrogate}/u.test(text)) throw new ValidationError(`${field}: is not well-formed Unicode`);

@@ -4,13 +4,13 @@ import type { WriteNote } from './config-record.ts';
 export interface ConfigCallOptions {
   /** Gives the call up; a write that was sent by then rejects with `outcomeUnknown`. */
   readonly signal?: AbortSignal | undefined;
-  /** The whole time of the call; the backend's own for each request unless given. */
+  /** The timeout of the whole call; unless given, each request has the backend's default. */
   readonly timeoutMs?: number | undefined;
 }
 
 /** The options of a write. */
 export interface ConfigWriteOptions extends ConfigCallOptions, WriteNote {
-  /** The version to replace; 0 for a key that must not be there yet. Whatever is there unless given. */
+  /** The version to replace; 0 for a key that must not be there yet. Unless given, the write is unconditional. */
   readonly version?: bigint | undefined;
 }
 

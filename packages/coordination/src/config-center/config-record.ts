@@ -5,14 +5,14 @@ import type { ConfigValue, ConfigVersion } from './config-value.ts';
 import type { ValueCipher } from './value-cipher.ts';
 
 /**
- * What is stored, as JSON in UTF-8, so that people can read it with other tools:
+ * The stored records are JSON in UTF-8, so that people can read it with other tools:
  *
  * - a value: `{"value", "createTime", "updateTime", "author"?, "comment"?, "metadata"?}`
  * - a version: `{"type", "value"?, "time", "author"?, "comment"?}`
  *
  * Times are ISO 8601. An encrypted value is `"sealed"` in place of `"value"`, and a large one that JSON would make larger still is
- * `"packed"`, its bytes in base64. Neither holds its version: that is the revision it
- * was written at, which the backend keeps, and which a value shares with its version.
+ * `"packed"`, its bytes in base64. Neither holds its version: that is the revision it was written at, which the backend keeps, and which a
+ * value shares with its version.
  */
 const sealedValue = z.object({ keyId: z.string(), iv: z.string(), data: z.string() });
 const content = z.object({
@@ -36,7 +36,7 @@ function contentsOf({ value, packed, sealed }: z.infer<typeof content>): number 
   return [value, packed, sealed].filter((field) => field !== undefined).length;
 }
 
-/** Bytes of a value that fits whatever it holds: base64 makes four of three, and a write holds it twice, within 1.5 MiB. */
+/** The size up to which any value fits: base64 adds a third, and a write of at most 1.5 MiB holds the value twice. */
 export const safeValueBytes = 512 * 1024;
 /** A value whose JSON is longer than this would not fit twice into a write. */
 const mostPlainBytes = 700 * 1024;
@@ -47,7 +47,7 @@ export interface WriteNote {
   readonly comment?: string | undefined;
 }
 
-/** Turns values and versions into what is stored, and back. */
+/** Encodes values and versions as stored records, and decodes them. */
 export class ConfigRecords {
   readonly #cipher: ValueCipher | undefined;
 
@@ -93,13 +93,13 @@ export class ConfigRecords {
     };
   }
 
-  /** When the key was made; known of an encrypted value without its key too. */
+  /** The creation time of a key, which can be read without decrypting the value. */
   createTimeOf(kv: KeyValue): Date {
     const parsed = valueRecord.safeParse(jsonOf(kv.value));
     return new Date(parsed.success ? parsed.data.createTime : 0);
   }
 
-  /** @throws {ValidationError} when it is no version, or cannot be decrypted. */
+  /** @throws {ValidationError} when the record is not a version, or cannot be decrypted. */
   decodeVersion(key: string, kv: KeyValue): ConfigVersion {
     const parsed = versionRecord.safeParse(jsonOf(kv.value));
     if (!parsed.success) {

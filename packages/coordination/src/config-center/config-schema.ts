@@ -11,7 +11,10 @@ export type ConfigSchemaRule = (
   readonly format?: 'json' | 'text';
 };
 
-/** The rules of a configuration centre. For a key counts its own rule, or else the longest prefix's; the latest of two equals. */
+/**
+ * The schema rules of a configuration centre. A key's own rule applies, or else that of its longest prefix; of two equal rules the later
+ * wins.
+ */
 export class ConfigSchemas {
   readonly #rules: ConfigSchemaRule[] = [];
 
@@ -38,7 +41,7 @@ export class ConfigSchemas {
 }
 
 /**
- * What a schema makes of a value.
+ * Parses a value with a schema.
  *
  * @throws {ValidationError} that names the key and each field that is wrong; values themselves are not shown.
  */

@@ -10,7 +10,7 @@ export interface ConfigValue {
   readonly updateTime: Date;
   readonly author: string | undefined;
   readonly comment: string | undefined;
-  /** Whatever else was given with the value. */
+  /** The metadata that were given with the value. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
@@ -19,7 +19,7 @@ export interface ConfigVersion {
   readonly key: string;
   readonly version: bigint;
   readonly type: 'create' | 'update' | 'delete';
-  /** Of a deletion, none. */
+  /** The value; undefined for a deletion. */
   readonly value: string | undefined;
   /** When this version was written. */
   readonly createTime: Date;
@@ -32,7 +32,7 @@ export const ConfigChangeType = Object.freeze({
   Create: 'create',
   Update: 'update',
   Delete: 'delete',
-  /** Changes were missed, because they are compacted away: `values` is what there is now. */
+  /** Changes were missed, because they are compacted away: `values` holds the current state. */
   Reset: 'reset',
 });
 

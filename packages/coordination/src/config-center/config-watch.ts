@@ -6,21 +6,21 @@ import { withCoordinationErrors } from '../coordination-error.ts';
 import type { ConfigChange, ConfigValue } from './config-value.ts';
 
 /**
- * A stream of changes, in the order of their revisions, without gap and none twice. Read by one reader; other watches of the
- * same keys are independent of it. Ends with `return`, `close` or the caller's signal; rejects with a `CoordinationError` that
- * time cannot heal, such as a refused password.
+ * A stream of changes, in the order of their revisions, without gap and none twice. Read by one reader; other watches of the same keys are
+ * independent of it. Ends with `return`, `close` or the caller's signal; rejects with a `CoordinationError` for a permanent failure, such
+ * as a refused password.
  */
 export interface ConfigWatch extends AsyncIterableIterator<ConfigChange>, AsyncDisposable {
-  /** Resolves with a revision once the watch stands: every later change comes. */
+  /** Resolves with a revision once the watch is established: every later change is delivered. */
   ready(): Promise<bigint>;
   close(): Promise<void>;
 }
 
 /** The initial state of a watch of configuration. */
 export interface ConfigWatchOptions {
-  /** Changes of this version and later ones, of the past too; what follows the call unless given. */
+  /** The first version to deliver, which may lie in the past; by default the watch delivers changes after the call. */
   readonly fromVersion?: bigint | undefined;
-  /** Begins with a `reset` that holds what there is, and goes on behind it; `fromVersion` is then of no account. */
+  /** Begins with a `reset` that holds the current values, followed by later changes; `fromVersion` is then ignored. */
   readonly initial?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -94,7 +94,7 @@ export class BackendConfigWatch implements ConfigWatch {
     return { revision: first.value.revision, watch, changes: this.#changesOf(first.value) };
   }
 
-  /** What there is, and a watch of what comes behind it. */
+  /** Reads the current values, and starts a watch of later changes. */
   async #readAll(): Promise<Beginning> {
     const { backend, decode, now } = this.#context;
     const { kvs, revision } = await withCoordinationErrors('reading configuration', () =>
@@ -152,7 +152,7 @@ export class BackendConfigWatch implements ConfigWatch {
   }
 }
 
-/** A watch that stands, and what comes before its first update. */
+/** An established watch, and the changes to yield before its first update. */
 interface Beginning {
   readonly revision: bigint;
   readonly watch: Watch;

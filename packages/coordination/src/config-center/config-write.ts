@@ -17,12 +17,12 @@ import { VersionConflictError } from './version-conflict-error.ts';
 export interface ConfigWrite {
   readonly key: string;
   readonly value: string | undefined;
-  /** The version to replace, 0 for none; whatever is there unless given. */
+  /** The version to replace, 0 for none; undefined for an unconditional write. */
   readonly version: bigint | undefined;
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
-/** What a write did. */
+/** The result of a write. */
 export interface WrittenConfig {
   /** Whether there was a value before. */
   readonly existed: boolean;

@@ -12,7 +12,7 @@ export interface ConfigCenterConfig {
   readonly enableValidation: boolean;
 }
 
-/** The values of a process that asks for nothing else. */
+/** The default configuration. */
 export const defaultConfigCenterConfig: ConfigCenterConfig = Object.freeze({
   keyPrefix: '/config',
   enableVersioning: true,

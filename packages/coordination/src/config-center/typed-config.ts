@@ -3,10 +3,10 @@ import type { ConfigCallOptions, ConfigSetOptions } from './config-options.ts';
 import { parseConfigValue } from './config-schema.ts';
 import type { ConfigValue } from './config-value.ts';
 
-/** A value with what its schema makes of it. */
+/** A value as its schema parses it. */
 export interface TypedConfigValue<T> extends Omit<ConfigValue, 'value'> {
   readonly value: T;
-  /** As stored. */
+  /** The text as it is stored. */
   readonly text: string;
 }
 

@@ -8,7 +8,7 @@ const tagBytes = 16;
 
 /** A key that values are encrypted with. */
 export interface EncryptionKey {
-  /** Stored beside what it encrypted, so that keys can be changed. */
+  /** The key's id, stored with each encrypted value so that keys can be rotated. */
   readonly id: string;
   /** 32 bytes, kept secret by whoever supplies them. */
   readonly key: Uint8Array;
@@ -32,7 +32,7 @@ export class ValueCipher {
   readonly #fill: (bytes: Uint8Array) => void;
 
   /**
-   * @param fill Fills bytes that nobody can foresee; the system's unless given.
+   * @param fill A source of cryptographically random bytes; the system's unless given.
    * @throws {ValidationError} when there is no key, one has not 32 bytes, or two share an id.
    */
   constructor(keys: readonly EncryptionKey[], fill: (bytes: Uint8Array) => void = randomFillSync) {

@@ -22,7 +22,7 @@ export class CallObserver {
   }
 
   /**
-   * Runs a call; its outcome comes through.
+   * Runs a call, and passes its result or error on.
    *
    * @param operation Such as `configCenter.set`: the label of the metrics and the name of the span.
    * @param kind Whether the call leaves the process, for the span.

@@ -10,7 +10,7 @@ import { type RetryConfig, retryViolations } from './retry-policy.ts';
 
 /** How connections to etcd are encrypted. Certificates and keys are PEM. */
 export interface TlsConfig {
-  /** Whom to trust; the system's own authorities unless given. */
+  /** The certificate authorities to trust; the system's unless given. */
   readonly ca?: string | undefined;
   /** The client's own certificate with its key, for servers that ask for one; both or neither. */
   readonly cert?: string | undefined;
@@ -25,7 +25,7 @@ export interface CoordinationConfig {
   readonly endpoints: readonly string[];
   /** How long a connection may take to be made. */
   readonly dialTimeoutMs: number;
-  /** Of a user of etcd; both or neither. */
+  /** The name and password of an etcd user; both or neither. */
   readonly username: string | undefined;
   readonly password: string | undefined;
   readonly tls: TlsConfig | undefined;
@@ -40,7 +40,7 @@ export interface CoordinationConfig {
   readonly enableTracing: boolean;
 }
 
-/** A configuration with any of its fields, and of its parts any of theirs. */
+/** A configuration in which every field is optional, in its sections too. */
 export interface PartialCoordinationConfig
   extends Partial<Omit<CoordinationConfig, 'serviceRegistry' | 'distributedLock' | 'configCenter' | 'retry'>> {
   readonly serviceRegistry?: Partial<ServiceRegistryConfig> | undefined;
@@ -92,7 +92,7 @@ export function newRetryConfig(
   return Object.freeze({ maxRetries, initialIntervalMs, maxIntervalMs, multiplier, jitter: 0.1 });
 }
 
-/** The configuration of a process that asks for nothing else. */
+/** The default configuration. */
 export const defaultConfig: CoordinationConfig = Object.freeze({
   endpoints: Object.freeze([]),
   dialTimeoutMs: 3_000,
@@ -108,7 +108,7 @@ export const defaultConfig: CoordinationConfig = Object.freeze({
   enableTracing: false,
 });
 
-/** Shorter leases, so that what a stopped debugger held is free soon, and logs that tell of each call. */
+/** Shorter leases, so that the locks of a process stopped in a debugger are freed soon, and a log line for each call. */
 export const developmentConfig: CoordinationConfig = Object.freeze({
   ...defaultConfig,
   serviceRegistry: newServiceRegistryConfig('/services', 15_000, 5_000, false),
@@ -150,8 +150,8 @@ export class CoordinationConfigError extends ConfigError {
 /**
  * Completes a configuration with the defaults, its parts field by field, and freezes it.
  *
- * @param base What fields that are not given are taken from: a preset, or the defaults.
- * @throws {CoordinationConfigError} with code `invalidConfig` that names every violation, those of the parts with theirs before.
+ * @param base The source of fields that are not given: a preset, or the defaults.
+ * @throws {CoordinationConfigError} with code `invalidConfig` that names every violation, prefixed with the name of its section.
  */
 export function resolveCoordinationConfig(
   partial: PartialCoordinationConfig = {},

@@ -11,7 +11,7 @@ import { Coordinator } from './coordinator.ts';
 /** A cluster that a program is connected to already. */
 export interface CoordinatedCluster {
   readonly runtime: Runtime;
-  /** Stays the caller's to close, after the coordinator. */
+  /** The caller closes this client, after the coordinator. */
   readonly schedulerClient: SchedulerClient;
   /** Addresses of the schedulers, by which leases are renewed on a thread of their own; none for a node of this process. */
   readonly schedulers?: readonly string[] | undefined;

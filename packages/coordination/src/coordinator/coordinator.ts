@@ -16,12 +16,12 @@ import { observeMethods } from './observed-methods.ts';
 import { type BackendChoice, openBackend } from './open-backend.ts';
 import { RetryPolicy } from './retry-policy.ts';
 
-/** The options of a coordinator: any field of its configuration, where its data are, and what it works with. */
+/** The options of a coordinator: any field of its configuration, the choice of its backend, and its dependencies. */
 export interface CoordinatorOptions
   extends PartialCoordinationConfig,
     BackendChoice,
     Pick<ConfigCenterOptions, 'schemas' | 'encryptionKeys'> {
-  /** Clock, timers, chance and log; those of this process unless given, with a log of `logLevel` on standard error. */
+  /** Clock, timers, random numbers and logger; those of this process unless given, with a log of `logLevel` on standard error. */
   readonly runtime?: Runtime | undefined;
   /** Where metrics are registered, if they are enabled; a registry of its own unless given. */
   readonly metricsRegistry?: Registry | undefined;
@@ -30,9 +30,9 @@ export interface CoordinatorOptions
 /**
  * Service registry, locks and configuration over one backend.
  *
- * Without any option it is embedded: a node in this process that keeps its data in memory. `dataDirectory` keeps them on disk,
- * `endpoints` uses an etcd cluster, `cluster` a cluster of storage nodes, and `backend` what was opened elsewhere. Only the last
- * stays open when the coordinator is closed; an open coordinator keeps its process alive.
+ * Without any option it is embedded: a node in this process that keeps its data in memory. `dataDirectory` keeps them on disk, `endpoints`
+ * uses an etcd cluster, `cluster` a cluster of storage nodes, and `backend` a backend that the caller has opened. Only the last stays open
+ * when the coordinator is closed; an open coordinator keeps its process alive.
  *
  * @throws {CoordinationConfigError} with code `invalidConfig`; {CoordinationError} when the backend cannot be opened.
  */
@@ -73,7 +73,7 @@ export class Coordinator implements AsyncDisposable {
   #configCenter: ConfigCenter | undefined;
   #closed: Promise<void> | undefined;
 
-  /** For `create`. */
+  /** Use `create` to make a coordinator. */
   constructor(parts: CoordinatorParts) {
     const { config, runtime, options } = parts;
     this.config = config;

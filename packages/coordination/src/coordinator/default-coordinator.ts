@@ -21,7 +21,7 @@ let options: CoordinatorOptions = {};
 let opening: Promise<Coordinator> | undefined;
 
 /**
- * Says what the default coordinator is made with; before that, with nothing: embedded, in memory.
+ * Sets the options of the default coordinator, which is otherwise embedded and in memory.
  *
  * @throws {ConflictError} when it was made already.
  */
@@ -83,7 +83,7 @@ export async function getServiceConnection(
   return (await defaultCoordinator()).serviceRegistry().getConnection(name, strategy, call);
 }
 
-/** Acquires a lock alone. @param ttlMs How long it outlasts its holder's process. */
+/** Acquires an exclusive lock. @param ttlMs How long it outlasts its holder's process. */
 export async function acquireLock(key: string, ttlMs?: number, call?: AcquireOptions): Promise<Lock> {
   return (await defaultCoordinator()).lock().acquire(key, { ttlMs, ...call });
 }
@@ -102,7 +102,7 @@ export async function acquireReadLock(key: string, ttlMs?: number, call?: Acquir
   return (await defaultCoordinator()).lock().acquireReadLock(key, { ttlMs, ...call });
 }
 
-/** Acquires a lock alone, waiting for readers too. */
+/** Acquires an exclusive lock, waiting for readers too. */
 export async function acquireWriteLock(key: string, ttlMs?: number, call?: AcquireOptions): Promise<Lock> {
   return (await defaultCoordinator()).lock().acquireWriteLock(key, { ttlMs, ...call });
 }

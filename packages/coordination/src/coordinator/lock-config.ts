@@ -2,11 +2,11 @@ import { wholeNumberViolations } from '@flotilla/runtime';
 
 /** How locks are kept. Times are in milliseconds. */
 export interface DistributedLockConfig {
-  /** What all keys of locks begin with, followed by `/`. */
+  /** The prefix of all keys of locks, followed by `/`. */
   readonly keyPrefix: string;
   /** How long a lock outlasts its holder's process, unless the call says otherwise. */
   readonly defaultTtlMs: number;
-  /** From one renewal to the next, where the ttl is at least twice as long; a third of the ttl otherwise. */
+  /** The interval between renewals, if the ttl is at least twice as long; otherwise a third of the ttl is used. */
   readonly renewIntervalMs: number;
   /** Whether an owner may acquire its lock again. */
   readonly enableReentrant: boolean;

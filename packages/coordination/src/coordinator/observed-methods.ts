@@ -2,7 +2,7 @@ import type { CallObserver } from './call-observer.ts';
 
 /** Which methods of an object are observed. */
 export interface ObservedMethods<Target> {
-  /** Before the method's name: `lock` for `lock.acquire`. */
+  /** The prefix of the operation's name: `lock` for `lock.acquire`. */
   readonly part: string;
   /** Methods that resolve once they are done. */
   readonly calls: readonly (keyof Target & string)[];

@@ -21,11 +21,11 @@ export interface BackendChoice {
   /** A directory of a node in this process, which no other process uses meanwhile. */
   readonly dataDirectory?: string | undefined;
   readonly cluster?: ClusterChoice | undefined;
-  /** What was opened elsewhere; it stays open when the coordinator is closed. */
+  /** A backend that the caller has opened; it stays open when the coordinator is closed. */
   readonly backend?: CoordinationBackend | undefined;
 }
 
-/** A backend, and whether whoever opened it here has to close it. */
+/** A backend, and whether the coordinator has to close it. */
 export interface OpenedBackend {
   readonly backend: CoordinationBackend;
   readonly isOwn: boolean;
@@ -96,7 +96,7 @@ async function connectInTime(
   }
 }
 
-/** What a node says in passing, such as who leads, is no news to a program that has it inside. */
+/** Quiets the routine log lines of an embedded node, such as changes of leader, which do not concern the host program. */
 function quieter(logger: Logger): Logger {
   return {
     trace: (message, fields) => logger.trace(message, fields),

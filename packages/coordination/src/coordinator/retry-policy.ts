@@ -7,15 +7,15 @@ export interface RetryConfig {
   /** The pause before the first retry, and the longest pause before any; in milliseconds. */
   readonly initialIntervalMs: number;
   readonly maxIntervalMs: number;
-  /** What each pause is longer by than the one before: 1.5 makes it half as long again. */
+  /** The factor from one pause to the next: 1.5 makes each half as long again. */
   readonly multiplier: number;
-  /** The share that chance takes from each pause or adds to it, from 0 to 1, so that callers do not come back together. */
+  /** The random share, from 0 to 1, that is added to or taken from each pause, so that callers do not retry together. */
   readonly jitter: number;
 }
 
 /** The options of one run. */
 export interface RetryRun {
-  /** Whether what failed is worth another attempt, and cannot have had an effect. */
+  /** Whether the failed call is worth another attempt, and cannot have had an effect. */
   readonly mayRetry: (error: unknown) => boolean;
   /** Ends a pause; the last failure is then the outcome. */
   readonly signal?: AbortSignal | undefined;
@@ -24,7 +24,7 @@ export interface RetryRun {
   readonly onRetry?: ((error: unknown) => void) | undefined;
 }
 
-/** Tries again with growing pauses, varied by chance. Pauses are the injected timers', and end at once with the caller's signal. */
+/** Retries with exponential backoff and jitter. Pauses are the injected timers', and end at once with the caller's signal. */
 export class RetryPolicy {
   readonly #config: RetryConfig;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;

@@ -4,12 +4,12 @@ import { unreachable } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { MachineCallOptions, MachineChannel } from './machine-channel.ts';
 
-/** The way to the machine over a cluster's client. */
+/** The channel to the coordination machine through a cluster's client. */
 export class ClientChannel implements MachineChannel {
   readonly #client: MachineClient;
   readonly #onClose: () => Promise<void>;
 
-  /** Owns the client; `onClose` ends what else the channel stands on. */
+  /** Owns the client; `onClose` closes the channel's other resources. */
   constructor(client: MachineClient, onClose: () => Promise<void>) {
     this.#client = client;
     this.#onClose = onClose;
@@ -42,7 +42,7 @@ export class ClientChannel implements MachineChannel {
   }
 }
 
-/** What a failure of the client is to callers of the backend; anything else is passed on as it is. */
+/** Converts a client's error into a `BackendError`; other errors are returned unchanged. */
 function backendErrorOf(cause: unknown): unknown {
   if (!(cause instanceof ClientError)) return cause;
   const { code, message } = cause;

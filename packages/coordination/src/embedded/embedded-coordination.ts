@@ -8,23 +8,23 @@ import { machineRange } from '../machine/record-key.ts';
 import { ClientChannel } from './client-channel.ts';
 import { MachineBackend } from './machine-backend.ts';
 
-/** Where a node of this process keeps its data: nowhere, or in a directory that is no other process's meanwhile. */
+/** Where an embedded node keeps its data: in memory, or in a directory that no other process uses meanwhile. */
 export type EmbeddedPlace = { readonly memory: true } | { readonly dataDirectory: string };
 
 /** The options of a coordination node inside this process. */
 export type EmbeddedCoordinationOptions = EmbeddedPlace & {
-  /** The system's, without logs, unless given. */
+  /** The system runtime without logging, unless given. */
   readonly runtime?: Runtime | undefined;
   readonly machine?: Partial<CoordinationMachineConfig> | undefined;
-  /** Of calls that give none; 5,000 ms unless given. */
+  /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
 };
 
-/** What reaching the coordination of a cluster needs; `schedulers` and `timeoutMs` alone cross to another thread. */
+/** The options for connecting to the coordination of a cluster; `schedulers` and `timeoutMs` alone cross to another thread. */
 export interface ClusterCoordinationOptions {
   /** The cluster's schedulers, each `host:port`. */
   readonly schedulers: readonly string[];
-  /** Of calls that give none; 5,000 ms unless given. */
+  /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
   readonly runtime?: Runtime | undefined;
   /** Gives up connecting. */
@@ -36,7 +36,7 @@ export interface ClusterCoordinationOptions {
   readonly isShortLived?: boolean | undefined;
 }
 
-/** Pauses are short, because a store is near; silence is longer than two missed signs of life. */
+/** Retry pauses are short, because a store is near; the silence timeout is longer than two missed keep-alives. */
 export const clientConfig: Partial<RawClientConfig> = {
   retryMaxMs: 250,
   attemptTimeoutMs: 2_000,
@@ -109,7 +109,7 @@ export function clusterLocation(
   return { type: 'cluster', options: { schedulers, timeoutMs, certificates: certificates?.place } };
 }
 
-/** The backend once it has answered; one that does not is closed. */
+/** Resolves with the backend once it has answered; closes the backend if it does not. */
 async function answering(backend: CoordinationBackend, signal?: AbortSignal): Promise<CoordinationBackend> {
   try {
     await backend.ping({ signal });

@@ -119,7 +119,7 @@ async function writeMarker(directory: string): Promise<void> {
   }
 }
 
-/** There are no other stores. */
+/** The transport of a cluster that has no other stores. */
 const alone: Transport = {
   send: () => 'unknownStore',
   sendSnapshot: () => Promise.reject(new Error('this node is alone')),

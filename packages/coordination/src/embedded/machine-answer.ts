@@ -3,7 +3,7 @@ import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts
 
 const { ErrorCode } = coordinationpb;
 
-/** What callers are told for each refusal of the machine; those of a replica that cannot answer yet are `unavailable`. */
+/** The error code for each refusal of the machine; those of a replica that cannot answer yet are `unavailable`. */
 const codes: ReadonlyMap<coordinationpb.ErrorCode, BackendErrorCode> = new Map([
   [ErrorCode.KeyNotFound, 'keyNotFound'],
   [ErrorCode.LeaseNotFound, 'leaseNotFound'],
@@ -17,9 +17,9 @@ const codes: ReadonlyMap<coordinationpb.ErrorCode, BackendErrorCode> = new Map([
 ]);
 
 /**
- * The answer within the bytes, which is no refusal.
+ * Decodes a successful answer.
  *
- * @throws {BackendError} for a refusal, and `unavailable` for what cannot be read.
+ * @throws {BackendError} for a refusal, and `unavailable` for bytes that cannot be decoded.
  */
 export function readAnswer(bytes: Uint8Array): coordinationpb.Answer {
   let answer: coordinationpb.Answer;

@@ -41,13 +41,13 @@ export interface MachineBackendOptions {
   readonly name: string;
   readonly location: BackendLocation;
   readonly runtime: Runtime;
-  /** Of calls that give none; 5,000 ms by default. */
+  /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
   /** A watch that hears nothing for this long takes its connection for dead; 15,000 ms by default, three progress intervals. */
   readonly watchSilenceMs?: number | undefined;
 }
 
-/** The contract of backends over a coordination machine. Owns the channel. */
+/** Implements `CoordinationBackend` over a coordination machine. Owns the channel. */
 export class MachineBackend implements CoordinationBackend {
   readonly name: string;
   readonly location: BackendLocation;
@@ -169,7 +169,7 @@ export class MachineBackend implements CoordinationBackend {
     await this.close();
   }
 
-  /** Above 0, of 62 bits. */
+  /** A random positive id of 62 bits. */
   #randomId(): bigint {
     const { random } = this.#runtime;
     return (BigInt(random.integer(0, 2 ** 31)) << 31n) + BigInt(random.integer(1, 2 ** 31));

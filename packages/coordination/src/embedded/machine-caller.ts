@@ -9,7 +9,7 @@ type Command = coordinationpb.Command;
 type Query = coordinationpb.Query;
 type Answer = coordinationpb.Answer;
 
-/** Between two attempts of a read that a replica could not answer yet. */
+/** The pause between two attempts of a read that a replica could not answer yet. */
 const retryMs = 50;
 
 /** Sends calls over a channel, again when a replica says that it cannot answer yet. */
@@ -17,7 +17,7 @@ export class MachineCaller {
   readonly #channel: MachineChannel;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
-  /** Of what is under way. */
+  /** The abort controllers of pending calls. */
   readonly #calls = new Set<AbortController>();
   #isClosed = false;
 
@@ -47,7 +47,7 @@ export class MachineCaller {
     return partOf(await this.ask(coordinationpb.Query.create({ [name]: request }), options, kind), name);
   }
 
-  /** Sends a query and returns the answer, which is no refusal. Rejects with a `BackendError`. */
+  /** Sends a query and returns its successful answer. Rejects with a `BackendError`. */
   ask(query: Query, options: CallOptions, kind: MachineCallKind = 'read'): Promise<Answer> {
     return this.#call(
       encode(() => coordinationpb.Query.encode(query)),
@@ -63,7 +63,7 @@ export class MachineCaller {
     return header?.revision ?? 0n;
   }
 
-  /** What is under way, and what comes, rejects: with `closed`, or `outcomeUnknown` for a write that was sent. */
+  /** Makes pending and later calls reject: with `closed`, or `outcomeUnknown` for a write that was sent. */
   close(): void {
     this.#isClosed = true;
     for (const call of this.#calls) call.abort(closed());

@@ -15,12 +15,12 @@ export interface MachineCallOptions {
   readonly timeoutMs: number;
 }
 
-/** The way to the coordination machine: over the client of a cluster, or straight to a machine in tests. */
+/** A channel to the coordination machine: over the client of a cluster, or straight to a machine in tests. */
 export interface MachineChannel {
   /**
-   * Sends a call and resolves with the machine's answer, a refusal being one. Rejects with a `BackendError`: `unavailable` or
-   * `timeout` when it certainly took no effect, `outcomeUnknown` for a write of which nobody knows, `cancelled`, `closed`, or what
-   * keeps this caller out.
+   * Sends a call and resolves with the machine's answer, which may be a refusal. Rejects with a `BackendError`: `unavailable` or `timeout`
+   * when it certainly took no effect, `outcomeUnknown` for a write whose outcome is unknown, `cancelled`, `closed`, or an error of
+   * authentication or permission.
    */
   call(payload: Uint8Array, options: MachineCallOptions): Promise<Uint8Array>;
   /**

@@ -6,7 +6,7 @@ import type { MachineCaller } from './machine-caller.ts';
 import type { MachineChannel } from './machine-channel.ts';
 import { fromWireKeyValue, toWireRange } from './machine-message.ts';
 
-/** What a watch needs of its backend. */
+/** The dependencies of a {@link MachineWatch}. */
 export interface MachineWatchOptions {
   readonly channel: MachineChannel;
   readonly caller: MachineCaller;
@@ -42,7 +42,7 @@ export class MachineWatch implements Watch {
   #subscription: { readonly pieces: AsyncIterator<Uint8Array>; readonly abort: AbortController } | undefined;
   /** A piece is being waited for. */
   #isReading = false;
-  /** What came of it, until it is taken. */
+  /** The result of that read, until it is taken. */
   #step: Step | undefined;
   /** Ends the wait for a step, or for whatever else may have come up. */
   #wake: () => void = () => {};
@@ -167,7 +167,7 @@ export class MachineWatch implements Watch {
     );
   }
 
-  /** Has a subscription that is silent for too long while it is read taken for lost; one timer serves many pieces. */
+  /** Treats a subscription as lost when it is silent for too long during a read; one timer serves many pieces. */
   #listen(): void {
     const { silenceMs, runtime } = this.#options;
     const now = runtime.clock.monotonicMs();
@@ -288,7 +288,7 @@ export class MachineWatch implements Watch {
   }
 }
 
-/** Whether a failure may be gone when it is tried again. */
+/** Whether a failure is temporary. */
 function canPass(error: unknown): boolean {
   return error instanceof BackendError && ['unavailable', 'timeout', 'outcomeUnknown'].includes(error.code);
 }

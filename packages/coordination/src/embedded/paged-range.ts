@@ -6,7 +6,7 @@ import type { RangeRequest, RangeResult } from '../backend/transaction.ts';
 import type { MachineCaller } from './machine-caller.ts';
 import { fromWireRange, toWireRangeRequest } from './machine-message.ts';
 
-/** A page ends with the key by which it reaches this; the largest key and value come on top. */
+/** A page ends with the key that brings it to this size, so it may be larger by one key and value. */
 const pageBytes = 4 * 1024 * 1024;
 /** How often a read begins anew whose revision was compacted between two pages. */
 const mostAttempts = 5;
@@ -60,7 +60,7 @@ async function readPage(
   return fromWireRange(answer.range);
 }
 
-/** What is left of the request behind the keys that were read: from the last one's successor on. */
+/** The request for the rest of the range, from the successor of the last key that was read. */
 function restOf(request: RangeRequest, kvs: readonly KeyValue[]): RangeRequest {
   const last = (kvs.at(-1) as KeyValue).key;
   const key = new Uint8Array(last.length + 1);

@@ -60,7 +60,7 @@ export class CallScope implements Disposable {
   }
 }
 
-/** Calls `listener` once, at once if the signal has aborted already; what it returns takes the listener off. */
+/** Calls `listener` once, at once if the signal has aborted already; the returned function removes the listener. */
 export function onAbort(signal: AbortSignal | undefined, listener: (reason: unknown) => void): () => void {
   if (signal === undefined) return () => undefined;
   if (signal.aborted) {

@@ -48,7 +48,7 @@ import { EtcdWatchStream } from './etcd-watch-stream.ts';
 
 const once = { repeatable: false } as const;
 const repeatable = { repeatable: true } as const;
-/** A key to ask a quorum for; what it holds is of no interest. */
+/** The key that `ping` reads from a quorum; its value is ignored. */
 const anyKey = new TextEncoder().encode('health');
 
 /**

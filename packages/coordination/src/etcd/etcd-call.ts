@@ -19,7 +19,7 @@ export interface PendingCall<Response> {
 /** One call of a server. */
 export interface EtcdCall<Response> {
   readonly service: EtcdService;
-  /** Whether sending it twice does no more than once. */
+  /** Whether the call is idempotent. */
   readonly repeatable: boolean;
   /** Whether a member without a leader may answer. */
   readonly leaderless: boolean;
@@ -59,7 +59,7 @@ export function unaryCall<Response>(
   };
 }
 
-/** A renewal on a stream of its own: nothing runs on behind it, and its answer is nobody else's. */
+/** A lease renewal on its own stream, so that no stream outlives the call and no answer reaches another caller. */
 export function keepAliveCall(leaseId: bigint): EtcdCall<ILeaseKeepAliveResponse> {
   return {
     service: 'Lease',
@@ -96,7 +96,7 @@ export function duplexCall<Request, Response>(
   return (open as DuplexMethod<Request, Response>).call(client, metadata, {});
 }
 
-/** What goes with every call; a member that sees no leader refuses it at once instead of letting it run out of time. */
+/** The metadata of every call; they make a member without a leader refuse the call at once instead of letting it run out of time. */
 export function callMetadata(token: string | undefined, leaderless: boolean): Metadata {
   const metadata = new Metadata();
   if (!leaderless) metadata.set('hasleader', 'true');

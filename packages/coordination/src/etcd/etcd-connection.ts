@@ -26,7 +26,7 @@ const shortestAttemptMs = 200;
 /**
  * The members of a cluster as one server: finds one that answers, and sends a call again where that is certain to do no harm.
  *
- * Invariant: what is not repeatable is sent at most once, unless the server said that it did not take it.
+ * Invariant: a call that is not repeatable is sent at most once, unless the server said that it did not take it.
  */
 export class EtcdConnection {
   readonly runtime: Runtime;
@@ -67,7 +67,7 @@ export class EtcdConnection {
   /**
    * Opens a stream on the endpoint that seems best, in one attempt.
    *
-   * @throws {BackendError} `unavailable` when it cannot be reached; what the server makes of the stream comes on the stream.
+   * @throws {BackendError} `unavailable` when it cannot be reached; errors of the server arrive on the stream.
    */
   async openStream<Request, Response>(
     service: EtcdService,
@@ -91,7 +91,7 @@ export class EtcdConnection {
     }
   }
 
-  /** Has the token fetched again; whether that can be done. */
+  /** Invalidates the refused token; returns whether a new one can be fetched. */
   async renewToken(refused: string | undefined): Promise<boolean> {
     if (!this.#tokens.canRenew) return false;
     await this.#tokens.invalidate(refused);

@@ -66,8 +66,8 @@ export class EtcdEndpoint {
   }
 
   /**
-   * Something was not answered in its time. When nothing was for long enough the connection is given up for a new one: calls that
-   * come and go leave gRPC's own pings no time to find out that it is dead. What is under way on it goes on.
+   * Records a timeout. After a long enough silence the connection is replaced, because short calls leave gRPC's own pings no time to find
+   * that it is dead. Pending calls on the old connection go on.
    */
   unanswered(): void {
     this.markFailed();
@@ -108,7 +108,7 @@ export class EtcdEndpoint {
     this.#host.close();
   }
 
-  /** Resolves when the channel's state is another; one listener for all who wait. */
+  /** Resolves when the channel's state changes; all waiters share one listener. */
   #change(service: EtcdService, client: Client, state: connectivityState): Promise<void> {
     const waiting = this.#changes.get(service);
     if (waiting !== undefined) return waiting;

@@ -14,7 +14,10 @@ export type EtcdFailure =
 
 type Verdict = readonly [EtcdFailure['type'], BackendErrorCode];
 
-/** By what the text contains; etcd's texts are part of its API. Source: etcd 3.4, `etcdserver/api/v3rpc/rpctypes/error.go`. */
+/**
+ * Verdicts by a substring of the error's text; etcd's texts are part of its API. Source: etcd 3.4,
+ * `etcdserver/api/v3rpc/rpctypes/error.go`.
+ */
 const verdictByText: readonly (readonly [string, Verdict])[] = [
   ['etcdserver: mvcc: required revision has been compacted', ['refused', 'compacted']],
   ['etcdserver: mvcc: required revision is a future revision', ['refused', 'futureRevision']],
@@ -49,7 +52,7 @@ const verdictByStatus: ReadonlyMap<number, Verdict> = new Map<number, Verdict>([
   [status.UNIMPLEMENTED, ['refused', 'unavailable']],
 ]);
 
-/** Says what became of a call by the error that gRPC reports for it. */
+/** Classifies a failed call by the error that gRPC reports. */
 export function etcdFailure(error: unknown): EtcdFailure {
   const { code, details } = serviceErrorOf(error);
   const known = verdictByText.find(([text]) => details.includes(text))?.[1] ?? verdictByStatus.get(code);
@@ -57,7 +60,7 @@ export function etcdFailure(error: unknown): EtcdFailure {
   return { type, error: new BackendError(backendCode, `etcd: ${details}`, { cause: error }) };
 }
 
-/** What the reason of a watch that the server has ended means. */
+/** Classifies the reason for which the server has ended a watch. */
 export function watchRefusal(reason: string): EtcdFailure {
   return etcdFailure({
     code: reason.includes('mvcc: watcher') ? status.INVALID_ARGUMENT : status.UNAVAILABLE,

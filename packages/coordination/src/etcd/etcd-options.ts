@@ -4,7 +4,7 @@ import { BackendError } from '../backend/backend-error.ts';
 
 /** Certificates as PEM text. */
 export interface EtcdTls {
-  /** Whom to trust; the system's own authorities unless given. */
+  /** The certificate authorities to trust; the system's unless given. */
   readonly ca?: string | undefined;
   /** The client's own certificate with its key, for servers that ask for one. */
   readonly cert?: string | undefined;
@@ -13,7 +13,7 @@ export interface EtcdTls {
   readonly serverName?: string | undefined;
 }
 
-/** Where an etcd cluster is and how to get in: plain data. */
+/** The address and credentials of an etcd cluster, as plain data. */
 export interface EtcdLocation {
   /** `host:port`, with `http://` or `https://` before it if you like; any of the cluster's members. */
   readonly endpoints: readonly string[];
@@ -21,7 +21,7 @@ export interface EtcdLocation {
   readonly password?: string | undefined;
   /** Turns TLS on; `{}` will do for a server whose certificate the system trusts. Endpoints with `https://` turn it on too. */
   readonly tls?: EtcdTls | undefined;
-  /** How long one endpoint may take to let us in before the next is tried, in milliseconds; 3,000 unless given. */
+  /** How long one endpoint may take to accept a connection before the next is tried, in milliseconds; 3,000 unless given. */
   readonly dialTimeoutMs?: number | undefined;
   /** The whole time of a call that sets none of its own, in milliseconds; 5,000 unless given. */
   readonly requestTimeoutMs?: number | undefined;

@@ -61,7 +61,7 @@ export function watchEvent(event: IEvent): WatchEvent {
   return previous === null ? { type, kv } : { type, kv, previous: keyValue(previous) };
 }
 
-/** What every answer inside a transaction has, as far as etcd fills it in. */
+/** The header of an answer inside a transaction, as far as etcd fills it in. */
 type Headed = { readonly header: ITxnResponse['header'] | null };
 
 /** The result of an operation inside a transaction; where etcd leaves its revision out the transaction's goes for it. */

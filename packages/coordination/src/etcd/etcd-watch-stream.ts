@@ -6,7 +6,7 @@ import type { EtcdStream } from './etcd-connection.ts';
 /** Responses that may wait for the reader before the server has to. */
 const roomForResponses = 8;
 
-/** What came next on a stream: a response, nothing within the time, or nothing because the reader was woken. */
+/** The result of a read from a stream: a response, nothing within the time, or nothing because the reader was woken. */
 export type Received = IWatchResponse | 'nothing' | 'woken';
 
 /**

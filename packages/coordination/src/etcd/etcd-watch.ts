@@ -33,7 +33,7 @@ export class EtcdWatch implements Watch {
   readonly #running: Promise<void>;
   #next: bigint | undefined;
   #stream: EtcdWatchStream | undefined;
-  /** Whether the reader knows that the watch stands. */
+  /** Whether the reader knows that the watch is established. */
   #announced = false;
   /** The store's revision, where the watch was found to start ahead of it. */
   #latest: bigint | undefined;
@@ -107,7 +107,7 @@ export class EtcdWatch implements Watch {
     }
   }
 
-  /** Follows one stream to its end. Rejects with what time cannot heal. */
+  /** Follows one stream to its end. Rejects on a permanent failure. */
   async #follow(): Promise<StreamEnd> {
     let opened: EtcdStream<IWatchRequest, IWatchResponse>;
     const { signal } = this.#stopping;

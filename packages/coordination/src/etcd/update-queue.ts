@@ -4,7 +4,7 @@ import type { WatchUpdate } from '../backend/watch.ts';
 /** Updates that wait for the reader before the watch stops fetching more. */
 const roomForUpdates = 4;
 
-/** Between a watch and its reader. */
+/** The bounded queue between a watch and its reader. */
 export class UpdateQueue {
   readonly #updates: WatchUpdate[] = [];
   #end: { readonly error?: unknown } | undefined;
@@ -52,7 +52,7 @@ export class UpdateQueue {
     });
   }
 
-  /** There will be no more; a reader who waits learns at once, others after what is left. */
+  /** Ends the queue: a waiting reader sees the end at once, a later one after the remaining updates. */
   end(): void {
     this.#finish({});
   }

@@ -30,7 +30,7 @@ export class AtomicCounter {
     return (await this.#read(options)).value;
   }
 
-  /** Adds to it, and returns what it is then. */
+  /** Adds to the counter, and returns its new value. */
   async add(by: bigint, options: ScopeOptions = {}): Promise<bigint> {
     const { runtime } = this.#options;
     using scope = new CallScope(runtime.timers, `counting on ${this.#what}`, options);
@@ -49,7 +49,7 @@ export class AtomicCounter {
     }
   }
 
-  /** Sets it if it is `expected`; returns whether it was. */
+  /** Sets the counter if its value is `expected`; returns whether it was. */
   async compareAndSet(expected: bigint, value: bigint, options: ScopeOptions = {}): Promise<boolean> {
     const { runtime } = this.#options;
     using scope = new CallScope(runtime.timers, `setting ${this.#what}`, options);
@@ -71,7 +71,7 @@ export class AtomicCounter {
     return this.#parse(kvs[0]);
   }
 
-  /** Writes unless somebody was faster: then what they wrote, otherwise `undefined`. */
+  /** Writes the value unless another client was faster. Returns that client's value, or `undefined` on success. */
   async #write({ modRevision }: Seen, value: bigint, signal: AbortSignal): Promise<Seen | undefined> {
     const { backend } = this.#options;
     const key = this.#key;

@@ -12,11 +12,11 @@ export interface AwaitedChange {
 }
 
 /**
- * Resolves once a key of the range has been put, or deleted, at `fromRevision` or later; with `unknown` when that cannot be told
- * any more, because the time in question is compacted: whoever waited has to look again.
+ * Resolves once a key of the range has been put, or deleted, at `fromRevision` or later; with `unknown` when that cannot be told any more,
+ * because the time in question is compacted: the caller has to read again.
  *
  * @throws the signal's reason once it has aborted.
- * @throws {CoordinationError} for what time cannot heal.
+ * @throws {CoordinationError} for a permanent failure.
  */
 export async function awaitChange(
   backend: CoordinationBackend,

@@ -6,7 +6,7 @@ import { awaitChange } from './await-change.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 
 /**
- * A barrier: while it is up, whoever comes waits. It stays up when the process that raised it ends.
+ * A barrier: while it is up, all callers of `wait` block. It stays up when the process that raised it ends.
  *
  * Source: etcd `client/v3/experimental/recipes`, barrier.go.
  */
@@ -21,7 +21,7 @@ export class Barrier {
     this.#what = `the barrier ${JSON.stringify(barrier)}`;
   }
 
-  /** Raises it. @throws {ConflictError} when it is up. */
+  /** Raises the barrier. @throws {ConflictError} when it is up. */
   async hold(options: ScopeOptions = {}): Promise<void> {
     const key = this.#key;
     const request = {
@@ -35,7 +35,7 @@ export class Barrier {
     if (!succeeded) throw new ConflictError(`${this.#what} is up already`);
   }
 
-  /** Takes it down, and lets go all who wait; idempotent. */
+  /** Lowers the barrier, which releases all waiters; idempotent. */
   async release(options: ScopeOptions = {}): Promise<void> {
     const { backend, runtime } = this.#options;
     using scope = new CallScope(runtime.timers, `taking down ${this.#what}`, options);
@@ -44,7 +44,7 @@ export class Barrier {
     );
   }
 
-  /** Waits until it is down; not at all when it is. */
+  /** Waits until the barrier is down; returns at once if it is. */
   async wait(options: ScopeOptions = {}): Promise<void> {
     const { backend, runtime } = this.#options;
     const action = `waiting at ${this.#what}`;

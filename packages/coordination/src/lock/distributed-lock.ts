@@ -41,7 +41,7 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /**
-   * Acquires a lock for itself alone, waiting for those who came before.
+   * Acquires an exclusive lock, waiting behind earlier requests.
    *
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
    */
@@ -59,7 +59,7 @@ export class DistributedLock implements AsyncDisposable {
     return this.#acquire(key, 'shared', options);
   }
 
-  /** Acquires a lock alone, waiting for readers and writers that came before: the same as `acquire`. */
+  /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
   acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
     return this.#acquire(key, 'exclusive', options);
   }
@@ -93,8 +93,8 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /**
-   * Acquires several locks, all or none. They are acquired in the order of their names, so that two who want the same locks never
-   * wait for each other in a circle.
+   * Acquires several locks, all or none. They are acquired in the order of their names, so that two callers that want the same locks never
+   * deadlock.
    */
   async acquireAll(keys: readonly string[], options: AcquireOptions = {}): Promise<MultiLock> {
     const sorted = [...new Set(keys)].sort();

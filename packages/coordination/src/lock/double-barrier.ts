@@ -15,20 +15,20 @@ export interface EnterOptions extends ScopeOptions {
   readonly ttlMs?: number | undefined;
 }
 
-/** One who is inside a double barrier. */
+/** A participant that has entered a double barrier. */
 export interface Participant extends AsyncDisposable {
-  /** Aborts when it counts as gone without having left, and plainly once it left. */
+  /** Aborts with an error when the participant's lease is lost, and without one when the participant leaves. */
   readonly signal: AbortSignal;
   /** Leaves, and resolves once all others have left or are gone. Idempotent. */
   leave(options?: LockCallOptions): Promise<void>;
 }
 
 /**
- * Lets a number of participants begin together and end together: all enter before any goes on, and all leave before any goes on.
- * Whoever loses its lease counts as gone. Can be used again once all have left.
+ * Lets a number of participants begin together and end together: all enter before any goes on, and all leave before any goes on. A
+ * participant that loses its lease counts as gone. Can be used again once all have left.
  *
- * Keys: `<name>/waiters/<lease id>`, and `<name>/ready`, which counts for those who came before it was put.
- * Source: etcd `client/v3/experimental/recipes`, double_barrier.go.
+ * Keys: `<name>/waiters/<lease id>`, and `<name>/ready`, which counts for those who came before it was put. Source: etcd
+ * `client/v3/experimental/recipes`, double_barrier.go.
  */
 export class DoubleBarrier {
   readonly #options: LineOptions;
@@ -36,7 +36,7 @@ export class DoubleBarrier {
   readonly #name: string;
   readonly #what: string;
 
-  /** @param parties How many it takes, at least 1. @throws {ValidationError} for another number. */
+  /** @param parties The number of participants, at least 1. @throws {ValidationError} for another number. */
   constructor(barrier: string, parties: number, options: LineOptions) {
     if (!(Number.isSafeInteger(parties) && parties >= 1)) {
       throw new ValidationError(`parties must be a whole number of at least 1, not ${parties}`);
@@ -50,7 +50,7 @@ export class DoubleBarrier {
   /**
    * Enters, and resolves once all have.
    *
-   * @throws {ConflictError} when as many as it takes have come, or some of them are still inside.
+   * @throws {ConflictError} when the barrier is full, or participants of the last round are still inside.
    * @throws {SessionLostError} when the lease ended during the wait.
    * @throws {TimeoutError} or {CancelledError} when the wait is over; nothing is left behind.
    */
@@ -140,7 +140,7 @@ export class DoubleBarrier {
     await session.close({ signal });
   }
 
-  /** Takes the last one's key and `ready` away, unless somebody has come meanwhile. */
+  /** Deletes the last participant's key and `ready`, unless another participant has come meanwhile. */
   async #closeDoor(key: Uint8Array, signal: AbortSignal): Promise<void> {
     const { backend, runtime } = this.#options;
     const { key: from, end } = this.#waiterRange();

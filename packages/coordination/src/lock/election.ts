@@ -22,7 +22,7 @@ export interface Leader {
   readonly revision: bigint;
 }
 
-/** How somebody stands for election. */
+/** The options of a campaign. */
 export interface CampaignOptions extends ScopeOptions {
   /** How long the leadership outlasts its process, at least 1; the default of the election unless given. */
   readonly ttlMs?: number | undefined;
@@ -38,12 +38,12 @@ export class Leadership extends SessionHold {
     this.election = election;
   }
 
-  /** Whether it can be relied on now. */
+  /** Whether the leadership can be relied on now. */
   get isLeader(): boolean {
     return this.isHeld;
   }
 
-  /** Tells those who observe something new. @throws {NotHeldError} when somebody else may lead. */
+  /** Publishes a new value to observers. @throws {NotHeldError} when another candidate may lead. */
   async proclaim(value: string | Uint8Array, options: LockCallOptions = {}): Promise<void> {
     await this.replaceValue(typeof value === 'string' ? Buffer.from(value) : value, options);
   }
@@ -55,8 +55,8 @@ export class Leadership extends SessionHold {
 }
 
 /**
- * An election of one leader by name: whoever has waited longest leads next. Keys as etcd's own recipe has them, so that
- * `etcdctl elect` and this stand in one line.
+ * An election of one leader by name: the candidate that has waited longest leads next. Keys as etcd's own recipe has them, so that `etcdctl
+ * elect` and this class share one queue.
  *
  * Source: etcd `client/v3/concurrency`, election.go.
  */
@@ -74,7 +74,7 @@ export class Election implements AsyncDisposable {
     this.#name = lineName(options.keyPrefix ?? '/elections', election);
   }
 
-  /** Stands for election with a value for those who observe; resolves when it leads. @throws as `DistributedLock.acquire`. */
+  /** Campaigns with a value for observers; resolves when this candidate leads. @throws as `DistributedLock.acquire`. */
   async campaign(value: string | Uint8Array, options: CampaignOptions = {}): Promise<Leadership> {
     const what = `the leadership of ${JSON.stringify(this.election)}`;
     const place = { name: this.#name, kind: 'exclusive', value: Buffer.from(value) } as const;
@@ -85,7 +85,7 @@ export class Election implements AsyncDisposable {
     return leadership;
   }
 
-  /** Who leads now; `undefined` when nobody does. */
+  /** The current leader; `undefined` when there is none. */
   async leader(options: ScopeOptions = {}): Promise<Leader | undefined> {
     using scope = this.#keeper.scope('reading a leader', options);
     const { first } = await this.#look(scope.signal);
@@ -93,8 +93,8 @@ export class Election implements AsyncDisposable {
   }
 
   /**
-   * Who leads, now and from then on: each leader and each proclamation as it comes, `undefined` whenever nobody leads. A leader that
-   * came and went between two looks may be left out; the last one never is. Ends with the signal, by a `CancelledError`.
+   * Yields the current leader and all changes: each leader and each proclamation as it comes, `undefined` whenever nobody leads. A leader
+   * that came and went between two reads may be left out; the last one never is. Ends with the signal, by a `CancelledError`.
    */
   async *observe(
     options: { readonly signal?: AbortSignal | undefined } = {},
@@ -126,7 +126,7 @@ export class Election implements AsyncDisposable {
     return this.close();
   }
 
-  /** What a leader proclaims from a revision on, until it leads no more or that cannot be told. */
+  /** Yields a leader's proclamations from a revision on, until its leadership ends or the history is compacted. */
   async *#follow(leader: KeyValue, startRevision: bigint, signal: AbortSignal): AsyncGenerator<Leader, void> {
     const { backend } = this.#options;
     const watch = backend.watch({ key: leader.key, startRevision }, { signal });

@@ -13,32 +13,32 @@ export interface Wanted extends ScopeOptions {
   readonly place: PlaceRequest;
   /** The default of the options unless given. */
   readonly ttlMs?: number | undefined;
-  /** Takes only what is free now. */
+  /** Acquires only if that needs no waiting. */
   readonly isTrial?: boolean;
   readonly enter?: Stand['enter'];
 }
 
-/** Keeps what was acquired through one object: releases all of it, and ends all waiting, when that is closed. */
+/** Tracks the holds that were acquired through one object. Closing it releases all of them and ends all waits. */
 export class HoldKeeper implements AsyncDisposable {
   readonly options: LineOptions;
   readonly #what: string;
   readonly #closed = new AbortController();
   readonly #held = new Set<SessionHold>();
-  /** Places that are being taken away. */
+  /** Pending removals of abandoned places. */
   readonly #tidying = new Set<Promise<void>>();
 
-  /** @param what What is closed, for the message of the error: `the election "a"`. */
+  /** @param what The name of the owner, for the message of the error: `the election "a"`. */
   constructor(what: string, options: LineOptions) {
     this.#what = what;
     this.options = options;
   }
 
-  /** A scope for a call, which ends with this too. */
+  /** A scope for a call, which also ends when the keeper is closed. */
   scope(action: string, options: ScopeOptions): CallScope {
     return new CallScope(this.options.runtime.timers, action, options, [this.#closed.signal]);
   }
 
-  /** Stands in line and keeps what comes of it; `undefined` when a trial finds it taken. */
+  /** Waits in line and tracks the resulting hold; `undefined` when `onlyIfFree` is set and the hold is taken. */
   async acquire<Hold extends SessionHold>(
     wanted: Wanted,
     make: (options: SessionHoldOptions) => Hold,

@@ -1,12 +1,13 @@
 import { type KeyRange, prefixRange } from '../backend/key-value.ts';
 
 /**
- * The keys of those who stand in line for a name, as etcd's own recipes have them, so that theirs and ours stand in one line:
+ * The keys of a line, which is the queue of holders and waiters for a name. Each entry, called a place, is one key. The layout is that of
+ * etcd's own recipes, so that their clients and ours share one queue:
  *
- * - `<name>/<lease id in lower-case hex>`: who wants it alone. Source: etcd `client/v3/concurrency`, key.go and mutex.go.
- * - `<name>/r<lease id>`: who shares it with others of its kind, which etcd's recipes wait for as for any other.
+ * - `<name>/<lease id in lower-case hex>`: an exclusive place. Source: etcd `client/v3/concurrency`, key.go and mutex.go.
+ * - `<name>/r<lease id>`: a shared place, which etcd's recipes wait for as for any other.
  *
- * Keys further down, such as those of a lock named `<name>/part`, are of other lines.
+ * Keys further down, such as those of a lock named `<name>/part`, belong to other lines.
  */
 export type PlaceKind = 'exclusive' | 'shared';
 
@@ -19,8 +20,8 @@ export function placeKey(name: string, leaseId: bigint, kind: PlaceKind): Uint8A
 }
 
 /**
- * The keys that a place of `kind` has to wait for, as far as they are older: all of the line, or those who want it alone. Keys of
- * other lines may be among them; `isPlace` tells.
+ * The keys that a place of `kind` has to wait for, as far as they are older: all of the line, or only the exclusive ones. Keys of other
+ * lines may be among them; `isPlace` tells.
  */
 export function rivalsOf(name: string, kind: PlaceKind): KeyRange & { readonly end: Uint8Array } {
   const { key, end } = prefixRange(Buffer.from(`${name}/`));

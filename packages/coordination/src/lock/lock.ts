@@ -19,8 +19,8 @@ export interface Lock extends AsyncDisposable {
   /** Aborts when the lock is lost, with a `SessionLostError` or a `NotHeldError`, and plainly when it is released. */
   readonly signal: AbortSignal;
   /**
-   * Grows from holder to holder of an exclusive lock. A store that remembers the highest it has seen, and refuses lower ones, is
-   * safe from holders that do not know yet that they are none (see `TokenFence`). It is the create revision of the lock's key.
+   * Grows from holder to holder of an exclusive lock. A store that remembers the highest it has seen, and refuses lower ones, is safe from
+   * holders that do not know yet that they have lost the lock (see `TokenFence`). It is the create revision of the lock's key.
    */
   readonly fencingToken: bigint;
   /** Milliseconds for which the lock is certainly held, unless renewed, which happens by itself; 0 once released or lost. */
@@ -40,7 +40,7 @@ export interface Lock extends AsyncDisposable {
    * @throws {OutcomeUnknownError} when nobody knows whether it was written.
    */
   guardedPut(key: string | Uint8Array, value: string | Uint8Array, options?: GuardedPutOptions): Promise<bigint>;
-  /** The same for a whole transaction. */
+  /** Runs a whole transaction under the same check as `guardedPut`. */
   guardedTransact(request: TransactionRequest, options?: LockCallOptions): Promise<TransactionResult>;
 }
 

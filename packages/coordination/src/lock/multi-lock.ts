@@ -30,7 +30,7 @@ export class MultiLock implements AsyncDisposable {
     return this.#controller.signal;
   }
 
-  /** The least of the locks, in milliseconds. */
+  /** The shortest ttl of the locks, in milliseconds. */
   ttl(): number {
     return Math.min(...this.locks.map((lock) => lock.ttl()));
   }

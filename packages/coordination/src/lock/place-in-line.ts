@@ -54,8 +54,8 @@ export class PlaceInLine {
   }
 
   /**
-   * Takes the last place. Asked again while the outcome is unknown: the key is the session's own, so that it is taken once.
-   * Whoever gives up closes the session, which takes the place away, also when its taking is still on its way.
+   * Takes the last place in line. The request is repeated while its outcome is unknown, which is safe because the key belongs to the
+   * session. A caller that gives up closes the session, which removes the place even if the request is still in flight.
    */
   static async take(
     backend: CoordinationBackend,
@@ -94,8 +94,8 @@ export class PlaceInLine {
   }
 
   /**
-   * Takes a place only if nobody is ahead; leaves no key otherwise, unless locks with longer names made it look again: whoever
-   * gets no first place closes the session.
+   * Takes a place only if the line is empty. Otherwise no key is left, unless keys of locks with longer names forced a second read; so a
+   * caller that does not get the first place closes the session.
    */
   static async takeIfFirst(
     backend: CoordinationBackend,
@@ -135,7 +135,7 @@ export class PlaceInLine {
     return place.isFirst ? place : undefined;
   }
 
-  /** Whether nobody was ahead when it was last looked. */
+  /** Whether no place was ahead at the last read. */
   get isFirst(): boolean {
     return this.#view.ahead === undefined;
   }
@@ -188,7 +188,7 @@ export class PlaceInLine {
   }
 }
 
-/** The first in a line, which has what the line is for: an election's leader. */
+/** The first place of a line, which is its holder: for example the leader of an election. */
 export async function firstInLine(
   backend: CoordinationBackend,
   name: string,
@@ -203,7 +203,7 @@ export async function firstInLine(
   return { revision: all.revision, first: all.kvs.find(({ key }) => isPlace(name, key)) };
 }
 
-/** The last of those whom a place of `kind` waits for. */
+/** The query for the newest key that a place of `kind` has to wait for. */
 function youngest(name: string, kind: PlaceKind): RangeRequest {
   const sort = { by: 'createRevision', order: 'descending' } as const;
   return { ...rivalsOf(name, kind), sort, limit: 1, keysOnly: true };

@@ -30,10 +30,10 @@ export class Permit extends SessionHold {
 }
 
 /**
- * Lets so many in at a time, in the order of their arrival. Those who wait stand in a line of their own, and only its first watches
- * the permits, so that a permit that comes free wakes one.
+ * Admits a fixed number of holders at a time, in the order of their arrival. Waiters stand in a line of their own, and only its first
+ * watches the permits, so that a permit that comes free wakes one waiter.
  *
- * Keys: `<name>/queue/…` as a lock's, `<name>/permits/<lease id>`. How many there are is up to who acquires: all should agree.
+ * Keys: `<name>/queue/…` as a lock's, `<name>/permits/<lease id>`. The number of permits is not stored: all clients should pass the same.
  */
 export class Semaphore implements AsyncDisposable {
   /** The name of the semaphore. */
@@ -55,7 +55,7 @@ export class Semaphore implements AsyncDisposable {
     this.#name = lineName(options.keyPrefix ?? '/semaphores', semaphore);
   }
 
-  /** Acquires a permit, waiting for those who came before. @throws as `DistributedLock.acquire`. */
+  /** Acquires a permit, waiting behind earlier requests. @throws as `DistributedLock.acquire`. */
   async acquire(options: PermitOptions = {}): Promise<Permit> {
     const permit = await this.#stand(options, false);
     assert(permit !== undefined, 'a wait ends with a permit or with an error');
@@ -92,8 +92,8 @@ export class Semaphore implements AsyncDisposable {
   }
 
   /**
-   * Exchanges the first place for a permit as soon as one is free. Nobody else takes one meanwhile: it takes the first place, which
-   * the exchange checks, so that the count can only have fallen since it was read.
+   * Exchanges the first place for a permit as soon as one is free. No other client takes a permit meanwhile: that needs the first place,
+   * which the exchange checks, so that the count can only have fallen since it was read.
    */
   async #enter({ place, session, signal, isTrial }: Turn, value: Uint8Array): Promise<HeldKey | undefined> {
     const { backend, runtime } = this.#options;

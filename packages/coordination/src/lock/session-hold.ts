@@ -18,7 +18,7 @@ export interface SessionHoldOptions {
   /** The ttl that was asked for; the session's may be longer. */
   readonly ttlMs: number;
   readonly renewIntervalMs: number | undefined;
-  /** The key that hangs on the session, and the revision that made it. */
+  /** The key that is attached to the session's lease, and the revision that made it. */
   readonly key: Uint8Array;
   readonly createRevision: bigint;
   /** For messages: `the lock "a"`. */
@@ -31,7 +31,10 @@ export class SessionHold implements AsyncDisposable {
   readonly #options: SessionHoldOptions;
   readonly #controller = new AbortController();
   #session: Session;
-  /** Where the key is being moved to. Until that is known, it may hang on either, and is held only while both live. */
+  /**
+   * The session that the key is being moved to. Until the outcome is known, the key may be attached to either lease, and is held only while
+   * both live.
+   */
   #next: Session | undefined;
   #ttlMs: number;
   #unfollow = (): void => {};
@@ -126,8 +129,8 @@ export class SessionHold implements AsyncDisposable {
   }
 
   /**
-   * Hangs the key on a lease of another ttl; key and token stay. A failure ends the hold: after an unknown outcome the key may hang
-   * on either lease, and it must be gone for us before one of them ends.
+   * Attaches the key to a lease with another ttl; key and token stay. A failure ends the hold: after an unknown outcome the key may be
+   * attached to either lease, and the hold must end before one of them does.
    */
   async #moveToLease(ttlMs: number, signal: AbortSignal | undefined): Promise<void> {
     const { backend, runtime, key, what } = this.#options;
@@ -178,7 +181,7 @@ export class SessionHold implements AsyncDisposable {
     if (session.signal.aborted) onAbort();
   }
 
-  /** Ends a hold that is known to be none, and the renewal of its lease; returns the reason. */
+  /** Ends a hold that is known to be lost, and the renewal of its lease; returns the reason. */
   #giveUp(reason: unknown): unknown {
     this.#end(reason);
     this.#session.close().catch(() => {});

@@ -59,7 +59,7 @@ class Attempt implements TransactionBody {
     this.writes.set(nameOf(key), 'delete');
   }
 
-  /** Holds what was read against what is there now, and writes if nothing has changed. */
+  /** The transaction that compares the keys that were read with their current state, and writes if none has changed. */
   request(): TransactionRequest {
     return {
       compare: [...this.reads].map(([name, kv]) => {
@@ -93,10 +93,10 @@ class Attempt implements TransactionBody {
 }
 
 /**
- * Runs `body`, and then does all its writes at once if nothing that it read has changed; otherwise runs it again. What it reads is
- * one moment's, so that the body never sees half of another's writes. It may run several times: it should do nothing else.
+ * Runs `body`, and then does all its writes at once if nothing that it read has changed; otherwise runs it again. All reads see one
+ * snapshot, so that the body never sees half of another's writes. It may run several times: it should do nothing else.
  *
- * @returns what the run came to that was carried out.
+ * @returns the result of the run that was committed.
  * @throws {ConflictError} when others were faster in all attempts.
  * @throws {OutcomeUnknownError} when nobody knows whether the writes were done; they are not done twice.
  */

@@ -13,12 +13,12 @@ import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
  * writes the key that is held in the end. A hold keeps that key alive by the lease of a session. A trial takes only what is free now.
  */
 
-/** The longest that an abandoned wait is held up by taking its place away; after that it is taken away unheard. */
+/** The longest that an abandoned wait blocks on the removal of its place; after that the removal goes on in the background. */
 const tidyMs = 1_000;
 /** The wait between tries to stand in line again while no server answers. */
 const reopenMs = 250;
 
-/** Bounds of a wait, and the lease of what is waited for. */
+/** The limits of a wait, and the lease of the resulting hold. */
 export interface StandOptions extends ScopeOptions {
   readonly ttlMs: number;
   readonly renewIntervalMs: number | undefined;
@@ -33,11 +33,11 @@ export interface Stand {
   readonly place: PlaceRequest;
   /** Ends all waiting when the owner of the line is closed. */
   readonly closed: AbortSignal;
-  /** What goes on after a wait was abandoned: the place being taken away. */
+  /** Called with the pending removal of the place after a wait was abandoned. */
   readonly onAbandoned: (tidying: Promise<void>) => void;
   /**
-   * What is left to do when it is our turn, for lines where the place alone is not what is wanted: the key that is held in the end,
-   * or `undefined` when a trial finds nothing free.
+   * The last step for lines where the first place is not yet the hold, as with semaphores. Returns the key that is held in the end, or
+   * `undefined` when `onlyIfFree` is set and nothing is free.
    */
   readonly enter?: ((turn: Turn) => Promise<HeldKey | undefined>) | undefined;
 }
@@ -58,11 +58,11 @@ export interface HeldKey {
 }
 
 /**
- * Stands in line until it is our turn; or, with `isTrial`, takes what is free now and is otherwise `undefined`. A lease that ends
- * while it waits costs the place: it stands in line again, at the end.
+ * Waits in line until the place is first. With `onlyIfFree` it does not wait, and returns `undefined` if the line is taken. If the lease
+ * ends during the wait, the caller joins the line again at its end.
  *
- * Whoever gives up leaves nothing: the lease is revoked, so that a place whose taking has an unknown outcome is gone, or will not
- * be taken. That is waited for, but not for long.
+ * An abandoned wait leaves nothing behind: the lease is revoked, which also voids a place whose creation has an unknown outcome. The call
+ * waits for the revocation, but only briefly.
  *
  * @throws {CancelledError} or {TimeoutError} when the wait is over.
  */
@@ -96,7 +96,7 @@ export async function standInLine(
   }
 }
 
-/** Opens a session; for one who waited already, as soon as a server can be reached again. */
+/** Opens a session; for a caller that has waited already, retries until a server can be reached. */
 async function openWithin(
   { backend, runtime }: Stand,
   options: SessionOptions & { readonly signal: AbortSignal },

@@ -6,7 +6,7 @@
 export class TokenFence {
   readonly #highest: Map<string, bigint>;
 
-  /** @param highest What was remembered before, by the lock's name. */
+  /** @param highest The highest tokens seen so far, by the lock's name. */
   constructor(highest: Iterable<readonly [string, bigint]> = []) {
     this.#highest = new Map(highest);
   }
@@ -18,7 +18,7 @@ export class TokenFence {
     return true;
   }
 
-  /** What is to be remembered. */
+  /** The highest token of each lock, for the caller to persist. */
   highest(): readonly (readonly [string, bigint])[] {
     return [...this.#highest];
   }

@@ -40,9 +40,9 @@ export interface ServiceRegistryOptions {
   readonly backend: CoordinationBackend;
   readonly runtime: Runtime;
   readonly config?: Partial<ServiceRegistryConfig> | undefined;
-  /** How it looks at instances; over the network unless given. */
+  /** The prober for health checks; the network prober unless given. */
   readonly prober?: HealthProber | undefined;
-  /** How it opens the sessions that instances hang on; over the backend unless given. */
+  /** Opens the sessions that instances are attached to; over the backend unless given. */
   readonly openSession?: SessionOpener | undefined;
 }
 
@@ -237,7 +237,7 @@ class BackendServiceRegistry implements ServiceRegistry {
     this.#feeds.close();
   }
 
-  /** Channels are gRPC's, which only who asks for one has to load. */
+  /** Loads gRPC only when the first channel is asked for. */
   async #openChannels(): Promise<ServiceChannels> {
     const { ServiceChannels } = await import('./balancer/service-channels.ts');
     return new ServiceChannels(this.#feeds, this.#runtime);

@@ -22,8 +22,8 @@ export interface ServiceRegistryConfig {
   /** A service that nobody has asked for is watched for so long. */
   readonly idleAfterMs: number;
   /**
-   * The share of a service's instances whose loss within the window is not believed: when more than that vanish without having
-   * left, and at least so many, they stay listed for `retainMs`. A share of 1 turns it off.
+   * The threshold of the mass expiry guard. When more than this share of a service's instances, and at least the minimum number, expire
+   * within the window without having deregistered, they stay listed for `retainMs`. A share of 1 turns the guard off.
    */
   readonly protectedShare: number;
   readonly protectedInstances: number;
@@ -31,7 +31,7 @@ export interface ServiceRegistryConfig {
   readonly retainMs: number;
 }
 
-/** The values of a process that asks for nothing else. */
+/** The default configuration. */
 export const defaultServiceRegistryConfig: ServiceRegistryConfig = Object.freeze({
   keyPrefix: '/services',
   ttlMs: 30_000,

@@ -17,7 +17,7 @@ interface PooledFeed {
   idle: TimerHandle | undefined;
 }
 
-/** One feed for each service that somebody asks for, shared by all who do. */
+/** One feed for each service in use, shared by all its users. */
 export class FeedPool implements InstanceFeeds {
   readonly #options: Omit<ServiceFeedOptions, 'name'>;
   readonly #feeds = new Map<string, PooledFeed>();

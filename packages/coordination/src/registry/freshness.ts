@@ -30,7 +30,7 @@ export class Freshness {
     return this.#isStale ? new Date(this.#confirmedWallMs) : undefined;
   }
 
-  /** It holds now. Returns whether it was stale. */
+  /** Marks the data as current. Returns whether they were stale. */
   confirm(): boolean {
     const wasStale = this.#isStale;
     this.#confirmedMs = this.#clock.monotonicMs();
@@ -39,7 +39,7 @@ export class Freshness {
     return wasStale;
   }
 
-  /** Nobody can say whether it still holds. Returns whether that is new; what was never confirmed cannot go stale. */
+  /** Marks the data as stale. Returns whether that is a change; data that were never confirmed cannot go stale. */
   doubt(): boolean {
     if (this.#isStale || !this.isKnown) return false;
     this.#isStale = true;

@@ -10,10 +10,10 @@ const servingStatus = 1;
 const prefixBytes = 5;
 
 /**
- * Asks a server by the gRPC health checking protocol how a service of its is; the empty name asks for the whole server.
+ * Asks a server by the gRPC health checking protocol for the health of one of its services; the empty name asks for the whole server.
  *
- * It speaks HTTP/2 itself, because a channel cannot be made to let go of a connection on which the server stays silent, and
- * whoever looks at a process that hangs meets one at each look.
+ * It speaks HTTP/2 itself, because a channel cannot be made to let go of a connection on which the server stays silent, and each check of a
+ * hanging process would leave such a connection behind.
  *
  * Source: the gRPC health checking protocol, `grpc.health.v1.Health/Check`; gRPC over HTTP/2.
  */

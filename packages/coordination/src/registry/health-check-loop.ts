@@ -13,7 +13,7 @@ export interface HealthCheckLoopOptions {
   readonly check: HealthCheck;
   /** The instance as it stands; asked before each check. */
   readonly instance: () => ServiceInfo;
-  /** What is believed before the first result; it decides alone over an unknown status. */
+  /** The status before the first result; if it is unknown, the first result decides alone. */
   readonly initial: HealthStatus;
   /** Told after every check, so that a report that failed is made again. A failure is logged. */
   readonly report: (status: HealthStatus) => Promise<void>;

@@ -6,8 +6,8 @@ import { HealthCheckLoop } from './health-check-loop.ts';
 import type { HealthStatus, ServiceInfo } from './service-info.ts';
 
 /**
- * Where a monitor's findings go. `record`: into the instances' records, for everybody; one monitor for a service is enough.
- * `local`: into the lists and connections of this registry alone, as for what only this process cannot reach.
+ * Where a monitor's findings go. `record`: into the instances' records, for everybody; one monitor for a service is enough. `local`: into
+ * the lists and connections of this registry alone, for example for instances that only this process cannot reach.
  */
 export type HealthReport = 'record' | 'local';
 

@@ -1,6 +1,6 @@
 import { HealthStatus } from './service-info.ts';
 
-/** How many results in a row it takes to change one's mind. */
+/** The numbers of consecutive results that change a status. */
 export interface HealthThresholds {
   readonly unhealthyAfterFailures: number;
   readonly healthyAfterSuccesses: number;

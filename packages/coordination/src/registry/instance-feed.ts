@@ -1,6 +1,6 @@
 import type { ServiceList, ServiceQuery } from './service-info.ts';
 
-/** One service as somebody follows it: what watches and channels are made from, whichever registry it comes from. */
+/** A followed service: the source of watches and channels, for either kind of registry. */
 export interface InstanceFeed {
   /** Whether there is a list to answer from. */
   readonly hasList: boolean;
@@ -8,7 +8,7 @@ export interface InstanceFeed {
   readonly fatal: unknown;
   /** The error of the last attempt. */
   readonly lastFailure: unknown;
-  /** How often the registry refused what no time heals. */
+  /** The number of permanent refusals by the registry. */
   readonly refusals: number;
   /** Tries again at once if it is pausing after a failure. */
   hurry(): void;

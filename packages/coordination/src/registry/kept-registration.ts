@@ -113,7 +113,7 @@ export class KeptRegistration implements Registration {
     await this.#modify('changing health', (info) => ({ ...info, health }), options);
   }
 
-  /** Writes down what a check found, unless an operator has the instance in maintenance. */
+  /** Stores the result of a health check, unless an operator has the instance in maintenance. */
   async reportHealth(health: HealthStatus, options: RegistrationCallOptions = {}): Promise<void> {
     const change = (info: ServiceInfo) => (isSettled(info, health) ? undefined : { ...info, health });
     await this.#modify('reporting health', change, options);
@@ -286,7 +286,7 @@ export class KeptRegistration implements Registration {
     await session.close();
   }
 
-  /** What failed heals by itself when the lease expires. */
+  /** Ignores a failed cleanup, which the expiry of the lease makes up for. */
   #ignore(error: unknown): void {
     this.#options.runtime.logger.debug('leaving the registry failed', { service: this.#info.name, error });
   }

@@ -1,7 +1,7 @@
 import type { Clock } from '@flotilla/runtime';
 import type { ServiceInfo } from './service-info.ts';
 
-/** What is believed of a loss of many instances at once; see `ServiceRegistryConfig`. */
+/** The thresholds for a loss of many instances at once; see `ServiceRegistryConfig`. */
 export interface MassExpiryRules {
   readonly protectedShare: number;
   readonly protectedInstances: number;
@@ -12,20 +12,20 @@ export interface MassExpiryRules {
 interface Loss {
   readonly info: ServiceInfo;
   readonly lostMs: number;
-  /** Until when it stays listed; unset while the loss is believed. */
+  /** Until when the instance stays listed; unset while its loss is taken as real. */
   readonly untilMs: number | undefined;
 }
 
 /**
  * Tells the death of instances from trouble between them and the registry.
  *
- * One process that dies takes its lease with it. When most of a service vanishes within seconds and none of them said that it
- * left, the likelier cause is that they cannot reach the registry, while those who call them still can: what vanished within
- * the window stays listed for a while, and each instance that registers again, or says that it leaves, is taken at its word.
+ * One process that dies takes its lease with it. When most of a service vanishes within seconds and none of them said that it left, the
+ * likelier cause is that they cannot reach the registry, while those who call them still can: the instances that vanished within the window
+ * stay listed for a while, and each instance that registers again, or says that it leaves, is taken at its word.
  *
- * Netflix's Eureka stops all eviction while fewer than 85 % of the expected renewals of all services together arrive, without
- * a limit in time; fleets of a few instances, where one loss is more than 15 %, then list the dead until an operator comes.
- * Here each service is counted alone, so the share is larger, single losses never count, and the time is bounded.
+ * Netflix's Eureka stops all eviction while fewer than 85 % of the expected renewals of all services together arrive, without a limit in
+ * time; fleets of a few instances, where one loss is more than 15 %, then list the dead until an operator comes. Here each service is
+ * counted alone, so the share is larger, single losses never count, and the time is bounded.
  */
 export class MassExpiryGuard {
   readonly #rules: MassExpiryRules;
@@ -57,7 +57,7 @@ export class MassExpiryGuard {
     return next;
   }
 
-  /** Instances vanished without a word, and `left` of the service are still there. */
+  /** Records instances that vanished without deregistering; `left` is the number of the service's instances that remain. */
   lost(instances: readonly ServiceInfo[], left: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#forget(nowMs);

@@ -5,7 +5,7 @@ import { probeGrpcHealth } from './grpc-health-probe.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';
 import type { HostPort } from './service-address.ts';
 
-/** Looks at instances through this process's own network. */
+/** Checks instances through this process's own network. */
 export const networkProber: HealthProber = {
   async probe(check: HealthCheck, target: HostPort, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();

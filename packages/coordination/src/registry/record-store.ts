@@ -12,7 +12,7 @@ const maxAttempts = 64;
 
 /** A record as it stands. */
 export interface StoredRecord {
-  /** Unset for what is no record. */
+  /** Unset when the value is not a valid record. */
   readonly record: ServiceRecord | undefined;
   readonly modRevision: bigint;
   readonly leaseId: bigint;
@@ -57,8 +57,8 @@ export class RecordStore {
   }
 
   /**
-   * Puts a record in place of what was read, on a lease; undefined when it is there no more. An unknown outcome counts as a
-   * failure too: reading again tells.
+   * Replaces the version that was read by a record on a lease; undefined when that version is gone. An unknown outcome counts as a failure
+   * too: the caller reads again to find out.
    */
   async claim(
     { name, instanceId, signal }: RecordTarget,
@@ -71,7 +71,7 @@ export class RecordStore {
   }
 
   /**
-   * Replaces a record by what `change` makes of it and leaves its lease as it is; writes nothing when that is undefined.
+   * Replaces a record by the result of `change`, and leaves its lease as it is; writes nothing when that is undefined.
    *
    * @throws {NotRegisteredError} with code `conflict`.
    * @throws {BackendError}
@@ -97,8 +97,8 @@ export class RecordStore {
   }
 
   /**
-   * Says that an instance leaves on purpose, so that whoever watches takes its deletion for no death. Returns the revision of
-   * the record; undefined when there is none. With `leaseId`, only a record that hangs on this lease.
+   * Marks an instance as leaving, so that watchers do not take its deletion for a crash. Returns the revision of the record; undefined when
+   * there is none. With `leaseId`, only a record that is attached to this lease.
    */
   async markLeaving(target: RecordTarget, leaseId?: bigint): Promise<bigint | undefined> {
     const key = this.#layout.instanceKey(target.name, target.instanceId);

@@ -5,13 +5,13 @@ import { HealthStatus, type ServiceInfo } from './service-info.ts';
 /** An attempt to own the record of an instance. */
 export interface Claim {
   readonly target: RecordTarget;
-  /** What to write. */
+  /** The instance to write. */
   readonly info: ServiceInfo;
-  /** What the record is to hang on. */
+  /** The lease to attach the record to. */
   readonly leaseId: bigint;
   /** Whether a lease is, or was, this registration's own. */
   readonly isOwn: (leaseId: bigint) => boolean;
-  /** What to do about the record of another process: replace it, refuse with an error, or give way to it. */
+  /** The policy for the record of another process: replace it, refuse with an error, or give way to it. */
   readonly onForeign: 'takeOver' | 'refuse' | 'giveWay';
 }
 
@@ -26,10 +26,10 @@ export type ClaimResult =
 const maxAttempts = 64;
 
 /**
- * Makes the record of an instance hang on one's own lease. The lease tells whose a record is: a process that comes back after
- * a loss finds its own old record, none, or that of another process.
+ * Attaches the record of an instance to the caller's lease. The lease identifies the owner of a record: a process that comes back after a
+ * loss finds its own old record, none, or that of another process.
  *
- * What an operator has set outlives the change of hands: a record in maintenance stays so.
+ * An operator's setting survives a change of owner: a record in maintenance stays so.
  *
  * @throws {RegisteredElsewhereError} with code `conflict` when it is another's and `onForeign` is `refuse`.
  * @throws {BackendError}
@@ -57,7 +57,10 @@ export async function claimRecord(store: RecordStore, claim: Claim): Promise<Cla
   throw new RegisteredElsewhereError(target.name, target.instanceId, undefined);
 }
 
-/** A record without a lease is nobody's: it would stay for ever. One that leaves is about to go. */
+/**
+ * Whether another process owns a record. A record without a lease has no owner, or it would stay for ever; nor has a record that is marked
+ * as leaving.
+ */
 function isForeign(stored: StoredRecord | undefined): boolean {
   return stored !== undefined && stored.leaseId !== 0n && stored.record?.isLeaving !== true;
 }

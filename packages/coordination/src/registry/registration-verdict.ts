@@ -3,20 +3,20 @@ import type { RegistrationEnd } from './registration.ts';
 import type { ServiceInfo } from './service-info.ts';
 import { decodeRecord } from './service-record.ts';
 
-/** Why a registration does not stand any more. */
+/** Why a registration is no longer valid. */
 export type Verdict =
   | { readonly type: 'ended'; readonly reason: RegistrationEnd }
   | { readonly type: 'lost'; readonly cause: unknown }
   /** Nothing is known to have happened, but changes may have been missed. */
   | { readonly type: 'unsure' };
 
-/** What an update of the watch of one's own key means. */
+/** The meaning of an update from the watch of the registration's own key. */
 export interface Judgement {
   /** Unset while the registration stands. */
   readonly verdict?: Verdict;
   /** The revision of the last change. */
   readonly revision?: bigint;
-  /** The record after it, if that is still one's own. */
+  /** The record after the change, if this registration still owns it. */
   readonly info?: ServiceInfo;
 }
 
@@ -34,7 +34,7 @@ export function judgeUpdate(update: WatchUpdate, info: ServiceInfo, leaseId: big
   }
 }
 
-/** What holds after both; an end is final, and a loss is undone by nothing but registering again. */
+/** Combines two successive judgements; an end is final, and a loss is undone by nothing but registering again. */
 function later(before: Judgement, after: Judgement): Judgement {
   return before.verdict?.type === 'ended' ? before : after;
 }

@@ -2,7 +2,7 @@ import type { Observable } from 'rxjs';
 import type { KeptInstance } from './service-directory.ts';
 import type { HealthStatus, ServiceInfo } from './service-info.ts';
 
-/** What a registration is replaced by: whoever comes later takes over unless `refuse` is asked for. */
+/** The policy when two processes register the same instance: the later one takes over, unless it asks for `refuse`. */
 export type RegistrationConflict = 'takeOver' | 'refuse';
 
 /** Why a registration is over for good. */
@@ -26,7 +26,7 @@ export type RegistrationEvent =
   | { readonly type: 'attemptFailed'; readonly attempt: number; readonly retryInMs: number; readonly cause: unknown }
   | { readonly type: 'ended'; readonly reason: RegistrationEnd };
 
-/** Takes a change of one's own record. */
+/** The options of a change to the registration's own record. */
 export interface RegistrationCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
@@ -40,11 +40,11 @@ export interface Registration extends KeptInstance {
   readonly info: ServiceInfo;
   /** Whether it is certainly registered now. */
   readonly isRegistered: boolean;
-  /** The lease it hangs on; another after each loss. */
+  /** The lease that the record is attached to; a new one after each loss. */
   readonly leaseId: bigint;
   /** Aborts when it is over, with the `RegistrationEnd` as the reason. */
   readonly signal: AbortSignal;
-  /** As it happens; completes after `ended`. A subscriber must not throw. */
+  /** The events of the registration; the stream completes after `ended`. A subscriber must not throw. */
   readonly events: Observable<RegistrationEvent>;
   /** @throws {RegisteredElsewhereError} with code `conflict` when the record is another process's by now. */
   updateHealth(health: HealthStatus, options?: RegistrationCallOptions): Promise<void>;

@@ -40,7 +40,7 @@ export function isClosed(error: unknown): boolean {
   return error instanceof ClosedError || (error instanceof BackendError && error.code === 'closed');
 }
 
-/** What a caller is told of a failure: a `CoordinationError` for a backend's, and any other as it is. */
+/** Converts a backend's error into a `CoordinationError`; other errors are returned unchanged. */
 export function callerError(error: unknown, action: string): unknown {
   return error instanceof BackendError ? coordinationErrorOf(error, action) : error;
 }

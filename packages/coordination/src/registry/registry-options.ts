@@ -10,7 +10,7 @@ export interface RegistryCallOptions {
 
 /** The instances to list, and how old the list may be. */
 export interface DiscoverOptions extends ServiceQuery, RegistryCallOptions {
-  /** Answers from memory what the backend confirmed so long ago or later; asks the backend unless given. */
+  /** Allows an answer from memory if the backend confirmed the list at most this long ago; unless given, the backend is asked. */
   readonly maxAgeMs?: number | undefined;
 }
 

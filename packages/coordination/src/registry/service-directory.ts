@@ -19,8 +19,8 @@ export interface KeptInstance extends AsyncDisposable {
 }
 
 /**
- * What the consistent registry of this package and the available one of `@flotilla/discovery` mean alike, so that an application can
- * use either. Every method rejects with a `CoordinationError`.
+ * The interface that the consistent registry of this package and the available one of `@flotilla/discovery` share, so that an application
+ * can use either. Every method rejects with a `CoordinationError`.
  */
 export interface ServiceDirectory extends AsyncDisposable {
   /** Registers an instance and keeps it registered until it is closed. */
@@ -31,6 +31,6 @@ export interface ServiceDirectory extends AsyncDisposable {
   watch(name: string, options?: ServiceWatchOptions): ServiceWatch;
   /** A gRPC channel that follows the service. Resolves at once: calls wait for the first list. */
   getConnection(name: string, strategy: LoadBalanceStrategy, options?: ConnectionOptions): Promise<ServiceChannel>;
-  /** Takes out what was registered here and ends watches and channels. */
+  /** Deregisters the instances that were registered here, and ends watches and channels. */
   close(): Promise<void>;
 }

@@ -45,7 +45,7 @@ export class ServiceFeed implements InstanceFeed {
   readonly #changes = new Subject<void>();
   readonly #closing = new AbortController();
   #watch: Watch | undefined;
-  /** Ends what is under way, so that the feed begins with a list again. */
+  /** Aborts the current read or watch, so that the feed begins with a list again. */
   #round: AbortController | undefined;
   #pause: AbortController | undefined;
   #failures = 0;
@@ -82,7 +82,7 @@ export class ServiceFeed implements InstanceFeed {
     return this.#lastFailure;
   }
 
-  /** How often the backend refused what no time heals, such as a password. The feed tries on: somebody may set it right. */
+  /** The number of permanent refusals by the backend, such as of a password. The feed keeps trying, since an operator may fix the cause. */
   get refusals(): number {
     return this.#refusals;
   }
@@ -138,10 +138,11 @@ export class ServiceFeed implements InstanceFeed {
   }
 
   /**
-   * Resolves when the feed knows all that was written before the call. Where the backend cannot be asked, the feed counts as
-   * stale and the call resolves nevertheless.
+   * Resolves when the feed knows all that was written before the call. Where the backend cannot be asked, the feed counts as stale and the
+   * call resolves nevertheless.
    *
-   * What was written since the feed's last revision, and how many keys there are, tells what the watch has to have brought.
+   * The call reads the keys written since the feed's last revision, and the number of keys, to check that the watch has delivered those
+   * changes.
    */
   async refresh(signal: AbortSignal | undefined): Promise<void> {
     const { backend, layout, name, runtime, config } = this.#options;
@@ -237,7 +238,7 @@ export class ServiceFeed implements InstanceFeed {
     }
   }
 
-  /** Tells of a change, and of what is to be let go later. */
+  /** Notifies listeners of a change, and schedules the release of retained instances. */
   #settle(): void {
     this.#confirm();
     this.#armRelease();

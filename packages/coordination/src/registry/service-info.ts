@@ -1,6 +1,6 @@
-/** How an instance is. */
+/** The health of an instance. */
 export const HealthStatus = Object.freeze({
-  /** Nobody has looked yet; not handed out as healthy. */
+  /** Not checked yet; not handed out as healthy. */
   Unknown: 'unknown',
   Healthy: 'healthy',
   Unhealthy: 'unhealthy',
@@ -19,7 +19,7 @@ export interface ServiceRegistration {
   readonly instanceId: string;
   /** `host:port`; an IPv6 host in brackets. */
   readonly address: string;
-  /** What filters, weights (`weight`) and zones (`zone`) go by; at most 64 KiB altogether. */
+  /** Key-value pairs for filters, weights (`weight`) and zones (`zone`); at most 64 KiB altogether. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /** Healthy unless given; `unknown` when the registry checks health itself. */
   readonly health?: HealthStatus | undefined;
@@ -32,7 +32,7 @@ export interface ServiceInfo {
   readonly address: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly health: HealthStatus;
-  /** Finishes what it has begun and wants nothing new. */
+  /** Whether the instance finishes its current requests and takes no new ones. */
   readonly isDraining: boolean;
   /** When its process first registered; registering again after a lost lease does not move it. */
   readonly registerTime: Date;
@@ -63,7 +63,7 @@ export interface ServiceList {
   readonly staleSince: Date | undefined;
   /** Whether so many instances vanished at once that some are listed although they are gone. */
   readonly isProtected: boolean;
-  /** The ids of those, of the instances listed. */
+  /** The ids of the listed instances that are gone and only retained. */
   readonly retained: ReadonlySet<string>;
 }
 

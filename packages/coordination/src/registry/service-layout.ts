@@ -28,7 +28,7 @@ export class ServiceLayout {
     return prefixRange(encoder.encode(this.#prefix)) as Required<KeyRange>;
   }
 
-  /** What follows the service's name in a key of it: the id of an instance, or what another tool made of it. */
+  /** The part of a key after the service's name: the id of an instance, or any text that another tool wrote there. */
   withinService(name: string, key: Uint8Array): string {
     return decoder.decode(key).slice(this.#prefix.length + name.length + 1);
   }

@@ -3,8 +3,8 @@ import { HealthStatus, type ServiceInfo } from './service-info.ts';
 /**
  * An instance as it is stored, in JSON so that `etcdctl get` shows it.
  *
- * `leaving` is written just before a record is deleted on purpose. Whoever watches tells a departure from a death by it: the
- * deletion itself looks the same, whether somebody asked for it or the lease ran out.
+ * `leaving` is written just before a record is deleted on purpose. Watchers tell a departure from a crash by it: the deletion itself looks
+ * the same, whether somebody asked for it or the lease ran out.
  */
 export interface ServiceRecord {
   readonly info: ServiceInfo;
@@ -24,8 +24,8 @@ export function encodeRecord({ info, isLeaving }: ServiceRecord): Uint8Array {
 }
 
 /**
- * The record of a stored value; undefined when it is none, as when another tool wrote it. What is missing apart from the
- * address has a value that does no harm.
+ * Decodes a stored value; undefined when it is not a record, as when another tool wrote it. Missing fields other than the address get
+ * harmless defaults.
  */
 export function decodeRecord(name: string, instanceId: string, value: Uint8Array): ServiceRecord | undefined {
   const fields = parseObject(value);

@@ -15,7 +15,7 @@ import type { ServiceWatch } from './service-watch.ts';
 
 /** How an instance is registered. */
 export interface RegisterOptions extends RegistryCallOptions {
-  /** What to do when another process has registered the same instance: `takeOver` unless given. */
+  /** The policy when another process has registered the same instance: `takeOver` unless given. */
   readonly onConflict?: RegistrationConflict | undefined;
   /** How the registry checks its health, where checks are enabled: by a connection unless given; `none` for not at all. */
   readonly check?: HealthCheck | 'none' | undefined;
@@ -28,17 +28,17 @@ export interface MonitorOptions {
 }
 
 /**
- * Services and their instances, on leases: what a process registers is listed for as long as it lives, and `ttlMs` longer.
+ * Services and their instances, on leases: an instance is listed for as long as its process lives, and `ttlMs` longer.
  *
  * Every method rejects with a `CoordinationError`.
  */
 export interface ServiceRegistry extends ServiceDirectory {
   /**
-   * Registers an instance and keeps it registered until it is closed. The signal gives up registering, and means nothing once
-   * this has resolved.
+   * Registers an instance and keeps it registered until it is closed. The signal gives up registering, and means nothing once this has
+   * resolved.
    *
-   * Whoever registers an instance last has it: a process that was restarted does not wait for its old lease. The process that
-   * had it before learns of it, and registers no more.
+   * If two processes register the same instance, the last one owns it: a process that was restarted does not wait for its old lease. The
+   * process that had it before learns of it, and registers no more.
    *
    * @throws {RegisteredElsewhereError} with code `conflict` when `onConflict` is `refuse` and another process has it.
    */
@@ -79,6 +79,6 @@ export interface ServiceRegistry extends ServiceDirectory {
   monitor(name: string, options: MonitorOptions): HealthMonitor;
   /** A gRPC channel that follows the service. Resolves at once: calls wait for the first list. */
   getConnection(name: string, strategy: LoadBalanceStrategy, options?: ConnectionOptions): Promise<ServiceChannel>;
-  /** Takes out what was registered here and ends watches, monitors and channels. The backend stays open. */
+  /** Deregisters the instances that were registered here, and ends watches, monitors and channels. The backend stays open. */
   close(): Promise<void>;
 }

@@ -8,7 +8,7 @@ const maxMetadataBytes = 64 * 1024;
 const forbidden = /[/\u0000-\u001f\u007f]/;
 
 /**
- * Checks what a process registers.
+ * Validates a registration.
  *
  * @throws {ValidationError} with code `validation` that names every violation.
  */

@@ -8,14 +8,14 @@ import type { ServiceLayout } from './service-layout.ts';
 import { decodeRecord } from './service-record.ts';
 
 interface Entry {
-  /** Unset for an instance that leaves, and for what is no record: another tool's value, which is skipped. */
+  /** Unset for an instance that leaves, and for another tool's value, which is skipped. */
   readonly info: ServiceInfo | undefined;
   readonly modRevision: bigint;
 }
 
-/** What the backend has that a view may not have yet. */
+/** The recent state of the backend, against which a view is checked. */
 export interface ViewCheck {
-  /** When it was asked. */
+  /** The backend's revision at the time of the check. */
   readonly revision: bigint;
   /** The keys of the service that were written after the view's revision. */
   readonly changed: readonly KeyValue[];
@@ -76,12 +76,12 @@ export class ServiceView {
     return this.#guard.nextReleaseMs;
   }
 
-  /** Time has passed: what was retained long enough goes. */
+  /** Drops the instances that have been retained long enough. */
   release(): void {
     this.#collected = undefined;
   }
 
-  /** Takes a whole list in place of what was there; what is missing from it vanished without a word, as far as one can know. */
+  /** Replaces the view by a whole list; instances that are missing from the list count as vanished without deregistering. */
   replace(list: PagedRange): void {
     const before = this.#entries;
     this.#entries = new Map();
@@ -136,7 +136,7 @@ export class ServiceView {
     });
   }
 
-  /** What this process alone thinks of an instance; unset, what its record says. */
+  /** Overrides the health of an instance for this process alone; undefined goes back to the health in its record. */
   setLocalHealth(instanceId: string, health: HealthStatus | undefined): void {
     if (health === undefined) this.#localHealth.delete(instanceId);
     else this.#localHealth.set(instanceId, health);

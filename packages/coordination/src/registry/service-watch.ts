@@ -4,9 +4,9 @@ import { callerError } from './registry-error.ts';
 import type { ServiceList, ServiceQuery } from './service-info.ts';
 
 /**
- * A stream of full lists of one service. The first comes as soon as there is one; each further one when the list has changed
- * since the last that was read, however often it did. Ends with `return`, `close` or the caller's signal; rejects with a
- * `CoordinationError` that time cannot heal.
+ * A stream of full lists of one service. The first comes as soon as there is one; each further one when the list has changed since the last
+ * that was read, however often it did. Ends with `return`, `close` or the caller's signal; rejects with a `CoordinationError` for a
+ * permanent failure.
  */
 export interface ServiceWatch extends AsyncIterableIterator<ServiceList>, AsyncDisposable {
   close(): Promise<void>;
@@ -31,7 +31,7 @@ export class FeedWatch implements ServiceWatch {
   readonly #options: FeedWatchOptions;
   readonly #readers: Reader[] = [];
   readonly #unsubscribe: () => void;
-  /** Refusals that came before this watch, and are none of its. */
+  /** The number of refusals before this watch began, which it ignores. */
   readonly #refusals: number;
   #delivered: ServiceList | undefined;
   #isEnded = false;

@@ -1,13 +1,13 @@
 import type { Random } from '@flotilla/runtime';
 
-/** Bits below the time: chance, by which leases of the same millisecond differ. */
+/** The random bits below the time, by which leases of the same millisecond differ. */
 const randomBits = 21;
-/** No lease lives longer than this without being granted anew, as far as anybody has seen. */
+/** The longest plausible age of a lease; an id that implies a greater age carries no date. */
 const longestLifeMs = 366 * 86_400_000;
 
 /**
- * An id for a lease that says when it was asked for: Unix milliseconds above 21 random bits, 62 bits until 2039. So whoever looks at a
- * lock sees since when somebody has waited for it, and nothing need be stored for that.
+ * An id for a lease that says when it was asked for: Unix milliseconds above 21 random bits, 62 bits until 2039. So the key of a lock shows
+ * when it was requested, and nothing need be stored for that.
  */
 export function datedLeaseId(nowMs: number, random: Random): bigint {
   return (BigInt(Math.floor(nowMs)) << BigInt(randomBits)) + BigInt(random.integer(1, 2 ** randomBits));

@@ -19,13 +19,13 @@ export interface SessionOptions {
   /** From one renewal to the next: above 0 and less than what is trusted of the ttl; a third of it unless given. */
   readonly renewIntervalMs?: number | undefined;
   readonly runtime: Runtime;
-  /** Gives the opening up; a session that is open it does not touch. */
+  /** Aborts the opening; has no effect on a session that is open. */
   readonly signal?: AbortSignal | undefined;
   /** The longest that the opening may take; the backend's own unless given. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** The most of a lease that is given away so that its loss is known here first, whatever the clocks. */
+/** The upper limit of the safety margin by which a lease ends here before it ends on the server. */
 const longestMarginMs = 1_000;
 
 /**

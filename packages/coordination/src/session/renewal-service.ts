@@ -15,11 +15,11 @@ const lossMessages: Readonly<Record<LossReason, string>> = {
 export interface LeaseOwner {
   /** The lease is lost; called at most once, and never after `stop`. */
   lost(error: SessionLostError): void;
-  /** The machine may have been suspended, of which no timer tells: is the lease alive still? */
+  /** Asks the owner to check its deadline: the machine may have been suspended, which no timer reports. */
   look(): void;
 }
 
-/** How often owners look, in milliseconds. */
+/** The interval between those checks, in milliseconds. */
 const lookEveryMs = 1_000;
 
 interface Served {
@@ -39,7 +39,7 @@ export interface Renewal {
 /** The services whose renewers are threads. */
 const services = new WeakMap<CoordinationBackend, RenewalService>();
 
-/** Has the leases of sessions renewed, and tells each session of its own. */
+/** Renews the leases of sessions, and passes each session the events of its lease. */
 export class RenewalService {
   readonly #runtime: Runtime;
   readonly #renewer: Renewer;
@@ -87,7 +87,7 @@ export class RenewalService {
     };
   }
 
-  /** While there are leases. */
+  /** Schedules the next check of deadlines while there are leases. */
   #lookLater(): boolean {
     if (this.#served.size === 0) return false;
     this.#runtime.timers.after(lookEveryMs, () => {

@@ -1,17 +1,17 @@
 /**
- * A lease that is kept alive for as long as its owner means to hold it. What hangs on it (a lock, a registration) is to be
- * trusted only while `isAlive`.
+ * A lease that is kept alive for as long as its owner means to hold it. Anything attached to it (a lock, a registration) is to be trusted
+ * only while `isAlive`.
  *
- * Invariant: `isAlive` turns false before the server lets the lease go. It is computed from the clocks when asked, so that it is
- * right even after the event loop stood still and no timer could fire, or after the machine was suspended, in which the monotonic
- * clock stands still and the wall clock tells. Once false, it stays false.
+ * Invariant: `isAlive` turns false before the server lets the lease go. It is computed from the clocks when asked, so that it is right even
+ * after the event loop stood still and no timer could fire, or after the machine was suspended, in which the monotonic clock stands still
+ * and the wall clock tells. Once false, it stays false.
  */
 export interface Session extends AsyncDisposable {
   readonly leaseId: bigint;
   /** As the server granted it, which may be more than was asked for. */
   readonly ttlMs: number;
   readonly isAlive: boolean;
-  /** What is left by the last confirmed renewal, less a margin for the difference of clocks; 0 once lost or closed. */
+  /** The time left according to the last confirmed renewal, less a margin for the difference of clocks; 0 once lost or closed. */
   readonly remainingMs: number;
   /** Aborts with a `SessionLostError` when the lease can be trusted no more, and with a plain abort when the session is closed. */
   readonly signal: AbortSignal;
@@ -21,9 +21,9 @@ export interface Session extends AsyncDisposable {
    */
   renew(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /**
-   * Revokes the lease, which deletes its keys; idempotent. Resolves when that is done, or when no server could be asked for a
-   * whole ttl, so that the lease runs out by itself. When `signal` aborts it rejects with a `CancelledError`, and the lease is
-   * revoked unheard; it rejects with a `ClosedError` when the backend was closed before, which leaves the lease to run out.
+   * Revokes the lease, which deletes its keys; idempotent. Resolves when that is done, or when no server could be asked for a whole ttl, so
+   * that the lease runs out by itself. When `signal` aborts it rejects with a `CancelledError`, and the lease is revoked in the background;
+   * it rejects with a `ClosedError` when the backend was closed before, which leaves the lease to run out.
    */
   close(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
 }

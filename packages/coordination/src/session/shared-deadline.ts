@@ -15,8 +15,8 @@ export function momentOf(clock: Clock): Moment {
 const wallStepMs = 1;
 
 /**
- * The time until which a lease can be trusted, in memory that two threads share: who renews the lease writes it, who relies on
- * it reads it, with no message between them.
+ * The time until which a lease can be trusted, in memory that two threads share: the renewer writes it, the session reads it, with no
+ * message between them.
  *
  * It counts by the monotonic clock and by the wall clock, whichever has come further: the first stands still while the machine is
  * suspended, and the second may be set back. A wall clock that is set forward ends a lease early, which is the safe mistake.

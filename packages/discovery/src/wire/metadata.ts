@@ -9,7 +9,7 @@ const tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 /**
  * Reads metadata from the JSON text of an object. Numbers and booleans become text, as existing clients send them.
  *
- * @throws {ParameterError} for anything else: what a value became would surprise whoever sent it.
+ * @throws {ParameterError} for anything else: a silent conversion would surprise the sender.
  */
 export function parseMetadata(text: string): Metadata {
   if (text === '') return {};

@@ -42,7 +42,7 @@ export class Parameters {
   /**
    * An integer; 0 when it is missing.
    *
-   * @throws {ParameterError} when it is none, or none of 64 bits.
+   * @throws {ParameterError} when the value is not a 64-bit integer.
    */
   integer(name: string): bigint {
     return integerOf(name, this.text(name));

@@ -64,7 +64,7 @@ const reads: Readonly<Record<string, (parameters: Parameters, remote: string) =>
 };
 
 /**
- * Reads what a stream of events is about: the parameters of `polls`.
+ * Parses the subscription of an event stream, which has the parameters of `polls`.
  *
  * @throws {ParameterError} when a parameter is missing or malformed.
  */

@@ -77,7 +77,7 @@ class MembershipBuilder {
   readonly #outgoing: ReadonlySet<number>;
   readonly #learners: Set<number>;
   readonly #learnersNext: Set<number>;
-  /** Everyone who has progress. */
+  /** All members whose progress is tracked. */
   readonly #members: Set<number>;
   readonly #added: Set<number> = new Set();
 

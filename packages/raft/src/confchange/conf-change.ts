@@ -2,7 +2,7 @@ import { eraftpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import type { EntryType } from '../message.ts';
 
-/** What is to become of one member. `update` changes nothing here; it carries a context through the log. */
+/** The kind of change to one member. `update` changes nothing here; it carries a context through the log. */
 export type ConfChangeKind = 'addVoter' | 'addLearner' | 'remove' | 'update';
 
 /** One step of a change; a step for node 0 does nothing. */

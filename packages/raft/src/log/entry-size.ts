@@ -15,7 +15,7 @@ export function entriesSize(entries: readonly Entry[]): number {
   return size;
 }
 
-/** Bytes of what users put into `entries`; the unit of the in-flight and uncommitted limits. */
+/** Payload bytes of `entries`; the unit of the in-flight and uncommitted limits. */
 export function payloadSize(entries: readonly Entry[]): number {
   let size = 0;
   for (const entry of entries) size += entry.data.length;

@@ -15,7 +15,7 @@ export interface LogPosition {
 const noEntries: readonly Entry[] = Object.freeze([]);
 
 /**
- * The replicated log: what storage has, followed by what is not stable yet.
+ * The replicated log: the entries in storage, followed by the unstable ones.
  *
  * Invariant: applied ≤ applying ≤ committed ≤ last index.
  */
@@ -140,8 +140,8 @@ export class RaftLog {
   }
 
   /**
-   * Takes in what a leader sent: entries behind (`previous`, `previousTerm`). Drops own entries only from the first
-   * conflict on: a late message must not undo a later one. False when the log does not hold the previous entry.
+   * Appends a leader's entries behind (`previous`, `previousTerm`). Drops own entries only from the first conflict on: a late message must
+   * not undo a later one. False when the log does not hold the previous entry.
    *
    * Source: Raft paper, figure 2, AppendEntries 2–4.
    */

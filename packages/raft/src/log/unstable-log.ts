@@ -3,11 +3,11 @@ import type { Entry, Snapshot } from '../message.ts';
 /**
  * The end of the log that storage does not have yet, and a snapshot to be stored before it.
  *
- * What has been handed out to be written stays here, in progress, until storage says that it is durable: between the two,
- * a new leader may replace it.
+ * An entry that has been handed out to be written stays here, in progress, until storage says that it is durable: between the two, a new
+ * leader may replace it.
  *
- * Invariant: `entries[i].index` = `offset` + i; `offset` ≤ `inProgressEnd` ≤ `offset` + `entries.length`; entries from
- * `inProgressEnd` on have not been handed out.
+ * Invariant: `entries[i].index` = `offset` + i; `offset` ≤ `inProgressEnd` ≤ `offset` + `entries.length`; entries from `inProgressEnd` on
+ * have not been handed out.
  */
 export class UnstableLog {
   #offset: number;

@@ -9,7 +9,7 @@ import { send } from './outbox.ts';
 import type { RaftState } from './raft-state.ts';
 import { announce } from './replication.ts';
 
-/** What an entry is to carry; the leader gives it its term and index. */
+/** The content of a new entry; the leader gives it its term and index. */
 export interface Proposal {
   readonly type: EntryType;
   readonly data: Uint8Array;

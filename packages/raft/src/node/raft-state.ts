@@ -6,10 +6,10 @@ import { ReadIndexQueue } from '../read-index.ts';
 import type { RaftStorage } from '../storage.ts';
 import { ProgressTracker } from '../tracker/progress-tracker.ts';
 
-/** What a node is in its term. */
+/** The role of a node in its term. */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** What need not survive a crash: whom this node follows, and its role. */
+/** The state that need not survive a crash: the node's leader and role. */
 export interface SoftState {
   /** The leader as this node knows it; 0 is none. */
   readonly leader: number;
@@ -22,7 +22,7 @@ export interface ReadState {
   readonly context: Uint8Array;
 }
 
-/** What the core takes from the world. */
+/** The dependencies of the core. */
 export interface RaftDeps {
   /** Draws election timeouts. */
   readonly random: Random;
@@ -45,7 +45,7 @@ export class RaftState {
 
   role: Role = 'follower';
   term = 0;
-  /** Whom this node voted for in `term`; 0 is nobody. */
+  /** The candidate that this node voted for in `term`; 0 for none. */
   vote = 0;
   leader = 0;
 
@@ -62,11 +62,11 @@ export class RaftState {
 
   /** The peer that leadership is being handed to; 0 is none. */
   transferee = 0;
-  /** Whether somebody was told to campaign at once in this term: it may win within the lease. */
+  /** Whether a peer was told to campaign at once in this term: it may win within the lease. */
   leaseForfeited = false;
   /** Only one change of membership may be in the log and unapplied: its index is at most this one. */
   pendingConfIndex = 0;
-  /** With `withholdRemovals`: members whose removal is committed, and where; what is applied no longer counts. */
+  /** With `withholdRemovals`: the index of each member's committed removal; applied removals no longer count. */
   withheldRemovals: Map<number, number> | undefined;
   /** With `withholdRemovals`: where the log has this leader's own removal, which it does not commit; 0 when nowhere. */
   ownRemovalIndex = 0;

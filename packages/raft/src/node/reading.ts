@@ -20,9 +20,8 @@ export function acceptRead(raft: RaftState, read: PendingRead, isLeaseHeld = fal
 }
 
 /**
- * Leader: whether the silence of a quorum, which the caller has timed, is enough for a read. Not before the commit index is
- * known; not when a member may campaign in spite of that silence, or is about to be told to; not between two
- * configurations.
+ * Leader: whether the lease that the caller has timed is enough for a read. It is not before the commit index is known, while a member may
+ * campaign despite the lease or is about to be told to, or in a joint configuration.
  */
 export function mayUseLease(raft: RaftState): boolean {
   return (

@@ -3,8 +3,8 @@ import { draftMessage, type MessageDraft } from '../message-draft.ts';
 import type { RaftState, ReadState, SoftState } from './raft-state.ts';
 
 /**
- * What is to be stored, sent and applied. Every array, entry and message is shared with the core and with other messages:
- * the caller keeps them as long as it likes and modifies none.
+ * The work that is to be stored, sent and applied. Every array, entry and message is shared with the core and with other messages: the
+ * caller keeps them as long as it likes and modifies none.
  *
  * Without asynchronous storage writes:
  * 1. Make `hardState`, `entries` and `snapshot` durable together, the snapshot first.
@@ -12,11 +12,10 @@ import type { RaftState, ReadState, SoftState } from './raft-state.ts';
  * 3. Apply `snapshot`, then `committedEntries`, in order; hand each change of membership to `applyConfChange`.
  * 4. Call `advance`.
  *
- * With asynchronous storage writes `messages` says it all, and the other fields only say it again: a message to
- * `appendThread` is to be made durable, one to `applyThread` to be applied, each in order with those before it to the same
- * thread, and then its `responses` are sent; all others leave at once. There is no `advance`; the next Ready may be taken
- * while the work of this one is under way. Only the write of a snapshot waits for the other thread: it begins when
- * everything handed out to be applied before it has been.
+ * With asynchronous storage writes `messages` holds all the work, and the other fields only repeat it: a message to `appendThread` is to be
+ * made durable, one to `applyThread` to be applied, each in order with those before it to the same thread, and then its `responses` are
+ * sent; all others leave at once. There is no `advance`; the next Ready may be taken while the work of this one is under way. Only the
+ * write of a snapshot waits for the other thread: it begins when everything handed out to be applied before it has been.
  */
 export interface Ready {
   /** Present when the leader or the own role has changed. Need not be stored. */
@@ -25,11 +24,11 @@ export interface Ready {
   readonly hardState: HardState | undefined;
   /** Reads to answer once the state machine has applied through their index. */
   readonly readStates: readonly ReadState[];
-  /** To be stored behind, or in place of, what storage has. */
+  /** Entries to store after, or in place of, the stored ones. */
   readonly entries: readonly Entry[];
-  /** To replace the stored log and the state machine. */
+  /** A snapshot that replaces the stored log and the state machine. */
   readonly snapshot: Snapshot | undefined;
-  /** To be applied. */
+  /** Entries to apply. */
   readonly committedEntries: readonly Entry[];
   readonly messages: readonly Message[];
   /**
@@ -42,7 +41,7 @@ export interface Ready {
 const noMessages: readonly Message[] = Object.freeze([]);
 const noReadStates: readonly ReadState[] = Object.freeze([]);
 
-/** What has been told of a node's state, so that only changes are. */
+/** Builds each Ready, and remembers the state that was handed out, so that only changes are reported. */
 export class ReadyBuilder {
   readonly #raft: RaftState;
   #leader: number;

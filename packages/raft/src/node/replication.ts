@@ -50,7 +50,10 @@ export function announce(raft: RaftState): void {
   else broadcastAppend(raft);
 }
 
-/** Sends what was put off to the next Ready: entries as far as the windows allow, else the commit index to whom it is news. */
+/**
+ * Sends the appends that were deferred to the next Ready: entries as far as the windows allow, else the commit index to members that lack
+ * it.
+ */
 export function sendDueAppends(raft: RaftState): void {
   if (!raft.appendsDue) return;
   raft.appendsDue = false;
@@ -63,7 +66,7 @@ export function sendDueAppends(raft: RaftState): void {
   }
 }
 
-/** Sends what there is to every other member that has not got it. */
+/** Sends new entries to every other member that has not been sent them. */
 export function broadcastNewEntries(raft: RaftState): void {
   for (const progress of raft.tracker.members) if (progress.id !== raft.id) trySendAppend(raft, progress, false);
 }

@@ -35,7 +35,7 @@ export function handleSnapshot(raft: RaftState, message: Message): void {
   send(raft, answer);
 }
 
-/** Leader: learns what became of a snapshot; waits for the next answer before it sends again. */
+/** Leader: learns the outcome of sending a snapshot; waits for the next answer before it sends again. */
 export function handleSnapshotStatus(progress: Progress, reject: boolean): void {
   if (progress.state !== 'snapshot') return;
   if (reject) progress.pendingSnapshot = 0;

@@ -12,7 +12,7 @@ import type { RaftState } from './raft-state.ts';
 import type { RoleMessage } from './role-message.ts';
 import { becomeFollower } from './transition.ts';
 
-/** Takes in a message: settles the term first, then hands it to whom it concerns. */
+/** Takes in a message: settles the term first, then hands it to the handler of the node's role. */
 export function step(raft: RaftState, message: Message): StepOutcome {
   // Term 0 is of no term: the node's own, or a request to whoever leads.
   if (message.term !== 0 && message.term !== raft.term && !settleTerm(raft, message)) return 'ok';

@@ -13,7 +13,7 @@ export function becomeFollower(raft: RaftState, term: number, leader: number): v
   enter(raft, 'follower');
 }
 
-/** Asks around before campaigning. Term, vote and timers stay as they are: a lost pre-vote leaves no trace. */
+/** Starts a pre-vote. Term, vote and timers stay as they are: a lost pre-vote leaves no trace. */
 export function becomePreCandidate(raft: RaftState): void {
   assert(raft.role !== 'leader', 'a leader cannot campaign');
   raft.tracker.clearVotes();

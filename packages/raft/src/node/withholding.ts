@@ -47,7 +47,9 @@ export function withholdRemovals(raft: RaftState, index: number): number {
   return index;
 }
 
-/** Who goes. A change that does not fit yet, because one before it is not applied, says so by its steps. */
+/**
+ * The members that a change removes. If the change does not fit yet, because an earlier one is not applied, they are read from its steps.
+ */
 function removedBy(before: Membership, change: ConfChange): readonly number[] {
   const changed = changeMembership(before, change);
   if (typeof changed === 'string') {

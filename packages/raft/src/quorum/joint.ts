@@ -15,7 +15,7 @@ export function jointCommittedIndex(
   return outgoing.length === 0 ? first : Math.min(first, majorityCommittedIndex(outgoing, acked));
 }
 
-/** What the votes cast so far decide in both halves: won when both are won, lost when either is lost. */
+/** The result of the votes cast so far in both halves: won when both are won, lost when either is lost. */
 export function jointVoteResult(
   incoming: readonly number[],
   outgoing: readonly number[],

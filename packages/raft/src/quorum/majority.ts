@@ -32,7 +32,7 @@ export function majorityCommittedIndex(voters: readonly number[], acked: AckedIn
   return scratch[count - (count >> 1) - 1]!;
 }
 
-/** What the votes cast so far decide among `voters`. An election without voters is won. */
+/** The result of the votes cast so far among `voters`. An election without voters is won. */
 export function majorityVoteResult(voters: readonly number[], votes: ReadonlyMap<number, boolean>): VoteResult {
   if (voters.length === 0) return 'won';
   let granted = 0;

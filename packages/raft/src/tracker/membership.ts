@@ -1,11 +1,10 @@
 import type { ConfState } from '../message.ts';
 
 /**
- * Who takes part, and how: the configuration that quorums are counted in.
+ * The members and their roles: the configuration that quorums are counted in.
  *
- * Invariant: every list is ascending and distinct; `learners` shares nothing with `incoming` and `outgoing`;
- * `learnersNext` is within `outgoing`; `learnersNext` and `autoLeave` are empty and false unless joint. Never modified:
- * a change makes a new one.
+ * Invariant: every list is ascending and distinct; `learners` shares nothing with `incoming` and `outgoing`; `learnersNext` is within
+ * `outgoing`; `learnersNext` and `autoLeave` are empty and false unless joint. Never modified: a change makes a new one.
  *
  * Source: Raft paper, section 6; thesis 4.2.1 for learners, 4.3 for joint consensus.
  */
@@ -22,7 +21,7 @@ export interface Membership {
   readonly autoLeave: boolean;
 }
 
-/** A configuration of nobody. */
+/** A configuration without members. */
 export const emptyMembership: Membership = Object.freeze({
   incoming: Object.freeze([]) as readonly number[],
   outgoing: Object.freeze([]) as readonly number[],

@@ -96,7 +96,7 @@ export class ProgressTracker implements AckedIndexer {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }
 
-  /** What the recorded votes decide. */
+  /** The result of the recorded votes. */
   voteResult(): VoteResult {
     return jointVoteResult(this.#membership.incoming, this.#membership.outgoing, this.#votes ?? noVotes);
   }

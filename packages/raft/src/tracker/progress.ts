@@ -10,10 +10,10 @@ import { Inflights } from './inflights.ts';
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * What a leader knows of one member's log, itself included.
+ * A leader's view of one member's log; the leader tracks its own too.
  *
- * Invariant: `match` < `next`; `match` never decreases within a term. Entries up to `match` are durable at the follower,
- * those from `next` on have not been sent, those between are on their way or lost.
+ * Invariant: `match` < `next`; `match` never decreases within a term. Entries up to `match` are durable at the follower, those from `next`
+ * on have not been sent, those between are on their way or lost.
  */
 export class Progress {
   readonly id: number;
@@ -22,14 +22,14 @@ export class Progress {
   state: ProgressState = 'probe';
   /** Index of the snapshot on its way; 0 unless `state` is `snapshot`. */
   pendingSnapshot = 0;
-  /** Whether something came from it since the last quorum check. */
+  /** Whether the member sent a message since the last quorum check. */
   recentActive = false;
-  /** The node's tick at which something came from it last, or at which this node began to lead or to follow it. */
+  /** The tick of the member's last message, or the tick at which this node began to lead or to track the member. */
   activeTick = 0;
   /** While probing, an append is on its way; while replicating, the window was full at the last send. */
   flowPaused = false;
   readonly inflights: Inflights;
-  /** The highest commit index it can know of if what was sent arrives; may be lower than what it knows. */
+  /** The highest commit index that the member can know if all sent messages arrive; the member may know a higher one. */
   #sentCommit = 0;
 
   constructor(id: number, next: number, maxInflightMessages: number, maxInflightBytes: number) {

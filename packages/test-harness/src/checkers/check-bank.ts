@@ -4,7 +4,7 @@ import { type Verdict, verdictOf } from './verdict.ts';
 
 /** The bank that {@link checkBank} judges. */
 export interface Bank {
-  /** What each account held before the first operation; whole numbers, or safe integers in general. */
+  /** The balance of each account before the first operation; whole numbers, or safe integers in general. */
   readonly balances: Readonly<Record<string, number>>;
   /** Whether an account may be overdrawn; default false. */
   readonly isOverdraftAllowed?: boolean;

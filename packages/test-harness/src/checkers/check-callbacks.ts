@@ -1,6 +1,6 @@
 import { plainViolation, type Verdict, verdictOf } from './verdict.ts';
 
-/** What happened to a callback; `id` tells callbacks apart. */
+/** An event of a callback; `id` tells callbacks apart. */
 export interface CallbackEvent {
   readonly type: 'registered' | 'called';
   readonly id: string;

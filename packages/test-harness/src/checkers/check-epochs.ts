@@ -1,8 +1,8 @@
 import { plainViolation, type Verdict, verdictOf } from './verdict.ts';
 
-/** What an observer saw of a region, at one time. */
+/** One observation of a region's epoch. */
 export interface EpochObservation {
-  /** Who saw it: a store, the scheduler, a client; the observations of one observer are in the order in which they were made. */
+  /** The observer: a store, the scheduler, a client; the observations of one observer are in the order in which they were made. */
   readonly observer: string;
   readonly regionId: number;
   readonly confVer: number;

@@ -1,6 +1,6 @@
 import { plainViolation, type Verdict, verdictOf } from './verdict.ts';
 
-/** What happened to a lock or to the resource that it fences; events are in the order in which they happened. */
+/** An event of a lock or of the resource that it fences; events are in the order in which they happened. */
 export type FencingEvent =
   | { readonly type: 'granted'; readonly lock: string; readonly token: bigint }
   | { readonly type: 'accepted' | 'refused'; readonly lock: string; readonly token: bigint };

@@ -4,11 +4,11 @@ import { moveOf, ValueNumbers } from './register-move.ts';
 import { type Verdict, type Violation, verdictOf } from './verdict.ts';
 
 /**
- * Checks that no acknowledged write of a register is lost: what each key holds at the end, read after every operation with
- * a known outcome had returned, must be what some write left there that no acknowledged write came wholly after. A key
- * that `values` lacks is absent. This takes one pass, where {@link checkRegister} takes a search and judges reads too.
+ * Checks that no acknowledged write of a register is lost: the final value of each key, read after every operation with a known outcome had
+ * returned, must come from a write that no acknowledged write strictly followed. A key that `values` lacks is absent. This takes one pass,
+ * where {@link checkRegister} takes a search and judges reads too.
  *
- * @throws {HistoryError} `malformedOperation` when an operation is none of a register's.
+ * @throws {HistoryError} `malformedOperation` when an operation is not a register operation.
  */
 export function checkFinalValues(operations: Iterable<Operation>, values: ReadonlyMap<string, Json>): Verdict {
   const checker = 'final values';

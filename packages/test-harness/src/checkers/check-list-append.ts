@@ -16,12 +16,11 @@ interface RankedOperation {
 }
 
 /**
- * Checks that each key is a linearizable list: `append` (element; each element once for each key) and `read` (answers the
- * whole list). Convicts elements lost, duplicated, invented or reordered, reads that disagree, and any order against real
- * time. How the list is stored does not matter, so it judges lists across region splits too. An unknown append may show
- * from any time on, or never.
+ * Checks that each key is a linearizable list: `append` (element; each element once for each key) and `read` (answers the whole list).
+ * Convicts elements lost, duplicated, invented or reordered, reads that disagree, and any order against real time. How the list is stored
+ * does not matter, so it judges lists across region splits too. An unknown append may show from any time on, or never.
  *
- * @throws {HistoryError} `malformedOperation` when an operation is none of a list's.
+ * @throws {HistoryError} `malformedOperation` when an operation is not a list operation.
  */
 export function checkListAppend(operations: Iterable<Operation>): Verdict {
   const checker = 'list-append';

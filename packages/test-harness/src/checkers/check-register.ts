@@ -12,14 +12,14 @@ export interface RegisterCheckOptions {
 const defaultMaxStepsPerKey = 5_000_000;
 
 /**
- * Checks that each key is a linearizable register: `get` (answers the value, or null), `put` (value), `delete` and `cas`
- * (`[expected, replacement]`, answers whether it replaced). Every key starts absent. An operation of unknown outcome may
- * take effect at any time after its invocation, or never; a failed one must not show.
+ * Checks that each key is a linearizable register: `get` (answers the value, or null), `put` (value), `delete` and `cas` (`[expected,
+ * replacement]`, answers whether it replaced). Every key starts absent. An operation of unknown outcome may take effect at any time after
+ * its invocation, or never; a failed one must not show.
  *
- * The witness is taken from the shortest prefix that no order explains: the operation that cannot have returned so, those
- * under way with it, the last ones before it, and the origin of the value it read.
+ * The witness is taken from the shortest prefix that no order explains: the operation that cannot have returned so, those under way with
+ * it, the last ones before it, and the origin of the value it read.
  *
- * @throws {HistoryError} `malformedOperation` when an operation is none of a register's.
+ * @throws {HistoryError} `malformedOperation` when an operation is not a register operation.
  */
 export function checkRegister(operations: Iterable<Operation>, options: RegisterCheckOptions = {}): Verdict {
   const checker = 'register';

@@ -8,7 +8,7 @@ export interface ReplicaHash {
   readonly hash: string;
 }
 
-/** What {@link checkReplicaHashes} asks beyond equal hashes. */
+/** The options of {@link checkReplicaHashes}. */
 export interface ReplicaHashOptions {
   /** Whether all replicas of a region must have reached the same index, as after a quiet phase; default false. */
   readonly isConverged?: boolean;

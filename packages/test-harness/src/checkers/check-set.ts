@@ -3,7 +3,7 @@ import type { Json, Operation } from '../history/operation.ts';
 import { partitionByKey } from '../history/partition.ts';
 import { type Verdict, type Violation, verdictOf } from './verdict.ts';
 
-/** What has to hold of one element: from when on it may, and must, be there. */
+/** The times from which one element may be, and must be, in the set. */
 interface Membership {
   readonly add: Operation;
   /** The operation that showed it to be there, and by whose return it must stay. */
@@ -11,11 +11,11 @@ interface Membership {
 }
 
 /**
- * Checks that each key is a set that only grows: `add` (element; each element once for each key) and `read` (answers all
- * elements, in any order). Nothing acknowledged or once read is lost, nothing is invented, doubled, or there too early. Of
- * reads at once, each of which may lack what another shows, it asks nothing: that is for {@link checkListAppend}.
+ * Checks that each key is a set that only grows: `add` (element; each element once for each key) and `read` (answers all elements, in any
+ * order). Nothing acknowledged or once read is lost, nothing is invented, doubled, or there too early. Concurrent reads are not compared
+ * with each other: that is for {@link checkListAppend}.
  *
- * @throws {HistoryError} `malformedOperation` when an operation is none of a set's.
+ * @throws {HistoryError} `malformedOperation` when an operation is not a set operation.
  */
 export function checkSet(operations: Iterable<Operation>): Verdict {
   const checker = 'set';

@@ -46,7 +46,7 @@ export function checkSnapshotIsolation(operations: Iterable<Operation>): Verdict
   return verdictOf(checker, all.length, violation);
 }
 
-/** What single reads show: nothing lost, made up, undone or reordered, and own writes in their place. */
+/** Checks single reads: nothing lost, made up, undone or reordered, and own writes in their place. */
 function judgeLists(
   reads: readonly Operation[],
   orders: ReadonlyMap<string, readonly Json[]>,
@@ -114,7 +114,7 @@ function findCycle(
   return { message, witness: witness.sort((left, right) => left.invokeOrder - right.invokeOrder) };
 }
 
-/** Who has certainly appended what no read shows: that comes after everything that was read. */
+/** The transactions that certainly appended an element that no read shows: their appends come after everything that was read. */
 function unseenWriters(
   operations: readonly Operation[],
   orders: ReadonlyMap<string, readonly Json[]>,
@@ -130,7 +130,7 @@ function unseenWriters(
   return unseen;
 }
 
-/** Adds a chain of moments: who has returned comes before all that begin later. */
+/** Adds real-time edges: a transaction that has returned comes before all that begin later. */
 function withRealTime(
   operations: readonly Operation[],
   edges: readonly (readonly Edge[])[],

@@ -6,7 +6,7 @@ export interface WatchChange {
   readonly key: string;
 }
 
-/** What one watch delivered. */
+/** The deliveries of one watch. */
 export interface WatchRecord {
   readonly name: string;
   /** The first revision that it was to deliver. */

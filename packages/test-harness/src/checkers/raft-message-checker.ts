@@ -3,11 +3,11 @@ import { plainViolation, type Verdict, verdictOf } from './verdict.ts';
 
 const { MessageType } = eraftpb;
 
-/** What is known of one region's log. */
+/** The observed facts about one region's log. */
 interface RegionSight {
-  /** Who led, by term. */
+  /** The leader of each term. */
   readonly leaders: Map<number, number>;
-  /** What entries are, by term and index. */
+  /** A fingerprint of each entry, by term and index. */
   readonly entries: Map<string, number>;
   /** The highest index that the leader of a term has told of. */
   readonly told: Map<number, number>;
@@ -15,13 +15,13 @@ interface RegionSight {
   readonly committed: Map<number, { readonly term: number; readonly toldIn: number }>;
 }
 
-/** What one peer has told to be durable. */
+/** The state that one peer has reported as durable. */
 interface Promised {
   /** The highest term of a vote or an acknowledgement. */
   term: number;
   /** The highest index acknowledged to the leader of that term. */
   index: number;
-  /** Whom it voted for, by term. */
+  /** The peer's vote in each term. */
   readonly votes: Map<number, number>;
 }
 
@@ -51,7 +51,7 @@ export class RaftMessageChecker {
     if (complaint !== undefined) this.#violation = `region ${regionId}: ${complaint}`;
   }
 
-  /** What has been found so far. */
+  /** The verdict on the messages so far. */
   verdict(): Verdict {
     return verdictOf('raft', this.#steps, this.#violation === undefined ? undefined : plainViolation(this.#violation));
   }

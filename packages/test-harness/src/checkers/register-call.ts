@@ -1,7 +1,7 @@
 import type { Operation } from '../history/operation.ts';
 import { isObservation, moveOf, type RegisterMove, type ValueNumbers } from './register-move.ts';
 
-/** An operation on a register that has something to say, and what it says. */
+/** An operation that constrains a register, with its effect. */
 export interface RegisterCall {
   readonly operation: Operation;
   readonly move: RegisterMove;

@@ -2,8 +2,8 @@ import { HistoryError } from '../history/history-error.ts';
 import type { Json, Operation } from '../history/operation.ts';
 
 /**
- * What an operation does to a register, in terms of numbered values; 0 is the absent value. A `refusal` is a
- * compare-and-set that answered false: the register did not hold `expected`.
+ * The effect of an operation on a register, in terms of numbered values; 0 is the absent value. A `refusal` is a compare-and-set that
+ * answered false: the register did not hold `expected`.
  */
 export type RegisterMove =
   | { readonly type: 'read'; readonly value: number }
@@ -45,7 +45,7 @@ export function isObservation(move: RegisterMove): boolean {
 /**
  * The move of an operation, or undefined when it says nothing: it failed, or it is a read without an answer.
  *
- * @throws {HistoryError} `malformedOperation` when its name or its values are none of a register's.
+ * @throws {HistoryError} `malformedOperation` when its name or its values are not those of a register operation.
  */
 export function moveOf(operation: Operation, values: ValueNumbers): RegisterMove | undefined {
   const { op, outcome, input, output } = operation;

@@ -19,7 +19,7 @@ import type { Violation } from './verdict.ts';
  * Source: Wing & Gong 1993; Lowe, Testing for linearizability, 2017 (just-in-time linearization, memoised states).
  */
 
-/** What became of one key's search. */
+/** The result of one key's search. */
 export type SearchResult =
   | { readonly outcome: 'valid' | 'undecided'; readonly steps: number }
   | { readonly outcome: 'violated'; readonly steps: number; readonly violation: Violation };

@@ -1,8 +1,8 @@
 import { describeOperation, type Operation } from '../history/operation.ts';
 
-/** What a checker found to be impossible, and by what evidence. */
+/** A violation that a checker found, with its evidence. */
 export interface Violation {
-  /** One sentence: what cannot be. */
+  /** The violation, in one sentence. */
   readonly message: string;
   /** The operations that show it, in the order of invocation; as few as the checker can name. */
   readonly witness: readonly Operation[];
@@ -22,7 +22,7 @@ export function isPassed(verdict: Verdict): boolean {
   return verdict.outcome === 'valid';
 }
 
-/** Says a verdict for people; the first line is the verdict, the lines after it are the witness. */
+/** Formats a verdict for people; the first line is the verdict, the lines after it are the witness. */
 export function describeVerdict(verdict: Verdict): string {
   if (verdict.outcome === 'valid') return `${verdict.checker}: valid`;
   if (verdict.outcome === 'undecided') return `${verdict.checker}: undecided, which fails: ${verdict.reason}`;

@@ -8,12 +8,12 @@ export class CallLedger {
     return this.#open.size;
   }
 
-  /** What was asked for and is without an answer, oldest first. */
+  /** Descriptions of the unanswered calls, oldest first. */
   open(): string[] {
     return [...this.#open.values()].map(({ what }) => what);
   }
 
-  /** Notes a call; `onLost` hears if the store ends before it has answered. Returns what notes the answer. */
+  /** Records a call; `onLost` is called if the store ends before it has answered. Returns a function that records the answer. */
   begin(what: string, onLost: () => void): () => void {
     this.#lastId += 1;
     const id = this.#lastId;

@@ -1,9 +1,9 @@
 import type { Random, Timers } from '@flotilla/runtime';
 import type { LinkFaults } from './in-process-network.ts';
 
-/** What a link is made of. */
+/** The dependencies of a {@link ClientLink}. */
 export interface ClientLinkOptions {
-  /** The client's own. */
+  /** The client's timers. */
   readonly timers: Timers;
   /** Virtual time. */
   readonly nowMs: () => number;
@@ -20,7 +20,7 @@ export class ClientLink {
     this.#options = options;
   }
 
-  /** One way over the link, not to arrive before `notBeforeMs`; the time at which `arrive`, or else `lost`, is called. */
+  /** Carries one message, which arrives no earlier than `notBeforeMs`. Returns the time at which `arrive`, or else `lost`, is called. */
   carry(arrive: () => void, lost: () => void, notBeforeMs = 0): number {
     const { faults, nowMs, random, timers } = this.#options;
     const { drop, minDelayMs, maxDelayMs } = faults();

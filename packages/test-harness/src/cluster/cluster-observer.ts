@@ -13,7 +13,7 @@ export class ClusterObserver {
   readonly #leaders: LeaderObservation[] = [];
   readonly #epochs: EpochObservation[] = [];
   readonly #memberships: MembershipObservation[] = [];
-  /** What each peer was last seen as, so that only news are kept. */
+  /** The last observation of each peer, so that only changes are kept. */
   readonly #last = new Map<string, string>();
 
   /** Looks every `everyMs` until `stop`. */
@@ -33,7 +33,7 @@ export class ClusterObserver {
     }
   }
 
-  /** What holds at any time. */
+  /** The verdicts on the invariants that hold at any time. */
   verdicts(): Verdict[] {
     this.look();
     return [
@@ -45,8 +45,8 @@ export class ClusterObserver {
   }
 
   /**
-   * What holds as well once nothing is under way any more: every call that a running store was given has its answer. Waits
-   * for what has just been asked for, at most `limitMs`.
+   * Adds the verdict that applies once the cluster is idle: every call to a running store has been answered. Waits at most `limitMs` for
+   * recent calls.
    */
   async finalVerdicts(limitMs = 10_000): Promise<Verdict[]> {
     const owes = (node: TestNode): boolean => node.store !== undefined && node.ledger.openCount > 0;

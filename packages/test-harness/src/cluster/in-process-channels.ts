@@ -14,7 +14,7 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
   readonly arrive: (storeId: number, arrive: () => void) => void;
 }
 
-/** Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks what it had in hand. */
+/** Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. */
 export class InProcessChannels implements StoreChannels {
   readonly #options: InProcessChannelsOptions;
   readonly #link: ClientLink;

@@ -31,7 +31,7 @@ export class InProcessNetwork {
   readonly #cuts = new Set<string>();
   /** The group of each store; stores of different groups, and any that are in none, cannot reach each other. */
   #groups: ReadonlyMap<number, number> | undefined;
-  /** What waits for stores that are paused. */
+  /** The deliveries that wait for paused stores. */
   readonly #held = new Map<number, (() => void)[]>();
 
   constructor(timers: Timers, random: Random) {

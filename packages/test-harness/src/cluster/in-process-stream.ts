@@ -126,7 +126,7 @@ export class InProcessStream<Request, Response> implements StoreStream<Response>
     this.#wake();
   }
 
-  /** The store's side of it goes. */
+  /** Ends the store's side of the stream. */
   #leave(): void {
     this.#answered();
     this.#source?.close();

@@ -2,7 +2,7 @@ import type { LocalStream } from '@flotilla/client';
 import type { RaftStoreError, Transport } from '@flotilla/raftstore';
 import type { LocalStoreCalls } from '@flotilla/server/local-store';
 
-/** A promise of something that has ended: it never settles. Each is another one, or it would keep all who ever waited for it. */
+/** A promise that never settles. Each call makes a new one, because a shared promise would keep all its waiters in memory. */
 export function never(): Promise<never> {
   return new Promise(() => {});
 }
@@ -12,7 +12,7 @@ export function never(): Promise<never> {
  * between any two of these effects, and nothing that code still under way does afterwards counts.
  */
 export class NodeRun {
-  /** Hears of each effect before it happens, and may end the run. */
+  /** Called before each effect, and may end the run. */
   onEffect: (() => void) | undefined;
   #isOver = false;
 
@@ -69,7 +69,7 @@ export class NodeRun {
     };
   }
 
-  /** What a call came to, unless the run ends before the answer has left. */
+  /** The outcome of a call, unless the run ends before the answer has left. */
   async answer<T>(outcome: Promise<T>): Promise<T> {
     try {
       return await outcome;

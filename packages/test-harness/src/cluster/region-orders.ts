@@ -16,7 +16,7 @@ export interface OrderedCluster<Node> {
   sleep(ms: number): Promise<void>;
 }
 
-/** What a test asks of regions, through the scheduler as an operator would. Each call runs the world until it is done. */
+/** Orders changes of regions through the scheduler, as an operator would. Each call runs the world until it is done. */
 export class RegionOrders<Node extends { readonly name: string; readonly storeId: number }> {
   readonly #cluster: OrderedCluster<Node>;
 

@@ -9,8 +9,8 @@ import {
 import { type NodeRun, never } from './node-run.ts';
 
 /**
- * A store's way to the scheduler, as a worker beside the store makes it: the worker can hang in the middle of its calls and
- * be replaced, and then what was under way fails as `unavailable`, whether or not the scheduler has taken it in.
+ * A store's connection to the scheduler, as a worker beside the store makes it: the worker can hang in the middle of its calls and be
+ * replaced, and then pending calls fail as `unavailable`, whether or not the scheduler has taken it in.
  */
 export class SchedulerLink implements SchedulerClient {
   readonly #inner: SchedulerClient;

@@ -3,7 +3,7 @@ import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { InProcessChannels } from './in-process-channels.ts';
 
-/** What a simulated client is made of. */
+/** The dependencies of a {@link SimulatedClient}. */
 export interface SimulatedClientOptions {
   readonly runtime: SimulatedRuntime;
   readonly schedulerClient: SchedulerClient;

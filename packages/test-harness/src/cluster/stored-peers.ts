@@ -15,7 +15,7 @@ import type { TestNode } from './test-cluster.ts';
 /** Bytes of the checksum before each record of the raft database. */
 const checksumBytes = 4;
 
-/** What a node's disks hold of one region whose peer there is no tombstone, whether the node runs or not. */
+/** The state on a node's disks of one peer that is not a tombstone, whether the node runs or not. */
 export interface StoredPeer {
   readonly node: TestNode;
   readonly region: metapb.Region;
@@ -27,7 +27,7 @@ export interface StoredPeer {
   readonly lastIndex: number;
 }
 
-/** What a node's disks hold of every region; nothing of one whose states are damaged. */
+/** Reads all peers from a node's disks, except those whose states are damaged. */
 export function storedPeers(node: TestNode): StoredPeer[] {
   const found: StoredPeer[] = [];
   const { start, end = start } = allRegionStateRange;

@@ -1,6 +1,6 @@
 import { never } from './node-run.ts';
 
-/** What becomes of one attempt at a task: after so many calls of what it works with, its handler dies, or answers no more. */
+/** The fault for one attempt at a task: after a number of calls to its dependencies, the handler dies or hangs. */
 export interface TaskFate {
   readonly type: 'dies' | 'hangs';
   readonly afterCalls: number;

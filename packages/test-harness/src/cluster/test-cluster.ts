@@ -53,7 +53,7 @@ const closeLimitMs = 600_000;
 /** Small segments, so that logs begin new ones and use old ones again all the time. */
 const logSizes: LogSizes = { segmentBytes: 16 * 1024, extentBytes: 8 * 1024 };
 
-/** One store of a test cluster: what outlives a crash, and what runs now. */
+/** One store of a test cluster: the disks that outlive a crash, and the current run. */
 export interface TestNode {
   readonly name: string;
   readonly kvDisk: MemoryDisk;
@@ -67,16 +67,16 @@ export interface TestNode {
   /** How clients reach the store that runs. */
   calls: LocalStoreCalls | undefined;
   ledger: CallLedger;
-  /** The life of its process that goes on, or was the last. */
+  /** The current run of the node's process, or the last one. */
   run: NodeRun;
   schedulerLink: SchedulerLink | undefined;
-  /** What becomes of an attempt at a task of one of its workers; nothing unless set. */
+  /** Chooses the fault for each attempt at a worker's task; no faults unless set. */
   taskFate: ((worker: string) => TaskFate | undefined) | undefined;
   storeId: number;
   fatal: RaftStoreError | undefined;
-  /** What the store is told of the room on its disk. */
+  /** The free disk space that is reported to the store. */
   freeDiskBytes: number;
-  /** What this node's configuration has otherwise than the cluster's. */
+  /** This node's overrides of the cluster's configuration. */
   config: Partial<RaftStoreConfig>;
   /** How fast its monotonic clock runs; 1 is the world's speed. */
   clockRate: number;
@@ -96,14 +96,14 @@ export interface TestClusterOptions {
   readonly slowReads?: boolean | undefined;
 }
 
-/** What a crash leaves beside what was synced; nothing unless given. */
+/** The unsynced data that survive a crash; none unless given. */
 export interface CrashOptions {
   readonly keepsPageCache?: boolean;
   readonly keptShare?: number;
   readonly keepsFileNames?: boolean;
 }
 
-/** What a client of transactions in a test has of its own. */
+/** The options of a transaction client in a test. */
 export interface TransactionClientPlan {
   readonly config?: Partial<TransactionConfig> | undefined;
   /** How stores are asked. */
@@ -289,7 +289,7 @@ export class TestCluster implements AsyncDisposable {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 
-  /** What a client of transactions is made with, for code that makes its own. */
+  /** The options of a transaction client, for code that creates its own. */
   transactionClientOptions(name: string, plan: TransactionClientPlan = {}): TransactionClientOptions {
     const runtime = plan.runtime ?? this.world.createRuntime(`client ${name}`);
     const channels = this.#channelsOf(runtime);
@@ -423,7 +423,7 @@ export class TestCluster implements AsyncDisposable {
     return this.run(this.clock.timers.sleep(ms), ms + 1);
   }
 
-  /** Waits until `predicate` holds, looking every `everyMs`, for what is too dear to ask after each event. */
+  /** Waits until `predicate` holds, looking every `everyMs`, for conditions that are too costly to check after each event. */
   async poll(what: string, predicate: () => boolean, limitMs = 60_000, everyMs = 10): Promise<void> {
     const endMs = this.world.nowMs + limitMs;
     while (!predicate()) {
@@ -463,7 +463,7 @@ export class TestCluster implements AsyncDisposable {
     return this.orders.addPeer(this.region.id, node);
   }
 
-  /** What a node's peer of a region, the first unless given, tells of itself. */
+  /** The status of a node's peer of a region, the first region unless given. */
   statusOf(node: TestNode, regionId: number = this.region.id): ReturnType<RaftStore['status']>[number] | undefined {
     return node.store?.status().find((one) => one.region?.id === regionId);
   }
@@ -504,7 +504,7 @@ export class TestCluster implements AsyncDisposable {
     throw new Error('the command never succeeded');
   }
 
-  /** What a node's disk holds under a key, whatever its peer thinks. */
+  /** The value of a key on a node's disk, read without asking its peer. */
   valueOn(node: TestNode, key: string): string | undefined {
     const value = node.kvEngine.getSync(Buffer.from(`default_${key}`));
     return value === undefined ? undefined : Buffer.from(value).toString();

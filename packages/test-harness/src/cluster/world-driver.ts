@@ -57,7 +57,7 @@ export class WorldDriver {
     }
   }
 
-  /** Runs until somebody may go on. */
+  /** Runs the world until one of the waiting callers can continue. */
   async #runOn(): Promise<void> {
     const before = this.#settled;
     const isNews = (): boolean => {

@@ -1,4 +1,4 @@
-/** What is wrong with a history as such; it says nothing about the system that was observed. */
+/** The way in which a history is malformed; it says nothing about the system that was observed. */
 export type HistoryErrorCode = 'malformedLine' | 'malformedHistory' | 'malformedOperation';
 
 /** A history that cannot be judged because it is not well-formed. */

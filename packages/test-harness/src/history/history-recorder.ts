@@ -7,11 +7,11 @@ const nanosecondsPerMillisecond = 1_000_000;
 
 /** An operation under way; one of the three is called, once. */
 export interface OpenOperation {
-  /** It took effect, and answered `output`. */
+  /** The operation took effect, and answered `output`. */
   ok(output?: Json): void;
-  /** It had no effect, and never will have. */
+  /** The operation had no effect, and never will have. */
   fail(): void;
-  /** Nobody knows whether it had, has, or will have an effect. */
+  /** The outcome of the operation is unknown: it may have taken effect, or may yet do so. */
   info(): void;
 }
 

@@ -1,4 +1,4 @@
-/** What JSON can carry; the values of a history are such. */
+/** A JSON value; all values of a history have this type. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
 /**
@@ -14,9 +14,9 @@ export interface Operation {
   readonly op: string;
   /** The key it concerns; empty where an operation concerns no single key. */
   readonly key: string;
-  /** What it was called with. */
+  /** The operation's argument. */
   readonly input: Json;
-  /** What it answered when it was `ok`; null otherwise. */
+  /** The operation's answer when it was `ok`; null otherwise. */
   readonly output: Json;
   readonly outcome: OperationOutcome;
   /** Position of the invocation among the history's events: real-time order, even where the clock did not advance. */
@@ -28,7 +28,7 @@ export interface Operation {
   readonly returnedAtNs: number;
 }
 
-/** Says an operation in one line, for people: `process 3: put "x" "1" → ok [4, 7]`, with the orders of its two events. */
+/** Formats an operation in one line, for people: `process 3: put "x" "1" → ok [4, 7]`, with the orders of its two events. */
 export function describeOperation(operation: Operation): string {
   const { process, op, key, input, output, outcome, invokeOrder, returnOrder } = operation;
   const called = input === null ? '' : ` ${JSON.stringify(input)}`;

@@ -16,9 +16,9 @@ const { Learner, Voter } = metapb.PeerRole;
 
 /** Damage that was done to a disk. */
 export interface DiskDamage {
-  /** What was done, for people. */
+  /** A description of the damage. */
   readonly what: string;
-  /** Whether what a store needs is still damaged; false once it was overwritten or given up. */
+  /** Whether data that a store needs are still damaged; false once they were overwritten or discarded. */
   readonly isThere: () => boolean;
 }
 
@@ -71,8 +71,8 @@ export function damageLog(node: TestNode, random: Random): DiskDamage | undefine
 }
 
 /**
- * Damages the record of a region's state, or of what of it is applied: flips a bit, cuts it short, or takes it away. `undefined`
- * when there is none. A store that runs may write it anew before it reads it.
+ * Damages the record of a region's state, or of its apply state: flips a bit, cuts it short, or takes it away. `undefined` when there is
+ * none. A store that runs may write it anew before it reads it.
  */
 export function damageState(node: TestNode, random: Random): DiskDamage | undefined {
   const peers = storedPeers(node);

@@ -63,10 +63,7 @@ export function orderAnyChange(cluster: TestCluster, random: Random, fewest = 1)
   ]);
 }
 
-/**
- * Orders a joint change of one region: a member that votes not to, and another to take its place; one that is no member
- * comes as a voter at once.
- */
+/** Orders a joint change of one region: a voter is demoted, and another peer takes its place; a new peer joins as a voter at once. */
 export function orderJointChange(cluster: TestCluster, regionId: number, random: Random): void {
   const { nodes, scheduler } = cluster;
   // Behind another order this one would name members that are gone by then, and bring back a peer that was removed.

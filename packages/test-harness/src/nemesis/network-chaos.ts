@@ -1,7 +1,7 @@
 import type { Random } from '@flotilla/runtime';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 
-/** What disturbs a network. */
+/** The kinds of network faults to inject. */
 export interface NetworkChaos {
   /** Loses a tenth of all messages, doubles some, and delays and reorders the rest. */
   readonly isUnreliable: boolean;

@@ -9,13 +9,13 @@ export interface PeerReport {
 /** One region of a node. */
 export interface RegionReport {
   readonly region: { readonly id: number; readonly peers: readonly PeerReport[] };
-  /** Whom the node believes to lead; missing while it knows nobody. */
+  /** The leader as the node knows it; missing while the node knows none. */
   readonly leader?: PeerReport;
   readonly term: number;
   readonly appliedIndex: number;
 }
 
-/** What a node says of itself over HTTP, as far as tests look at it. */
+/** The fields of a node's `/status` that tests read. */
 export interface NodeStatus {
   readonly phase: string;
   readonly store: { readonly id: number; readonly address: string };

@@ -18,7 +18,7 @@ export interface MemberPlacement extends Pick<ProcessOptions, 'environment' | 'l
   readonly dataDir?: string | undefined;
 }
 
-/** What a cluster of processes is made of. */
+/** The options of a {@link ProcessCluster}. */
 export interface ProcessClusterOptions {
   /** Paths of the main modules of `flotilla-node` and `flotilla-scheduler`. */
   readonly programs: { readonly node: string; readonly scheduler: string };
@@ -45,11 +45,11 @@ export interface MemberPlan extends MemberPlacement {
   readonly listen: string;
   /** host:port of health and status. */
   readonly http: string;
-  /** Everything that the processes of this member said, one after the other. */
+  /** The log file that all successive processes of this member append to. */
   readonly logPath: string;
 }
 
-/** What a scheduler makes of each region unless told otherwise. */
+/** The scheduler's default number of replicas for each region. */
 const replicas = 3;
 const requestTimeoutMs = 2_000;
 /** How much of a log an error shows. */
@@ -198,7 +198,7 @@ export class ProcessCluster {
     );
   }
 
-  /** What the nodes that answer say of themselves. */
+  /** The statuses of the nodes that answer. */
   async statuses(): Promise<ReportingNode[]> {
     const reports = await Promise.all(
       this.plans.map(async ({ http }, node) => {
@@ -235,7 +235,7 @@ export class ProcessCluster {
     this.#processes.get(member)?.signal('SIGCONT');
   }
 
-  /** The end of what a member said. */
+  /** The end of a member's log. */
   async logTail(member: ClusterMember): Promise<string> {
     const text = await readFile(this.planOf(member).logPath, 'utf8').catch(() => '');
     return text.slice(-shownLog);

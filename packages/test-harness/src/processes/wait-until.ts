@@ -4,12 +4,12 @@ const pollMs = 50;
 /** Other processes run in real time, so that there is no clock to be given. */
 const { clock, timers } = createSystemRuntime({ logger: silentLogger });
 
-/** Thrown by what is being waited for: it will never come. */
+/** Thrown by a condition that can never become true, to end the wait. */
 export class HopelessError extends Error {}
 
 /**
- * Looks again and again until `look` finds something; rejects after `limitMs` with what was looked for and what was last in
- * the way. An error thrown by `look` counts as not yet, unless it is hopeless.
+ * Polls until `look` returns a value; rejects after `limitMs` with the description of the condition and the last error. An error thrown by
+ * `look` counts as "not yet", unless it is a `HopelessError`.
  */
 export async function waitUntil<T>(
   what: string,

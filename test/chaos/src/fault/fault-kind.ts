@@ -1,7 +1,7 @@
-/** What has to be there for a fault. */
+/** A capability of the machine that a fault needs. */
 export type FaultNeed = 'processes' | 'network' | 'disk' | 'syncs';
 
-/** What is known of a kind of fault. */
+/** The properties of a kind of fault. */
 export interface FaultKindFacts {
   readonly need: FaultNeed;
   /** The shortest and the longest time between the fault and its end. */

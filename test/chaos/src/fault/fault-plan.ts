@@ -20,7 +20,7 @@ export interface FaultStep {
   readonly faults: readonly PlannedFault[];
 }
 
-/** What a plan is drawn from. */
+/** The parameters of a fault plan. */
 export interface FaultPlanOptions {
   readonly seed: number;
   readonly kinds: readonly FaultKind[];
@@ -32,7 +32,7 @@ export interface FaultPlanOptions {
 const calmMs = [500, 3_000] as const;
 /** How often a second fault joins the first. */
 const pairShare = 0.2;
-/** How often a fault of some node is one of the leader, whom it takes most to do without. */
+/** The share of node faults that hit the leader, whose loss is the hardest to recover from. */
 const leaderShare = 0.5;
 
 /**

@@ -22,7 +22,7 @@ export class Members {
     );
   }
 
-  /** Allows a member to end, until what it returns is called. */
+  /** Allows a member to end, until the returned function is called. */
   excuse(member: ClusterMember): () => void {
     this.#excuses.set(member, (this.#excuses.get(member) ?? 0) + 1);
     let isOver = false;

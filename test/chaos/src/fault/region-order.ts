@@ -7,7 +7,10 @@ import { seconds } from './process-fault.ts';
 
 const splitShare = 0.2;
 const pauseMs = 300;
-/** Ordered; not reached, or not possible as things stand. Anything else is a fault of the command line or of the scheduler. */
+/**
+ * The acceptable exit codes: the order was given, the scheduler was not reached, or the order is not possible now. Anything else is a fault
+ * of the command line or of the scheduler.
+ */
 const fineCodes: ReadonlySet<number | null> = new Set([0, 69, 73]);
 
 /** Splits regions, and moves leaders and replicas to where they need not be, one order after the other. */

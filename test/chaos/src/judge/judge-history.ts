@@ -12,7 +12,7 @@ import { finalProcess } from '../workload/process-number.ts';
 const setOperations: ReadonlySet<string> = new Set(['add', 'read']);
 const transaction = 'txn';
 
-/** What the checkers make of a history of registers, sets and transactions. `isRead` says that everything was read once more in the end. */
+/** Runs the checkers on a history of registers, sets and transactions. `isRead` says that everything was read once more in the end. */
 export function judgeHistory(operations: readonly Operation[], isRead: boolean): Verdict[] {
   const registers = operations.filter(({ op }) => !setOperations.has(op) && op !== transaction);
   const sets = operations.filter(({ op }) => setOperations.has(op));
@@ -21,7 +21,7 @@ export function judgeHistory(operations: readonly Operation[], isRead: boolean):
   return isRead ? [...verdicts, checkFinalValues(registers, finalValues(registers))] : verdicts;
 }
 
-/** What each register held when everything was read once more. */
+/** The value of each register in the final read. */
 function finalValues(registers: readonly Operation[]): Map<string, Json> {
   const reads = registers.filter(
     ({ process, op, outcome }) => process >= finalProcess && op === 'get' && outcome === 'ok',

@@ -3,7 +3,7 @@ import { programs } from '../programs.ts';
 
 const limitMs = 60_000;
 
-/** What `flotilla region hash --all --json` prints, as far as it is looked at. */
+/** The fields of the output of `flotilla region hash --all --json` that are read here. */
 interface RegionHashes {
   readonly regions: readonly {
     readonly regionId: number;

@@ -14,7 +14,7 @@ export interface Report {
 
 interface Check {
   readonly name: string;
-  /** Nothing for one that passed. */
+  /** The complaints; empty for a check that passed. */
   readonly complaints: readonly string[];
 }
 

@@ -1,7 +1,7 @@
 import type { Verdict } from '@flotilla/test-harness';
 import type { FaultWindow } from './unavailability.ts';
 
-/** What a run did and found, beside the history. */
+/** The actions and findings of a run, beside its history. */
 export interface RunRecord {
   readonly seed: number;
   readonly nodes: number;

@@ -1,12 +1,12 @@
 /** The time that a fault took, from its beginning until the cluster had recovered. */
 export interface FaultWindow {
-  /** What was on: kinds, joined where there were two. */
+  /** The kind of the fault, or both kinds where two were active. */
   readonly label: string;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** What the clients lost by faults of one label. */
+/** The unavailability that faults of one label caused. */
 export interface Unavailability {
   readonly label: string;
   readonly faults: number;

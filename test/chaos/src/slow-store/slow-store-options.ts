@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-/** What the run is asked to be. */
+/** The options of the slow-store run. */
 export interface SlowStoreOptions {
   /** Whether the scheduler moves leaders away from slow stores. */
   readonly hasPerformanceLeader: boolean;
@@ -8,7 +8,7 @@ export interface SlowStoreOptions {
   readonly syncMs: number;
 }
 
-/** What `--help` prints. */
+/** The text of `--help`. */
 export const slowStoreUsage = `usage: npm run chaos -- slow-store [option ...]
 
 Starts a scheduler and three storage nodes as processes, puts at a steady rate, and makes the syncs of the node that leads most regions

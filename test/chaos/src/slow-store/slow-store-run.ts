@@ -23,7 +23,7 @@ const load = { keys: 3_000, valueBytes: 1_024, rate: 200 };
 const windowMs = 5_000;
 /** Windows before the syncs become slow, while they are, and after. */
 const windows = { normal: 3, slow: 15, after: 6 };
-/** What is asked for: so many times the normal, after so long. */
+/** The target: the factor over normal latency that is acceptable, and the time allowed to get back to it. */
 const bearable = 1.5;
 const limitMs = 60_000;
 const slowdown = 10;
@@ -31,7 +31,7 @@ const spreadLimitMs = 60_000;
 /** Stores lead equally many regions, but for what balance tolerates. */
 const fewestLed = 5;
 
-/** Shows what a store with slow syncs does to those who write; returns whether it is as it should be. */
+/** Measures how a store with slow syncs affects writers; returns whether the target was met. */
 export async function runSlowStore(
   options: SlowStoreOptions,
   runtime: Runtime,

@@ -77,7 +77,7 @@ export class SteadyPuts {
   }
 }
 
-/** The time that 99 of 100 are below. */
+/** The 99th percentile of the times. */
 export function p99(times: readonly number[]): number {
   const sorted = times.toSorted((left, right) => left - right);
   return sorted[Math.floor(sorted.length * 0.99)] ?? Number.POSITIVE_INFINITY;

@@ -8,7 +8,7 @@ function spread(number: number): string {
   return ((Math.imul(number + 1, 0x9e3779b1) >>> 16) & 0xffff).toString(16).padStart(4, '0');
 }
 
-/** What all registers of a generation begin with. */
+/** The prefix of all registers of a generation. */
 export function registerPrefix(generation: number): string {
   return `r/${spread(generation)}-${generation}/`;
 }
@@ -23,7 +23,7 @@ export function registerKeys(generation: number): string[] {
   return Array.from({ length: registersAtOnce }, (_, register) => registerKey(generation, register));
 }
 
-/** What all elements of a set begin with; its name in the history too. */
+/** The prefix of all elements of a set, which is also the set's name in the history. */
 export function setPrefix(set: number): string {
   return `s/${spread(set)}-${set}/`;
 }

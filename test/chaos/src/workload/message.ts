@@ -1,4 +1,4 @@
-/** What the workload is to do. */
+/** The options of the workload. */
 export interface WorkloadOptions {
   readonly schedulerAddress: string;
   readonly seed: number;
@@ -9,13 +9,13 @@ export interface WorkloadOptions {
   readonly historyPath: string;
 }
 
-/** What the run tells the workload. */
+/** A message from the run to the workload. */
 export type WorkloadOrder =
   | { readonly type: 'start'; readonly options: WorkloadOptions }
   /** Stop; read everything once more first, when asked to. */
   | { readonly type: 'finish'; readonly readsAll: boolean };
 
-/** Counts of what has ended so far. */
+/** Counts of the operations that have ended so far. */
 export interface WorkloadProgress {
   readonly ok: number;
   readonly failed: number;
@@ -24,7 +24,7 @@ export interface WorkloadProgress {
   readonly ackedAtMs: number;
 }
 
-/** What the workload tells the run. */
+/** A message from the workload to the run. */
 export type WorkloadReport =
   /** The origin of the history's times, by `wallMs`. */
   | { readonly type: 'started'; readonly originMs: number }

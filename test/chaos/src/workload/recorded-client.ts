@@ -4,14 +4,14 @@ import { endOfPrefix, parseElementKey } from './key-space.ts';
 import { type WorkloadProgress, wallMs } from './message.ts';
 import { bytesOf, idOf } from './value-text.ts';
 
-/** What recorded clients share. */
+/** The state that recorded clients share. */
 export interface Recording {
   readonly history: HistoryRecorder;
-  /** Hears of an answer that the client's contract does not allow. */
+  /** Called with an answer that the client's contract does not allow. */
   readonly onOddity: (text: string) => void;
 }
 
-/** Counts what ends. */
+/** Counts operations by their outcome. */
 export class Tally implements WorkloadProgress {
   ok = 0;
   failed = 0;
@@ -134,7 +134,7 @@ export class RecordedClient {
     return true;
   }
 
-  /** An error's code; what is no error of the client, or says that the call was wrong, is odd, and proves nothing. */
+  /** An error's code. An error that is not the client's, or that calls the request invalid, is reported as an oddity and proves nothing. */
   #codeOf(error: unknown): string {
     if (error instanceof ClientError) {
       if (error.code === 'invalidArgument') this.#recording.onOddity(`${error.code}: ${error.message}`);

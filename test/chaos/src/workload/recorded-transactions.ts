@@ -20,7 +20,7 @@ export class RecordedTransactions {
     this.#tally = tally;
   }
 
-  /** A transaction of chance over the lists of a generation. */
+  /** Runs a random transaction over the lists of a generation. */
   async edit(process: number, generation: number, random: Random): Promise<void> {
     const keys = listKeys(generation);
     const steps = Array.from({ length: random.integer(1, mostSteps + 1) }, (): ListStep => {
@@ -64,7 +64,9 @@ export class RecordedTransactions {
     return true;
   }
 
-  /** Notes what the error promises; one that says that the call was wrong, or is none of the client's, is odd. */
+  /**
+   * Records the outcome that the error promises. An error that calls the request invalid, or is not the client's, is reported as an oddity.
+   */
   #fail(call: OpenOperation, error: unknown): void {
     const code = error instanceof TransactionError ? error.code : undefined;
     if (code === undefined || code === 'invalidArgument') {

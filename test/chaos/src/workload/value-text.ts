@@ -1,10 +1,7 @@
 /** The fewest and the most bytes of a value, roughly. */
 const sizes = { least: 40, span: 400 };
 
-/**
- * The value that is stored for an id: the id, and so much of its repetition that values are of many sizes and one with a part
- * of another does not pass for either.
- */
+/** The value that is stored for an id: the id, repeated to varying lengths, so that a mix of two values passes for neither. */
 export function bytesOf(id: string): Buffer {
   let hash = 0;
   for (let position = 0; position < id.length; position += 1)

@@ -45,7 +45,7 @@ export class WorkloadProcess {
     return { workload, originMs: await workload.#unlessEnded(started) };
   }
 
-  /** What has ended so far, as of half a second ago at most. */
+  /** The counts of ended operations, at most half a second old. */
   get progress(): WorkloadProgress {
     return this.#progress;
   }

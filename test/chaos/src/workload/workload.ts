@@ -17,13 +17,13 @@ const generationMs = 15_000;
 const setElements = 200;
 /** Clients of transactions, and the mean pause between two transactions of one. */
 const transactors = { count: 4, pauseMs: 200 };
-/** Between two scans of one reader. */
+/** The pause between two scans of one reader. */
 const scanPauseMs = 1_000;
 const flushPauseMs = 500;
-/** Between two reads of the patient reader, and how many of its reads may wait. */
+/** The pause between two reads of the patient reader, and how many of its reads may wait. */
 const patience = { pauseMs: 50, reads: 200 };
 /**
- * Clients by what an operation of theirs may take. Each learns of the regions by itself: while one still waits for a leader that
+ * The kinds of clients, by the timeout of their operations. Each learns of the regions by itself: while one still waits for a leader that
  * is gone, another has found the next one.
  */
 const tempers = [
@@ -170,8 +170,8 @@ export class Workload {
   }
 
   /**
-   * Goes on asking whom it takes for the leader, without giving up on it. So there are reads in front of a leader that stood
-   * still and was replaced, the moment it goes on.
+   * Keeps sending reads to the presumed leader, without giving up on it. So a leader that was paused and replaced finds reads waiting the
+   * moment it resumes.
    */
   async #patientLoop(): Promise<void> {
     const random = this.#runtime.random.fork('patient');

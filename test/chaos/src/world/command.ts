@@ -8,7 +8,7 @@ export class SystemCommandError extends Error {
 /**
  * Runs a command of the system to its end.
  *
- * @throws {SystemCommandError} with what it said.
+ * @throws {SystemCommandError} with the command's output.
  */
 export function runCommand(command: string, ...args: readonly string[]): void {
   const { status, error, stderr } = spawnSync(command, args, { stdio: ['ignore', 'ignore', 'pipe'], encoding: 'utf8' });

@@ -1,22 +1,22 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 
 /**
- * A process's own view of the network, of mounts and of processes. What is made in there ends with the last process in it,
- * and that ends with the one outside: nothing is left on the machine, whatever becomes of the run.
+ * The command that gives a process its own network, mount and PID namespaces. They end with their last process, which ends with the parent
+ * outside: nothing is left on the machine, whatever becomes of the run.
  */
 const unshare = ['unshare', '--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'] as const;
-/** For somebody who is not root, where the system lets everybody be root of a world of their own. */
+/** The extra option for a user who is not root, where the system allows user namespaces. */
 const asRoot = ['--map-root-user'] as const;
 
-/** Set for the process inside. */
+/** The environment variable that marks the process inside the namespaces. */
 const insideVariable = 'FLOTILLA_CHAOS_INSIDE';
 
-/** Whether this process is the one inside. */
+/** Whether this process runs inside the namespaces. */
 export function isInside(): boolean {
   return process.env[insideVariable] === '1';
 }
 
-/** The command that puts what follows it inside, or why there is none. */
+/** The command that runs its arguments in new namespaces, or the reason why there is none. */
 export function findIsolation(): { readonly launcher: readonly string[] } | { readonly problem: string } {
   if (process.platform !== 'linux') return { problem: 'this is not Linux' };
   let problem = '';

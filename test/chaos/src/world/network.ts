@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { runCommand } from './command.ts';
 
-/** Who has a network of their own: the scheduler, the clients, or a node by its number from 0. */
+/** The owner of a network namespace: the scheduler, the clients, or a node by its number from 0. */
 export type NetworkMember = 'scheduler' | 'clients' | number;
 
 /** Networks begin with these numbers; the third is the member's. */
@@ -49,7 +49,7 @@ export class Network {
     return this.#members.filter((other) => other !== member);
   }
 
-  /** Drops what `from` sends to `to`, until what it returns is called. Cuts of the same may overlap. */
+  /** Drops the packets from `from` to `to`, until the returned function is called. Cuts of the same direction may overlap. */
   cut(from: NetworkMember, to: NetworkMember): () => void {
     const rule = firstRule + this.#numberOf(from) * 100 + this.#numberOf(to);
     const selector = ['from', this.addressOf(from), 'to', this.addressOf(to), 'blackhole'];

@@ -8,9 +8,9 @@ const source = fileURLToPath(new URL('../../native/sync-faults.c', import.meta.u
 const wordBytes = 4;
 const word = { fails: 0, delayMs: 1, failed: 2, called: 3 } as const;
 
-/** What the syncs of one process do. Its library is in `native/sync-faults.c`, where the words are described. */
+/** Controls the delays and failures of one process's syncs. Its library is in `native/sync-faults.c`, where the words are described. */
 export class SyncFaults {
-  /** What a process needs in its environment. */
+  /** The environment variables that the process needs. */
   readonly environment: Readonly<Record<string, string>>;
   readonly #path: string;
 

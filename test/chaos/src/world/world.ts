@@ -11,7 +11,7 @@ import { compileSyncFaults, SyncFaults } from './sync-faults.ts';
 
 const withoutCertificates = { FLOTILLA_INSECURE: 'true', FLOTILLA_SCHEDULER_INSECURE: 'true' };
 
-/** What a run takes place in: a directory, and as much control over network, disks and syncs as the machine allows. */
+/** The environment of a run: a directory, and as much control over network, disks and syncs as the machine allows. */
 export class World {
   readonly directory: string;
   readonly network: Network | undefined;
@@ -19,7 +19,7 @@ export class World {
   readonly disks: readonly SmallDisk[];
   /** One for each node, or none. */
   readonly syncs: readonly SyncFaults[];
-  /** What cannot be done here and why. */
+  /** Notices of the faults that this machine cannot make, with reasons. */
   readonly notices: readonly string[];
 
   /** `isolation` is undefined for a process that is isolated, and otherwise says why it is not. */
@@ -78,12 +78,12 @@ export class World {
     };
   }
 
-  /** Puts the clients where they belong. */
+  /** The command that runs the clients in their network namespace. */
   get clientLauncher(): readonly string[] {
     return this.network?.launcherOf('clients') ?? [];
   }
 
-  /** Copies what would go with the disks, so that it can be looked at later. */
+  /** Copies the contents of the memory disks, so that they can be inspected after the run. */
   async keep(): Promise<void> {
     for (const [node, disk] of this.disks.entries()) {
       await cp(disk.path, join(this.directory, `node-${node + 1}`), { recursive: true }).catch(() => {});

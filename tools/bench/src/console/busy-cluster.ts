@@ -9,7 +9,7 @@ export interface ClusterSize {
 
 const bytesPerMiB = 2 ** 20;
 const minuteMs = 60_000;
-/** Beyond the ids that the scheduler gives to the node that is measured. */
+/** The first id of the simulated stores: above the ids that the scheduler gives to the measured node. */
 const firstStoreId = 1_001;
 const firstRegionId = 10_000;
 
@@ -24,8 +24,8 @@ export function leaderOf(index: number, { stores }: ClusterSize): number {
 }
 
 /**
- * What the leader of a region reports of a minute: three replicas in their places, and traffic as clusters have it. One region in three is
- * used at all, a few of them are a hundred times as busy as most, and nothing stays quite as it was.
+ * A region's heartbeat for one minute: three replicas in their places, and traffic as clusters have it. One region in three is used at all,
+ * a few of them are a hundred times as busy as most, and nothing stays quite as it was.
  */
 export function reportOf(index: number, minute: number, size: ClusterSize): schedulerpb.RegionHeartbeatRequest {
   const id = firstRegionId + index * 4;

@@ -29,7 +29,7 @@ export class StoreCrowd {
     this.addresses = servers.map(({ address }) => formatListenAddress(address));
   }
 
-  /** @param minutes How much they remember. */
+  /** @param minutes The length of each store's history. */
   static async open(size: ClusterSize, directory: string, minutes: number): Promise<StoreCrowd> {
     const servers: GrpcServer[] = [];
     const histories: StoreHistory[] = [];

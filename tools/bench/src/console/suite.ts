@@ -10,11 +10,11 @@ import { readProcessUsage } from '../cluster/process-usage.ts';
 import type { ClusterSize } from './busy-cluster.ts';
 import { StoreCrowd } from './store-crowd.ts';
 
-/** What is measured. */
+/** The size of the cluster and the length of the measurement. */
 export interface ConsoleSizes extends ClusterSize {
   /** How long each page is looked at. */
   readonly seconds: number;
-  /** How much the stores remember. */
+  /** The length of each store's history. */
   readonly minutes: number;
 }
 
@@ -79,7 +79,7 @@ interface Measured {
   readonly seconds: number;
 }
 
-/** What the processes use while somebody looks at topics, after the first answers. */
+/** Measures the CPU that the processes use while topics are watched, after the first answers. */
 async function costOf({ node, scheduler, url, seconds }: Measured, topics: readonly string[]): Promise<string> {
   const leaving = new AbortController();
   const before = [cpuOf(node), cpuOf(scheduler)] as const;

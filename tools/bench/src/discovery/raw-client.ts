@@ -69,7 +69,7 @@ export class RawClient {
   }
 }
 
-/** What is read is looked at before the next socket reads. */
+/** One read buffer serves all sockets: each read is handled before the next begins. */
 const sharedBuffer = Buffer.alloc(256 * 1024);
 
 /** A request without a body. */

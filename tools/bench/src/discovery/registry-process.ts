@@ -62,7 +62,7 @@ export interface BenchInstance {
   readonly hostname: string;
 }
 
-/** So many instances in so many apps. */
+/** Makes `count` instances, spread over `apps` apps. */
 export function benchInstances(count: number, apps: number): BenchInstance[] {
   return Array.from({ length: count }, (_, index) => ({
     appid: `company.department.service-${index % apps}`,
@@ -70,12 +70,12 @@ export function benchInstances(count: number, apps: number): BenchInstance[] {
   }));
 }
 
-/** What names an instance, as a form. */
+/** The form that identifies an instance. */
 export function idForm({ appid, hostname }: BenchInstance): string {
   return `region=region01&zone=zone01&env=prod&appid=${appid}&hostname=${hostname}`;
 }
 
-/** What registers an instance, as a form: two addresses and some metadata, as services have. */
+/** The form that registers an instance: two addresses and some metadata, as services have. */
 export function registerForm(instance: BenchInstance): string {
   const metadata = encodeURIComponent('{"weight":"10","cluster":"main","color":""}');
   const addrs = `addrs=grpc%3A%2F%2F10.1.2.3%3A9000&addrs=http%3A%2F%2F10.1.2.3%3A8000`;

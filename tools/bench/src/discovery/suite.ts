@@ -3,7 +3,7 @@ import { UsageError } from '../cluster/options.ts';
 import { getRequest, postRequest, RawClient } from './raw-client.ts';
 import { type BenchInstance, benchInstances, idForm, RegistryProcess, registerForm } from './registry-process.ts';
 
-/** How much is measured. */
+/** The sizes of the measurements. */
 export interface DiscoverySizes {
   readonly instances: number;
   readonly apps: number;
@@ -14,9 +14,9 @@ export interface DiscoverySizes {
 
 const fullSizes: DiscoverySizes = { instances: 100_000, apps: 2_000, renewSeconds: 30, pollers: 10_000, changes: 9 };
 
-/** Clients renew so often. */
+/** The interval at which clients renew. */
 const renewIntervalSeconds = 30;
-/** Renewals come on so many connections that stay open. */
+/** The number of keep-alive connections that carry the renewals. */
 const renewConnections = 500;
 
 /**

@@ -2,7 +2,7 @@ import { experimental } from '@grpc/grpc-js';
 import type { ServiceInfo } from '../service-info.ts';
 import type { Member } from './member.ts';
 
-/** What an instance's connection needs of its balancer. */
+/** The dependencies of a {@link BalancedInstance}. */
 export interface BalancedInstanceOptions {
   readonly helper: experimental.ChannelControlHelper;
   readonly channelOptions: { readonly [key: string]: unknown };
@@ -12,12 +12,12 @@ export interface BalancedInstanceOptions {
 
 /** An instance with its connection and the requests that are under way on it. */
 export class BalancedInstance implements Member {
-  /** As it stands in the registry; the connection stays when other things than the address change. */
+  /** The instance as the registry lists it; the connection is kept unless the address changes. */
   instance: ServiceInfo;
   readonly leaf: experimental.LeafLoadBalancer;
   /** Requests that were begun and have not ended. */
   #started = 0;
-  /** Requests that were given to it and are not begun: some never are, and nobody tells of those. */
+  /** Requests that were assigned to the instance and have not started. Some never start, and grpc-js does not report those. */
   #given = 0;
 
   constructor(instance: ServiceInfo, { helper, channelOptions, endpoint, onStateChange }: BalancedInstanceOptions) {
@@ -36,7 +36,7 @@ export class BalancedInstance implements Member {
     this.#given += 1;
   }
 
-  /** What was given to it until now has begun, or never will. */
+  /** Resets the count of assigned requests: by now each has started, or never will. */
   settleGiven(): void {
     this.#given = 0;
   }

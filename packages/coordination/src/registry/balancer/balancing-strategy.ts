@@ -8,9 +8,9 @@ import { WeightedPicker } from './weighted-picker.ts';
 
 /** How requests are spread over the instances of a service. */
 export const LoadBalanceStrategy = Object.freeze({
-  /** Each in turn. */
+  /** Each instance in turn. */
   RoundRobin: 'roundRobin',
-  /** Any, by chance. */
+  /** A random instance. */
   Random: 'random',
   /** In proportion to the metadata `weight`: 1 where there is none, nothing for 0. */
   Weighted: 'weighted',

@@ -5,7 +5,7 @@ import type { ServiceInfo, ServiceQuery } from '../service-info.ts';
 import type { MemberPicker } from './member.ts';
 import type { OutlierDetector } from './outlier-detector.ts';
 
-/** What the resolver and the balancer of one channel share; it travels in the channel's options. */
+/** The state that the resolver and the balancer of one channel share; it travels in the channel's options. */
 export interface ChannelContext {
   readonly feed: InstanceFeed;
   readonly query: ServiceQuery;

@@ -11,7 +11,7 @@ export interface Member {
 export interface MemberPicker {
   /**
    * @param members In the order of their instances' ids; at least one.
-   * @param stickyKey What the request is to stay with, if it says so.
+   * @param stickyKey The request's sticky key, if it has one.
    */
   pick<M extends Member>(members: readonly M[], stickyKey: string | undefined): M;
 }

@@ -25,7 +25,7 @@ interface Record {
   ejectedUntilMs: number;
 }
 
-/** Tells instances whose calls fail again and again, by what this channel sees of them. */
+/** Detects instances whose calls on this channel fail repeatedly. */
 export class OutlierDetector {
   readonly #rules: OutlierRules;
   readonly #clock: Clock;
@@ -36,7 +36,7 @@ export class OutlierDetector {
     this.#clock = clock;
   }
 
-  /** Goes on with these instances alone. */
+  /** Forgets all instances but these. */
   keep(ids: readonly string[]): void {
     const kept = new Map<string, Record>();
     for (const id of ids) kept.set(id, this.#records.get(id) ?? { failures: 0, ejections: 0, ejectedUntilMs: 0 });

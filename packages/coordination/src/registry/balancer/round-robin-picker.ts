@@ -1,6 +1,6 @@
 import { indexAfter, type Member, type MemberPicker } from './member.ts';
 
-/** Each member in turn, by id: who comes or goes shifts nobody else's turn. */
+/** Picks each member in turn, by id, so that a member that comes or goes does not shift the turns of the others. */
 export class RoundRobinPicker implements MemberPicker {
   #lastId = '';
 

@@ -27,8 +27,8 @@ interface Child {
 }
 
 /**
- * Keeps a connection to every instance of a service and spreads requests over those that are connected. A change of the list
- * touches only who came, went or moved; requests under way on an instance that goes run to their end.
+ * Keeps a connection to every instance of a service and spreads requests over those that are connected. A change of the list touches only
+ * the instances that came, went or moved; requests under way on an instance that goes run to their end.
  */
 export class ServiceBalancer implements experimental.LoadBalancer {
   readonly #helper: experimental.ChannelControlHelper;
@@ -114,7 +114,7 @@ export class ServiceBalancer implements experimental.LoadBalancer {
     });
   }
 
-  /** Tells the channel where it stands. */
+  /** Reports the connectivity state to the channel. */
   #settle(): void {
     const { IDLE, CONNECTING, READY } = connectivityState;
     const children = [...this.#children.values()].map(({ balanced }) => balanced);

@@ -27,7 +27,7 @@ export class ServiceChannels {
     this.#createPicker = createPicker;
   }
 
-  /** @throws {ValidationError} with code `validation` for a strategy that is none. */
+  /** @throws {ValidationError} with code `validation` for an unknown strategy. */
   open(name: string, strategy: LoadBalanceStrategy, options: ConnectionOptions): ServiceChannel {
     const { signal, query = {}, zone, stickyHeader = 'x-sticky-key', outliers = {}, channelOptions = {} } = options;
     throwIfCancelled(signal, 'connecting to a service');

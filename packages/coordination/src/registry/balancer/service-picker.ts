@@ -44,7 +44,7 @@ export class ServicePicker implements experimental.Picker {
     };
   }
 
-  /** Those that are not ejected, of the preferred zone where it has any; all, before there is nobody left. */
+  /** The instances that are not ejected, from the preferred zone if it has any; all instances if none would be left. */
   #candidates(): readonly BalancedInstance[] {
     const { detector, zone } = this.#context;
     const good = this.#ready.filter(({ instance }) => !detector.isEjected(instance.instanceId));

@@ -12,7 +12,7 @@ const longestRetryMs = 1_000;
 /** The least time that an attempt is given, as far as the lease lasts: a busy server must not look like a dead one. */
 const leastAttemptMs = 1_000;
 
-/** What the renewer needs; `clock` is one that whoever reads the deadlines reads alike. */
+/** The dependencies of the renewer; `clock` must read the same in all threads that read the deadlines. */
 export interface RenewerOptions {
   readonly backend: Pick<CoordinationBackend, 'keepLeaseAlive'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;
@@ -26,7 +26,7 @@ interface Lease extends Omit<KeptLease, 'deadline'> {
   timer: TimerHandle | undefined;
   isRenewing: boolean;
   failuresInARow: number;
-  /** Who waits for a renewal that has yet to be sent. */
+  /** The requests that wait for a renewal that has yet to be sent. */
   requestIds: number[];
 }
 
@@ -45,7 +45,7 @@ export class LeaseRenewer {
     this.#options = options;
   }
 
-  /** How many it keeps. */
+  /** The number of leases that are kept alive. */
   get leases(): number {
     return this.#leases.size;
   }

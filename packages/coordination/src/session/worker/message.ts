@@ -22,7 +22,7 @@ export interface KeptLease {
   readonly marginMs: number;
 }
 
-/** What a renewer's thread says: what the renewer does, and first that it has its backend. */
+/** A message from a renewer's thread: first that its backend is open, then the renewer's events. */
 export type ThreadEvent = RenewerEvent | { readonly type: 'ready' };
 
 /** A message of the renewer. */

@@ -16,8 +16,8 @@ export function spawnInlineRenewer(
 }
 
 /**
- * A renewer on a thread, which opens the backend again for itself, so that no work of this thread keeps it from renewing. Where no
- * thread can be had for long, it goes on in this one, and says so.
+ * A renewer on a thread, which opens the backend again for itself, so that no work of this thread keeps it from renewing. If threads keep
+ * failing, renewals go on in this thread, and the log says so.
  */
 export function spawnThreadRenewer(
   backend: CoordinationBackend,

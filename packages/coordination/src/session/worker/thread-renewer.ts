@@ -5,7 +5,7 @@ import type { BackendLocation } from '../../backend/coordination-backend.ts';
 import type { RenewerEvent, RenewerMessage, ThreadEvent } from './message.ts';
 import type { Renewer } from './renewer.ts';
 
-/** How often in a row a thread may end before its backend is open, until it is done without one. */
+/** After this many threads in a row have ended before opening their backend, renewals stay in this thread. */
 const mostFailures = 3;
 /** The wait before the second thread; it doubles with each further one. */
 const restartMs = 100;
@@ -21,7 +21,7 @@ export class ThreadRenewer implements Renewer {
   readonly #runtime: Runtime;
   readonly #onEvent: (event: RenewerEvent) => void;
   readonly #spawnInline: () => Renewer;
-  /** What a new thread has to be told, by session. */
+  /** The messages to replay to a new thread, by session. */
   readonly #kept = new Map<number, RenewerMessage>();
   /** Renewals that were asked for and are not confirmed, by request. */
   readonly #asked = new Map<number, RenewerMessage>();
@@ -31,7 +31,7 @@ export class ThreadRenewer implements Renewer {
   #failuresInARow = 0;
   #isRestarting = false;
 
-  /** @param spawnInline What renews where no thread can be had. */
+  /** @param spawnInline Creates the renewer that is used while there is no thread. */
   constructor(
     location: BackendLocation,
     runtime: Runtime,
@@ -123,7 +123,7 @@ export class ThreadRenewer implements Renewer {
     this.#onEvent(this.#heard(event));
   }
 
-  /** Takes note of what a renewer says, also of what the stand-in does. */
+  /** Records an event of the thread or of the stand-in. */
   #heard(event: RenewerEvent): RenewerEvent {
     if (event.type === 'renewed') for (const requestId of event.requestIds) this.#asked.delete(requestId);
     if (event.type === 'lost') {
