@@ -167,7 +167,7 @@ class NodeConsole implements Console {
       const { feeds, access } = this.#opened ?? {};
       for (const [name, { hasViewers }] of feeds ?? []) if (!hasViewers) feeds?.delete(name);
       if (feeds === undefined || feeds.size > 0) return;
-      // What the stores have told goes with the connections to them.
+      // The stores' cached samples are dropped with the connections to them.
       this.#opened = undefined;
       void access?.close();
     });

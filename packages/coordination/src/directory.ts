@@ -1,4 +1,4 @@
-// What another registry of services shares with this one: its interface, its watches, and the balancing of gRPC channels.
+// The parts that another service registry shares with this one: its interface, its watches, and the balancing of gRPC channels.
 export {
   CancelledError,
   ClosedError,

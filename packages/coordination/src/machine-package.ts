@@ -1,4 +1,4 @@
-// What stores and servers need of the coordination machine, without the clients that the rest of this package is.
+// The exports of the coordination machine for stores and servers, without this package's clients.
 export { createCoordinationMachine } from './machine/coordination-machine.ts';
 export { followAccess } from './machine/follow-access.ts';
 export type { CoordinationMachineConfig } from './machine/machine-config.ts';

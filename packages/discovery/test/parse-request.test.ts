@@ -21,10 +21,10 @@ describe('parameters', () => {
     });
     for (const broken of ['1.5', '0x10', '1e3', ' 1', '9223372036854775808', 'x']) {
       const body = `${id}&dirty_timestamp=${encodeURIComponent(broken)}`;
-      expect(() => parse('renew', body)).toThrow('dirty_timestamp is no integer of 64 bits');
+      expect(() => parse('renew', body)).toThrow('dirty_timestamp is not a 64-bit integer');
     }
     const register = `${id}&status=1&addrs=http://a:1&latest_timestamp=12x`;
-    expect(() => parse('register', register)).toThrow('latest_timestamp is no integer of 64 bits');
+    expect(() => parse('register', register)).toThrow('latest_timestamp is not a 64-bit integer');
   });
 
   it.each([

@@ -76,7 +76,7 @@ async function start(options: ChaosOptions): Promise<void> {
 async function runHere(options: ChaosOptions, isolationProblem: string | undefined): Promise<void> {
   const stopping = new AbortController();
   setMaxListeners(0, stopping.signal);
-  const stop = (): void => stopping.abort(new Error('it was ended before it had begun'));
+  const stop = (): void => stopping.abort(new Error('the run was stopped before it had begun'));
   let forcedAfterMs = Number.POSITIVE_INFINITY;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
@@ -86,7 +86,7 @@ async function runHere(options: ChaosOptions, isolationProblem: string | undefin
     });
   }
   process.on('message', stop);
-  // Whoever was to hear the verdict is gone.
+  // The process that was to get the verdict is gone.
   process.on('disconnect', () => process.exit(130));
   const world = new World(options.nodes, isolationProblem);
   let isKept = true;

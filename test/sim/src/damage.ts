@@ -74,6 +74,6 @@ async function startDamaged(context: FaultContext, node: TestNode, found: DiskDa
   const isNeeded = found?.isThere() === true;
   await start(context, node);
   if (isNeeded && !context.losses.isLost(node)) {
-    throw new Error(`${node.name} went unnoticed that ${found.what}`);
+    throw new Error(`${node.name} did not notice that ${found.what}`);
   }
 }

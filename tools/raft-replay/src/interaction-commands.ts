@@ -72,7 +72,7 @@ function setElectionTimeout(environment: Environment, test: ScenarioCase): void 
 
 function propose(environment: Environment, test: ScenarioCase): void {
   const word = test.args[1];
-  if (word === undefined) throw new CommandError('what to propose is missing');
+  if (word === undefined) throw new CommandError('the data to propose are missing');
   const text = word.values.length === 0 ? word.key : `${word.key}=${word.values.join(',')}`;
   const outcome = environment.node(firstNodeId(test)).core.propose(new TextEncoder().encode(text));
   if (outcome === 'proposalDropped') throw new CommandError(dropped);

@@ -96,7 +96,7 @@ export function readNodesToAdd(test: ScenarioCase): NodesToAdd {
     content: '',
   };
   const [count, ...args] = test.args;
-  if (count === undefined) throw new CommandError('how many nodes?');
+  if (count === undefined) throw new CommandError('the number of nodes is missing');
   for (const argument of args) {
     if (argument.values.length === 0) continue;
     setters.get(argument.key)?.(draft, requireValue(argument), argument.values);

@@ -93,7 +93,7 @@ class Session {
     else if (verb === 'begin') one.call = this.#begin(one, args);
     else if (verb !== 'settles') {
       if (stop !== null) one.gate.stopAt(stop[2] as Stage, stop[1] as StopMode);
-      if (one.transaction === undefined) throw new NotationError(`nothing has begun before ${verb}`);
+      if (one.transaction === undefined) throw new NotationError(`no transaction has begun before ${verb}`);
       one.call = one.transaction.run(verb, args);
     }
     if (stop === null || stop[1] === 'lost') return this.#await(one.call, expected === 'waits');
@@ -141,7 +141,7 @@ class Session {
   #participant(name: string): Participant {
     let one = this.#participants.get(name);
     if (one === undefined) {
-      if (!/^t\d+$/.test(name)) throw new NotationError(`nobody is called ${name}`);
+      if (!/^t\d+$/.test(name)) throw new NotationError(`no client is called ${name}`);
       one = this.#createParticipant(name);
       this.#participants.set(name, one);
     }

@@ -26,7 +26,7 @@ export function failureOf(error: unknown): RequestFailure {
   }
   if (!(error instanceof Error)) return { statusCode: 500, message: String(error) };
   const { code, statusCode } = error as Error & { readonly code?: unknown; readonly statusCode?: unknown };
-  // What the HTTP server itself refuses, such as a body that is no JSON.
+  // Errors of the HTTP server itself, such as a body that is no JSON.
   if (typeof statusCode === 'number') return { statusCode, message: error.message };
   return { statusCode: statusOfCode[String(code)] ?? 503, message: reasonOf(error) };
 }

@@ -54,14 +54,14 @@ export class LiveFeed {
   watch(viewer: Viewer): () => void {
     const watcher: Watcher = { viewer, seen: undefined, json: '', isWarned: false };
     this.#watchers.add(watcher);
-    // Whoever comes anew does not wait for the next round.
+    // A new viewer does not wait for the next round.
     this.#next?.cancel();
     if (this.#reading === undefined) void this.#round();
     return () => {
       this.#watchers.delete(watcher);
       if (this.#watchers.size > 0) return;
       this.#next?.cancel();
-      this.#reading?.abort(new Error('nobody looks any more'));
+      this.#reading?.abort(new Error('the topic has no viewers any more'));
     };
   }
 

@@ -28,7 +28,7 @@ export async function openBackend(location: BackendLocation, runtime: Runtime): 
       return connectEmbedded({ ...options, runtime: await withCertificates(runtime, certificates) });
     }
     case 'here':
-      throw new BackendError('invalidArgument', 'a backend that is only here cannot be opened again');
+      throw new BackendError('invalidArgument', 'an in-process backend cannot be opened from another thread');
     default:
       return unreachable(location, 'location of a backend');
   }

@@ -52,7 +52,7 @@ export class BackendConfigWatch implements ConfigWatch {
     this.#unlink = () => signal?.removeEventListener('abort', onAbort);
     if (signal?.aborted === true) onAbort();
     this.#standing = initial === true ? this.#readAll() : this.#stand(this.#open(fromVersion));
-    // Whoever reads hears of it.
+    // The reader gets the error.
     this.#standing.catch(() => {});
     this.#changes = this.#follow();
   }

@@ -65,7 +65,7 @@ export class ValueCipher {
     const secret = this.#keys.find(({ id }) => id === sealed.keyId)?.key;
     if (secret === undefined) {
       throw new ValidationError(
-        `configuration ${JSON.stringify(key)} is encrypted with the key ${JSON.stringify(sealed.keyId)}, which is not at hand`,
+        `configuration ${JSON.stringify(key)} is encrypted with the key ${JSON.stringify(sealed.keyId)}, which is not among encryptionKeys`,
       );
     }
     try {

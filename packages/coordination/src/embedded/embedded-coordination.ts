@@ -52,7 +52,7 @@ export const clientConfig: Partial<RawClientConfig> = {
 export async function openEmbeddedCoordination(options: EmbeddedCoordinationOptions): Promise<CoordinationBackend> {
   const { machine, runtime = createSystemRuntime({ logger: silentLogger }), timeoutMs } = options;
   const dataDirectory = 'dataDirectory' in options ? options.dataDirectory : undefined;
-  // A storage node is most of this package, and who uses a cluster needs none.
+  // A storage node is most of this package, and a client of a cluster needs none.
   const [{ openLocalNode }, { createCoordinationMachine }] = await Promise.all([
     import('./local-node.ts'),
     import('../machine/coordination-machine.ts'),

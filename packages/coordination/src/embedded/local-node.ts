@@ -122,5 +122,5 @@ async function writeMarker(directory: string): Promise<void> {
 /** The transport of a cluster that has no other stores. */
 const alone: Transport = {
   send: () => 'unknownStore',
-  sendSnapshot: () => Promise.reject(new Error('this node is alone')),
+  sendSnapshot: () => Promise.reject(new Error('an embedded node has no other stores to send to')),
 };

@@ -94,7 +94,7 @@ export class MachineBackend implements CoordinationBackend {
   async grantLease(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrant> {
     const { ttlMs, leaseId } = request;
     if (!(ttlMs >= 1) || (leaseId !== undefined && leaseId <= 0n)) {
-      throw new BackendError('invalidArgument', 'a lease lasts 1 ms at least, and its id is above 0');
+      throw new BackendError('invalidArgument', 'a lease must last at least 1 ms, and its id must be above 0');
     }
     const { clock, random } = this.#runtime;
     for (;;) {

@@ -65,7 +65,7 @@ export class MachineWatch implements Watch {
     if (signal?.aborted === true) this.#finish();
     else onceAborted(signal, this.#onAbort);
     this.#start = this.#findStart();
-    // Whoever reads hears of it.
+    // The reader gets the error.
     this.#start.catch(() => {});
   }
 
@@ -224,7 +224,7 @@ export class MachineWatch implements Watch {
       return;
     }
     for (const event of response.events) {
-      // What a replica sends twice is not yielded twice.
+      // An event that a replica sends twice is not yielded twice.
       if ((event.kv?.modRevision ?? 0n) >= (this.#position ?? 0n)) this.#partial.push(fromWireEvent(event));
     }
     if (response.fragment) return;

@@ -188,7 +188,7 @@ export class EtcdConnection {
     if (!call.repeatable || this.#endpoints.length === 1) return unlessAborted(response, scope.signal);
     const attempt = new AbortController();
     const timer = this.runtime.timers.after(Math.max(scope.remainingMs / 2, shortestAttemptMs), () =>
-      attempt.abort(new EndpointError('no answer in the time that one endpoint gets')),
+      attempt.abort(new EndpointError('the endpoint did not answer within its share of the timeout')),
     );
     try {
       return await unlessAborted(unlessAborted(response, attempt.signal), scope.signal);

@@ -56,7 +56,7 @@ export class Barrier {
       );
       if (count === 0) return;
       const change = { range: { key: this.#key }, type: 'delete', fromRevision: revision + 1n } as const;
-      // Down is down, if only for a moment; who comes next meets it as it is then.
+      // A barrier that was down for a moment releases its waiters, even if it is up again for later callers.
       if ((await awaitChange(backend, change, signal, action)) === 'changed') return;
     }
   }

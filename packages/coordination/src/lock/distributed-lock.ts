@@ -145,11 +145,11 @@ export class DistributedLock implements AsyncDisposable {
     return owned;
   }
 
-  async #stand(key: string, kind: PlaceKind, options: AcquireOptions, isTrial: boolean): Promise<Lock | undefined> {
+  async #stand(key: string, kind: PlaceKind, options: AcquireOptions, onlyIfFree: boolean): Promise<Lock | undefined> {
     const { owner = '', ...bounds } = options;
     const name = lineName(this.#options.keyPrefix ?? '/locks', key);
     const place = { name, kind, value: Buffer.from(owner) };
-    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, isTrial };
+    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };
     return this.#keeper.acquire(wanted, (hold) => new HeldLock(key, hold));
   }
 }

@@ -4,7 +4,7 @@ import { ClosedError } from '../coordination-error.ts';
 import { defaultTtlMs, type LineOptions } from './line-options.ts';
 import type { PlaceRequest } from './place-in-line.ts';
 import type { SessionHold, SessionHoldOptions } from './session-hold.ts';
-import { type Stand, standInLine } from './stand-in-line.ts';
+import { type LineRequest, standInLine } from './stand-in-line.ts';
 
 /** A lock, or another place in a line, that is waited for. */
 export interface Wanted extends ScopeOptions {
@@ -14,8 +14,8 @@ export interface Wanted extends ScopeOptions {
   /** The default of the options unless given. */
   readonly ttlMs?: number | undefined;
   /** Acquires only if that needs no waiting. */
-  readonly isTrial?: boolean;
-  readonly enter?: Stand['enter'];
+  readonly onlyIfFree?: boolean;
+  readonly enter?: LineRequest['enter'];
 }
 
 /** Tracks the holds that were acquired through one object. Closing it releases all of them and ends all waits. */
@@ -44,14 +44,14 @@ export class HoldKeeper implements AsyncDisposable {
     make: (options: SessionHoldOptions) => Hold,
   ): Promise<Hold | undefined> {
     const { backend, runtime, renewIntervalMs } = this.options;
-    const { what, place, enter, signal, timeoutMs, isTrial = false } = wanted;
+    const { what, place, enter, signal, timeoutMs, onlyIfFree = false } = wanted;
     const ttlMs = wanted.ttlMs ?? this.options.defaultTtlMs ?? defaultTtlMs;
     const onAbandoned = (tidying: Promise<void>): void => {
       this.#tidying.add(tidying);
       void tidying.then(() => this.#tidying.delete(tidying));
     };
     const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter };
-    const options = await standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, isTrial);
+    const options = await standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree);
     return options === undefined ? undefined : this.keep(make(options));
   }
 

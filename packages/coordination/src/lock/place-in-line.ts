@@ -67,7 +67,7 @@ export class PlaceInLine {
     const { name, kind, value } = request;
     const key = placeKey(name, session.leaseId, kind);
     // Read before the put: whoever is there then is older.
-    const rivals: Operation = { type: 'range', ...youngest(name, kind) };
+    const rivals: Operation = { type: 'range', ...lastRivalQuery(name, kind) };
     const result = await standInLine(runtime, signal, (options) =>
       backend.transact(
         {
@@ -117,7 +117,7 @@ export class PlaceInLine {
           success: [{ type: 'put', key, value, leaseId: session.leaseId }],
           failure: [
             { type: 'range', key, keysOnly: true },
-            { type: 'range', ...youngest(name, kind) },
+            { type: 'range', ...lastRivalQuery(name, kind) },
           ],
         },
         options,
@@ -163,14 +163,14 @@ export class PlaceInLine {
   async #look(signal: AbortSignal): Promise<void> {
     const { name, kind } = this.#request;
     const older = { maxCreateRevision: this.createRevision - 1n };
-    const first = await this.#read({ ...youngest(name, kind), ...older }, signal);
+    const first = await this.#read({ ...lastRivalQuery(name, kind), ...older }, signal);
     const [ahead] = kvsOf(first.results[0]);
     if (ahead === undefined || isPlace(name, ahead.key)) {
       this.#view = { revision: first.revision, ahead };
       return;
     }
     // Locks whose names begin with this one's have keys in the same range. Their number is small, or the names are badly chosen.
-    const all = await this.#read({ ...youngest(name, kind), ...older, limit: undefined }, signal);
+    const all = await this.#read({ ...lastRivalQuery(name, kind), ...older, limit: undefined }, signal);
     this.#view = { revision: all.revision, ahead: kvsOf(all.results[0]).find((kv) => isPlace(name, kv.key)) };
   }
 
@@ -204,7 +204,7 @@ export async function firstInLine(
 }
 
 /** The query for the newest key that a place of `kind` has to wait for. */
-function youngest(name: string, kind: PlaceKind): RangeRequest {
+function lastRivalQuery(name: string, kind: PlaceKind): RangeRequest {
   const sort = { by: 'createRevision', order: 'descending' } as const;
   return { ...rivalsOf(name, kind), sort, limit: 1, keysOnly: true };
 }

@@ -82,26 +82,26 @@ export class Semaphore implements AsyncDisposable {
     return this.close();
   }
 
-  #stand({ owner = '', ...bounds }: PermitOptions, isTrial: boolean): Promise<Permit | undefined> {
+  #stand({ owner = '', ...bounds }: PermitOptions, onlyIfFree: boolean): Promise<Permit | undefined> {
     const value = Buffer.from(owner);
     const place = { name: `${this.#name}/queue`, kind: 'exclusive', value } as const;
     const what = `a permit of ${JSON.stringify(this.semaphore)}`;
     const enter = (turn: Turn): Promise<HeldKey | undefined> => this.#enter(turn, value);
     const make = (hold: SessionHoldOptions): Permit => new Permit(this.semaphore, hold);
-    return this.#keeper.acquire({ ...bounds, what, place, isTrial, enter }, make);
+    return this.#keeper.acquire({ ...bounds, what, place, onlyIfFree, enter }, make);
   }
 
   /**
    * Exchanges the first place for a permit as soon as one is free. No other client takes a permit meanwhile: that needs the first place,
    * which the exchange checks, so that the count can only have fallen since it was read.
    */
-  async #enter({ place, session, signal, isTrial }: Turn, value: Uint8Array): Promise<HeldKey | undefined> {
+  async #enter({ place, session, signal, onlyIfFree }: Turn, value: Uint8Array): Promise<HeldKey | undefined> {
     const { backend, runtime } = this.#options;
     const key = Buffer.from(`${this.#name}/permits/${session.leaseId.toString(16)}`);
     for (;;) {
       const { count, revision } = await this.#count(signal);
       if (count < this.permits) break;
-      if (isTrial) return undefined;
+      if (onlyIfFree) return undefined;
       const change = { range: this.#permitRange(), type: 'delete', fromRevision: revision + 1n } as const;
       await awaitChange(backend, change, signal, 'waiting for a permit');
     }

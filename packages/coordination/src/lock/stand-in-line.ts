@@ -19,13 +19,13 @@ const tidyMs = 1_000;
 const reopenMs = 250;
 
 /** The limits of a wait, and the lease of the resulting hold. */
-export interface StandOptions extends ScopeOptions {
+export interface WaitOptions extends ScopeOptions {
   readonly ttlMs: number;
   readonly renewIntervalMs: number | undefined;
 }
 
 /** A request for a place in a line. */
-export interface Stand {
+export interface LineRequest {
   readonly backend: CoordinationBackend;
   readonly runtime: Runtime;
   /** For messages: `the lock "a"`. */
@@ -48,7 +48,7 @@ export interface Turn {
   readonly session: Session;
   /** Ends with the wait and with the session. */
   readonly signal: AbortSignal;
-  readonly isTrial: boolean;
+  readonly onlyIfFree: boolean;
 }
 
 /** A key on a session's lease, and the revision that made it. */
@@ -67,9 +67,9 @@ export interface HeldKey {
  * @throws {CancelledError} or {TimeoutError} when the wait is over.
  */
 export async function standInLine(
-  stand: Stand,
-  options: StandOptions,
-  isTrial: boolean,
+  stand: LineRequest,
+  options: WaitOptions,
+  onlyIfFree: boolean,
 ): Promise<SessionHoldOptions | undefined> {
   const { backend, runtime, what } = stand;
   const { ttlMs, timeoutMs } = options;
@@ -81,7 +81,7 @@ export async function standInLine(
   for (let isAgain = false; ; isAgain = true) {
     const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime, signal: scope.signal }, isAgain);
     try {
-      const held = await waitForTurn(stand, session, scope.signal, isTrial);
+      const held = await waitForTurn(stand, session, scope.signal, onlyIfFree);
       if (held !== undefined) {
         const { key, createRevision } = held;
         return { backend, runtime, session, ttlMs, renewIntervalMs, key, createRevision, what };
@@ -98,7 +98,7 @@ export async function standInLine(
 
 /** Opens a session; for a caller that has waited already, retries until a server can be reached. */
 async function openWithin(
-  { backend, runtime }: Stand,
+  { backend, runtime }: LineRequest,
   options: SessionOptions & { readonly signal: AbortSignal },
   isAgain: boolean,
 ): Promise<Session> {
@@ -116,17 +116,17 @@ async function openWithin(
 }
 
 async function waitForTurn(
-  { backend, runtime, what, place: request, enter }: Stand,
+  { backend, runtime, what, place: request, enter }: LineRequest,
   session: Session,
   bounds: AbortSignal,
-  isTrial: boolean,
+  onlyIfFree: boolean,
 ): Promise<HeldKey | undefined> {
   using scope = new CallScope(runtime.timers, `acquiring ${what}`, {}, [bounds, session.signal]);
   const { signal } = scope;
-  const take = isTrial ? PlaceInLine.takeIfFirst : PlaceInLine.take;
+  const take = onlyIfFree ? PlaceInLine.takeIfFirst : PlaceInLine.take;
   const place = await take(backend, runtime, session, request, signal);
   await place?.waitForTurn(signal);
-  const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, isTrial });
+  const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, onlyIfFree });
   // The lease may have ended, or the caller given up, while the last answer was on its way.
   if (held !== undefined && !session.isAlive)
     throw new SessionLostError('the lease ended while the session waited in line');
@@ -134,7 +134,7 @@ async function waitForTurn(
   return held;
 }
 
-async function tidy({ runtime, onAbandoned, what }: Stand, session: Session): Promise<void> {
+async function tidy({ runtime, onAbandoned, what }: LineRequest, session: Session): Promise<void> {
   const closing = session.close().catch((error: unknown) => {
     runtime.logger.warn('the lease of an abandoned place in line is left to run out', { what, error });
   });

@@ -48,7 +48,7 @@ export function probeGrpcHealth(target: HostPort, service: string, isTls: boolea
         if (refusal === undefined) resolve();
         else reject(new Error(refusal));
       } catch (cause) {
-        reject(new Error('the instance answered with no message of the health protocol', { cause }));
+        reject(new Error('the answer of the instance is not a message of the health protocol', { cause }));
       }
     });
     stream.end(requestOf(service));

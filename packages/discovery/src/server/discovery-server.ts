@@ -115,7 +115,7 @@ export class DiscoveryServer {
   }
 
   #accept(socket: Socket): void {
-    // Who breaks a connection off is told by its end.
+    // A broken connection is handled by its `close` event.
     socket.on('error', () => {});
     this.#sockets.add(socket);
     socket.once('close', () => {
@@ -203,7 +203,7 @@ function readBody(request: IncomingMessage, response: ServerResponse, use: (body
   });
   request.on('end', () => {
     if (size <= maxBodyBytes) use(Buffer.concat(pieces).toString());
-    // Told at the end: who still sends when the connection is closed sees an error in place of the answer.
+    // Refused at the end: a client that still sends when the connection is closed sees an error in place of the answer.
     else write(response, codeAnswer(resultCode.invalidRequest, 'the body is larger than 8 MiB', 413));
   });
 }

@@ -37,7 +37,7 @@ export class PlainConnection {
 
   readonly #take = (bytes: Buffer): void => {
     this.#unread = this.#unread === undefined ? bytes : Buffer.concat([this.#unread, bytes]);
-    // Who sends on without waiting for answers is read again after them.
+    // Pipelined requests are read after the current answer.
     if (this.#isAnswering) this.#options.socket.pause();
     else this.#next();
   };

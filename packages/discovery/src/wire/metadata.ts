@@ -20,7 +20,7 @@ export function parseMetadata(text: string): Metadata {
     throw new ParameterError('metadata is not valid JSON', { cause });
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new ParameterError('metadata is no JSON object');
+    throw new ParameterError('metadata is not a JSON object');
   }
   return Object.fromEntries(Object.entries(parsed).map(([key, value]) => [key, textOf(key, value)]));
 }
@@ -34,5 +34,5 @@ function withExactIntegers(text: string): string {
 function textOf(key: string, value: unknown): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
-  throw new ParameterError(`metadata ${JSON.stringify(key.slice(0, 60))} is no text, number or boolean`);
+  throw new ParameterError(`metadata ${JSON.stringify(key.slice(0, 60))} is not a string, number or boolean`);
 }

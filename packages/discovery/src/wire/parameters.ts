@@ -71,7 +71,7 @@ function integerOf(name: string, text: string): bigint {
   // Twenty-five digits leave room for zeros in front and keep the conversion cheap.
   const value = /^-?\d{1,25}$/.test(text) ? BigInt(text) : undefined;
   if (value === undefined || value > largestInteger || value < -largestInteger - 1n) {
-    throw new ParameterError(`${name} is no integer of 64 bits: ${JSON.stringify(text.slice(0, 60))}`);
+    throw new ParameterError(`${name} is not a 64-bit integer: ${JSON.stringify(text.slice(0, 60))}`);
   }
   return value;
 }

@@ -151,7 +151,7 @@ function parseSet(parameters: Parameters): SetRequest {
   const metadata = parameters.list('metadata').map(parseMetadata);
   for (const [name, { length }] of Object.entries({ status: statuses, metadata } satisfies Record<string, unknown[]>)) {
     if (length > 0 && length !== hostnames.length) {
-      throw new ParameterError(`there are ${hostnames.length} of hostname and ${length} of ${name}`);
+      throw new ParameterError(`hostname has ${hostnames.length} values, but ${name} has ${length}`);
     }
   }
   const changes = hostnames.map((hostname, index) => ({
@@ -190,7 +190,7 @@ function parsePoll(parameters: Parameters, appids: readonly string[], remote: st
   const env = parameters.required('env');
   const known = parameters.integers('latest_timestamp');
   if (known.length > 0 && known.length !== appids.length) {
-    throw new ParameterError(`there are ${appids.length} of appid and ${known.length} of latest_timestamp`);
+    throw new ParameterError(`appid has ${appids.length} values, but latest_timestamp has ${known.length}`);
   }
   return {
     type: 'poll',

@@ -95,7 +95,7 @@ function stepFromMember(raft: RaftState, progress: Progress, message: Message): 
       recordReadAck(raft, message);
       return;
     case 'MsgUnreachable':
-      // What was sent ahead may be lost: find out what arrived before sending more.
+      // Appends that were sent ahead may be lost: find out what arrived before sending more.
       if (progress.state === 'replicate') progress.becomeProbe();
       return;
     case 'MsgSnapStatus':

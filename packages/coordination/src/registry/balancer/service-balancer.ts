@@ -51,7 +51,7 @@ export class ServiceBalancer implements experimental.LoadBalancer {
     note: string,
   ): boolean {
     if (!endpoints.ok) {
-      // What is connected goes on without the registry.
+      // Connected instances stay in use without the registry.
       if (this.#children.size === 0) this.#fail(endpoints.error.details);
       return true;
     }

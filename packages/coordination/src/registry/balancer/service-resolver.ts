@@ -43,7 +43,7 @@ export class ServiceResolver implements experimental.Resolver {
 
   #tell(): void {
     const { feed, query } = this.#context;
-    // What is known is used, however old: whether an instance answers is seen by calling it.
+    // The last known list is used, however old: whether an instance answers is seen by calling it.
     const failure = feed.hasList ? undefined : (feed.fatal ?? feed.lastFailure);
     if (failure !== undefined) {
       const details = `the registry does not answer: ${String(failure)}`;

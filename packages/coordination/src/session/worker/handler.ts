@@ -57,7 +57,7 @@ export class LeaseRenewer {
         return;
       case 'renew': {
         const lease = this.#leases.get(message.sessionId);
-        // Whoever lost its lease hears of that; there is nothing to renew.
+        // The owner of a lost lease is notified; there is nothing to renew.
         if (lease === undefined) return;
         lease.requestIds.push(message.requestId);
         if (!lease.isRenewing) void this.#renew(lease);
