@@ -1,8 +1,8 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { appKey, instanceStatus } from '../instance.ts';
-import type { HeldPoll, PollBoard } from '../registry/poll-board.ts';
+import type { PollBoard, PollGroup } from '../registry/poll-board.ts';
 import type { Registry } from '../registry/registry.ts';
-import { type Answer, appDeltaText, appText, codeAnswer, dataAnswer, pollsBody } from '../wire/answer.ts';
+import { type Answer, appDeltaText, appText, codeAnswer, envelope, pollsBody } from '../wire/answer.ts';
 import type { PolledApp, PollRequest } from '../wire/discovery-request.ts';
 import { resultCode } from '../wire/result-code.ts';
 import type { PendingRequest } from './node-message.ts';
@@ -76,8 +76,9 @@ export class PollDesk {
     // Pollers of the same apps get the same text, which is made once.
     const answers = new Map<string, Answer>();
     for (const { env, appid, zone } of changes) {
-      for (const poll of this.#options.board.releaseFor(env, appid, zone)) {
-        poll.reply.reply(this.#answerToChange(poll, changedApps, answers));
+      for (const group of this.#options.board.releaseFor(env, appid, zone)) {
+        const answer = this.#answerToChange(group, changedApps, answers);
+        for (const poll of group.polls) poll.reply.reply(answer);
       }
     }
   }
@@ -128,12 +129,12 @@ export class PollDesk {
   }
 
   #answerToChange(
-    { request }: HeldPoll<PendingRequest>,
+    { request, polls }: PollGroup<PendingRequest>,
     changedApps: ReadonlySet<string>,
     answers: Map<string, Answer>,
   ): Answer {
     const { registry } = this.#options;
-    const { env, apps, zone, poller, isSingle, takesDeltas } = request;
+    const { env, apps, zone, isSingle, takesDeltas } = request;
     const newer: PolledApp[] = [];
     const missing: string[] = [];
     for (const { appid, known } of apps) {
@@ -142,7 +143,7 @@ export class PollDesk {
         missing.push(appid);
       } else if (version.latest > known || changedApps.has(appKey(env, appid))) {
         newer.push({ appid, known: takesDeltas ? known : 0n });
-        if (!version.hasReady) version.tell(poller);
+        if (!version.hasReady) for (const poll of polls) version.tell(poll.request.poller);
       }
     }
     if (isSingle && missing.length > 0) return missingApp;
@@ -167,7 +168,8 @@ export class PollDesk {
       lists.set(appid, delta ?? appText(app, zone, instanceStatus.ready));
     }
     const [only] = lists.values();
-    if (isSingle && only !== undefined) return dataAnswer(only);
+    if (isSingle && only !== undefined)
+      return { status: 200, body: Buffer.from(envelope(resultCode.done, undefined, only)) };
     return { status: 200, body: Buffer.from(pollsBody(lists, [...new Set(missing)])), latest };
   }
 }

@@ -1,15 +1,14 @@
 import { freePorts } from '../cluster/free-ports.ts';
 import { UsageError } from '../cluster/options.ts';
-import { getRequest, postRequest, RawClient } from './raw-client.ts';
-import { type BenchInstance, benchInstances, idForm, RegistryProcess, registerForm } from './registry-process.ts';
+import { measurePollDelays, type PollSizes } from './poll-delays.ts';
+import { postRequest, RawClient } from './raw-client.ts';
+import { type BenchInstance, benchInstances, idForm, RegistryProcess } from './registry-process.ts';
 
 /** The sizes of the measurements. */
-export interface DiscoverySizes {
+export interface DiscoverySizes extends PollSizes {
   readonly instances: number;
   readonly apps: number;
   readonly renewSeconds: number;
-  readonly pollers: number;
-  readonly changes: number;
 }
 
 const fullSizes: DiscoverySizes = { instances: 100_000, apps: 2_000, renewSeconds: 30, pollers: 10_000, changes: 9 };
@@ -54,7 +53,9 @@ export async function measureDiscovery(
     await node.fill(instances);
     print(await measureRenewals(node, instances, sizes));
     print(await measureStart(node, otherPort, nodes, sizes));
-    print(await measurePolls(node, sizes));
+    const { ofNode, ofBareServer } = await measurePollDelays(node, sizes);
+    print(`${count(sizes.pollers)} pollers are told of a change within ${percentiles(ofNode)}`);
+    print(`a bare server that only writes the same answer to as many sockets takes ${percentiles(ofBareServer)}`);
   } finally {
     process.off('SIGINT', giveUp);
     await Promise.all(nodes.map((each) => each.stop()));
@@ -117,54 +118,10 @@ async function measureStart(
   return `a node that starts beside a peer with ${count(instances)} instances is ready after ${(readyMs / 1_000).toFixed(1)} s`;
 }
 
-/** From the request that changes an app until the last byte of the answer to each poller. */
-async function measurePolls(node: RegistryProcess, { pollers, changes }: DiscoverySizes): Promise<string> {
-  const appid = 'bench.polled';
-  const instances = Array.from({ length: 10 }, (_, index) => ({ appid, hostname: `polled-${index}` }));
-  await node.fill(instances);
-  const writer = await RawClient.open(node.address);
-  const clients: RawClient[] = [];
-  // So many at a time as a queue of connections takes.
-  while (clients.length < pollers) {
-    const batch = Array.from({ length: Math.min(500, pollers - clients.length) }, () => RawClient.open(node.address));
-    clients.push(...(await Promise.all(batch)));
-  }
-  const delaysMs: number[] = [];
-  for (let change = 0; change < changes; change += 1) {
-    const latest = await latestOf(node, appid);
-    let startMs = 0;
-    let waiting = clients.length;
-    let onAllTold = (): void => {};
-    const allTold = new Promise<void>((resolve) => {
-      onAllTold = resolve;
-    });
-    const onAnswer = (): void => {
-      delaysMs.push(performance.now() - startMs);
-      waiting -= 1;
-      if (waiting === 0) onAllTold();
-    };
-    for (const [index, client] of clients.entries()) {
-      const query = `env=prod&appid=${appid}&latest_timestamp=${latest}&hostname=poller-${index}`;
-      client.send(getRequest(`polls?${query}`), onAnswer);
-    }
-    while ((await pollsOf(node)) < pollers) await new Promise((resolve) => setTimeout(resolve, 20));
-    startMs = performance.now();
-    writer.send(postRequest('register', registerForm(instances[change % instances.length] as BenchInstance)), () => {});
-    await allTold;
-  }
-  for (const client of [writer, ...clients]) client.close();
-  delaysMs.sort((left, right) => left - right);
-  const at = (share: number): string => (delaysMs[Math.floor(share * (delaysMs.length - 1))] ?? 0).toFixed(0);
-  return `${count(pollers)} pollers are told of a change within ${at(0.5)} ms (p50), ${at(0.99)} ms (p99), ${at(1)} ms (all)`;
-}
-
-async function latestOf(node: RegistryProcess, appid: string): Promise<string> {
-  const response = await fetch(`http://${node.address}/discovery/fetch?env=prod&status=1&appid=${appid}`);
-  return /"latest_timestamp":(\d+)\}\}$/.exec(await response.text())?.[1] ?? '0';
-}
-
-async function pollsOf(node: RegistryProcess): Promise<number> {
-  return ((await (await fetch(`http://${node.address}/status`)).json()) as { readonly polls: number }).polls;
+function percentiles(delaysMs: readonly number[]): string {
+  const sorted = [...delaysMs].sort((left, right) => left - right);
+  const at = (share: number): string => (sorted[Math.floor(share * (sorted.length - 1))] ?? 0).toFixed(0);
+  return `${at(0.5)} ms (p50), ${at(0.99)} ms (p99), ${at(1)} ms (all)`;
 }
 
 function count(value: number): string {
