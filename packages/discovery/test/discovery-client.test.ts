@@ -78,6 +78,35 @@ describe('an application', () => {
     expect((await watch.next()).value).toMatchObject({ isStale: true, instances: [{}, {}] });
   });
 
+  it('learns that a service does not exist in an env other than that of the nodes', async () => {
+    const { address } = await startNode();
+    const client = open({ nodes: [address], env: 'prod' });
+    expect(idsOf(await client.discover('shop.cart'))).toEqual([]);
+    expect(await client.choose('shop.cart')).toBeUndefined();
+    await client.register({ name: 'shop.cart', instanceId: 'cart-1', address: '10.0.0.5:9000' });
+    await expect.poll(() => client.choose('shop.cart'), patience).toMatchObject({ instanceId: 'cart-1' });
+  });
+
+  it('discovers fresh lists without a watch, and the last one when no node answers', async () => {
+    const { address, stop } = await startNode();
+    const client = open({ nodes: [address] });
+    await write(address, 'register', { hostname: 'cart-1', status: '1', addrs: 'grpc://a:1' });
+    expect(idsOf(await client.discover('shop.cart'))).toEqual(['cart-1']);
+    await write(address, 'register', { hostname: 'cart-2', status: '1', addrs: 'grpc://b:1' });
+    expect(await client.discover('shop.cart')).toMatchObject({ isStale: false, instances: [{}, {}] });
+    await stop();
+    expect(await client.discover('shop.cart')).toMatchObject({ isStale: true, instances: [{}, {}] });
+  });
+
+  it('leaves nothing registered when its signal has aborted, or it closes while it registers', async () => {
+    const { address } = await startNode();
+    const client = open({ nodes: [address] });
+    const cart = { name: 'shop.cart', instanceId: 'cart-1', address: '10.0.0.5:9000' };
+    await expect(client.register(cart, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
+    await Promise.all([expect(client.register(cart)).rejects.toMatchObject({ code: 'closed' }), client.close()]);
+    expect(await write(address, 'renew', { hostname: 'cart-1' })).toMatchObject({ code: -404 });
+  });
+
   it('is told what is wrong with what it registers, and that nobody answers', async () => {
     const { address } = await startNode();
     const client = open({ nodes: [address] });

@@ -84,6 +84,15 @@ describe('deltas', () => {
 });
 
 describe('events', () => {
+  it('are connected before there is anything to tell', async () => {
+    const { address } = await startNode({ timeScale: 1_000 });
+    const stream = await fetch(`http://${address}/discovery/events?env=dev&appid=shop.cart`);
+    await register(address, 'cart-1');
+    const reader = (stream.body as ReadableStream<Uint8Array>).getReader();
+    expect(Buffer.from((await reader.read()).value ?? []).toString()).toMatch(/^data: .*"cart-1"/);
+    await reader.cancel();
+  });
+
   it('come on one connection, each with what polls would have answered', async () => {
     const { address, node } = await startNode();
     await register(address, 'cart-1');

@@ -24,14 +24,23 @@ export class AppFeed implements InstanceFeed {
   /** Whether the registry lists no instance any more, so that the last non-empty list is kept. */
   #isRetained = false;
   #staleSince: Date | undefined;
+  #setAsideAt: Date | undefined;
 
   constructor(name: string, clock: Clock) {
     this.name = name;
     this.#clock = clock;
   }
 
+  /** Whether there is a list to answer from. A list from an earlier use counts only once the nodes have been asked again. */
   get hasList(): boolean {
-    return this.#instances !== undefined;
+    return this.#instances !== undefined && this.#setAsideAt === undefined;
+  }
+
+  /** Marks the list as one that nobody follows, and that is kept only in case no node answers at its next use. */
+  setAside(): void {
+    this.lastFailure = undefined;
+    this.known = 0n;
+    this.#setAsideAt = new Date(this.#clock.wallMs());
   }
 
   get instances(): readonly DiscoveredInstance[] {
@@ -63,6 +72,7 @@ export class AppFeed implements InstanceFeed {
   /** Takes a new list. An empty list never replaces the last one: calling instances that may be gone is better than calling none. */
   take(source: readonly Instance[], known: bigint): void {
     const isEmpty = source.length === 0;
+    this.#setAsideAt = undefined;
     this.#isRetained = isEmpty && this.instances.length > 0;
     if (!isEmpty || this.#instances === undefined) {
       this.source = source;
@@ -85,7 +95,8 @@ export class AppFeed implements InstanceFeed {
   /** Marks the list as stale, because no node answers. */
   doubt(failure: unknown): void {
     this.lastFailure = failure;
-    this.#staleSince ??= new Date(this.#clock.wallMs());
+    this.#staleSince ??= this.#setAsideAt ?? new Date(this.#clock.wallMs());
+    this.#setAsideAt = undefined;
     this.#tell();
   }
 

@@ -1,7 +1,8 @@
+import { stringify } from 'node:querystring';
 import { ClosedError, ConnectionError, type InstanceFeeds } from '@flotilla/coordination/directory';
 import type { Runtime } from '@flotilla/runtime';
-import { discoveryAppid, type Instance } from '../instance.ts';
-import type { PeerNetwork } from '../peer/peer-network.ts';
+import { discoveryAppid, type Instance, instanceStatus } from '../instance.ts';
+import type { PeerCall, PeerNetwork } from '../peer/peer-network.ts';
 import { instanceOf, isObject, type ReadAnswer, readAnswer, timestampOf } from '../wire/read-answer.ts';
 import { resultCode } from '../wire/result-code.ts';
 import { AppFeed } from './app-feed.ts';
@@ -20,6 +21,10 @@ export interface AppFeedsOptions {
 
 /** The timeout of a poll: longer than nodes hold one. */
 const pollTimeoutMs = 40_000;
+/** The timeout of a fetch, which nodes answer at once. */
+const fetchTimeoutMs = 3_000;
+/** The most apps whose last lists are kept while nobody follows them. */
+const maxIdleFeeds = 1_000;
 /** The pause after an error, before the next node is asked. */
 const pauseMs = 1_000;
 /** A client moves to another node so often, so that load spreads again after a node was away. */
@@ -31,9 +36,16 @@ const stayMs = 1_800_000;
 export class AppFeeds implements InstanceFeeds {
   readonly #options: AppFeedsOptions;
   readonly #feeds = new Map<string, AppFeed>();
+  /** Feeds without users, the least recently used first. */
+  readonly #idle = new Map<string, AppFeed>();
   readonly #nodesFeed: AppFeed;
   /** Ends the poll that is under way, so that another one begins with the present apps. */
   #round: AbortController | undefined;
+  /**
+   * Whether the next request fetches all lists instead of polling. A node holds a poll for an app that is missing or unchanged, so only a
+   * fetch shows at once that a new app does not exist, or that a node answers again.
+   */
+  #mustFetch = true;
   #isRunning = false;
   #isClosed = false;
   #lastNode = '';
@@ -48,10 +60,10 @@ export class AppFeeds implements InstanceFeeds {
     if (this.#isClosed) throw new ClosedError('the discovery client is closed');
     let feed = this.#feeds.get(name);
     if (feed === undefined) {
-      feed = new AppFeed(name, this.#options.runtime.clock);
+      feed = this.#idle.get(name) ?? new AppFeed(name, this.#options.runtime.clock);
+      this.#idle.delete(name);
       this.#feeds.set(name, feed);
-      // Whether the new app exists is told only by an answer that comes at once, which a list from the beginning makes sure of.
-      this.#nodesFeed.known = 0n;
+      this.#mustFetch = true;
       this.#round?.abort();
     }
     feed.users += 1;
@@ -87,6 +99,7 @@ export class AppFeeds implements InstanceFeeds {
     this.#round?.abort();
     for (const feed of this.#feeds.values()) feed.end(new ClosedError('the discovery client is closed'));
     this.#feeds.clear();
+    this.#idle.clear();
   }
 
   #releaseOnce(feed: AppFeed): () => void {
@@ -96,9 +109,17 @@ export class AppFeeds implements InstanceFeeds {
       isReleased = true;
       feed.users -= 1;
       // The poll that is under way still asks for it, which does no harm.
-      if (feed.users === 0 && this.#feeds.get(feed.name) === feed) this.#feeds.delete(feed.name);
+      if (feed.users === 0 && this.#feeds.get(feed.name) === feed) this.#setAside(feed);
       if (this.#feeds.size === 0) this.#round?.abort();
     };
+  }
+
+  #setAside(feed: AppFeed): void {
+    this.#feeds.delete(feed.name);
+    feed.setAside();
+    this.#idle.set(feed.name, feed);
+    const [oldest = ''] = this.#idle.keys();
+    if (this.#idle.size > maxIdleFeeds) this.#idle.delete(oldest);
   }
 
   async #run(): Promise<void> {
@@ -116,6 +137,7 @@ export class AppFeeds implements InstanceFeeds {
       } catch (cause) {
         if (signal.aborted) continue;
         nodes.leave(address);
+        this.#mustFetch = true;
         failures += 1;
         if (failures < nodes.size) continue;
         const failure = new ConnectionError(`no node of the registry answers; ${address} was the last asked`, {
@@ -129,26 +151,24 @@ export class AppFeeds implements InstanceFeeds {
   }
 
   async #poll(address: string, signal: AbortSignal): Promise<void> {
-    const { env, hostname, network, runtime } = this.#options;
+    const { network, runtime } = this.#options;
     const feeds = [this.#nodesFeed, ...[...this.#feeds.values()].filter(({ name }) => name !== discoveryAppid)];
-    const own = this.#feeds.get(discoveryAppid);
     if (address !== this.#lastNode) {
       // Timestamps of two nodes cannot be compared.
       for (const feed of feeds) feed.known = 0n;
       this.#lastNode = address;
       this.#sinceMs = runtime.clock.monotonicMs();
     }
-    const query = new URLSearchParams({ env, hostname, delta: 'true' });
-    for (const { name, known } of feeds) {
-      query.append('appid', name);
-      query.append('latest_timestamp', String(known));
-    }
-    const answer = await network.call(address, { name: `polls?${query}`, timeoutMs: pollTimeoutMs, signal });
+    const isFetch = this.#mustFetch;
+    const answer = await network.call(address, { ...this.#callFor(feeds, isFetch), signal });
+    // An app that was added meanwhile is not part of this answer.
+    signal.throwIfAborted();
     const read = answer.status === 200 ? readAnswer(answer.text) : undefined;
     if (read?.code !== resultCode.done && read?.code !== resultCode.notModified) {
       throw new Error(`${address} answered ${answer.status} ${read?.message ?? answer.text.slice(0, 100)}`);
     }
-    for (const feed of own === undefined ? feeds : [...feeds, own]) takeAnswer(feed, read, this.#options.zone);
+    this.#mustFetch = false;
+    for (const feed of [this.#nodesFeed, ...this.#feeds.values()]) takeAnswer(feed, read, this.#options.zone, isFetch);
     // Polls are not ended by an app that vanished between two of them; an answer that comes at once names it.
     if (read.code === resultCode.notModified) this.#nodesFeed.known = 0n;
     const near = this.#nodesFeed.instances.filter(({ zone }) => zone === this.#options.zone);
@@ -156,9 +176,19 @@ export class AppFeeds implements InstanceFeeds {
       near.flatMap(({ addrs }) => addrs.flatMap((addr) => /^http:\/\/([^/]+)/.exec(addr)?.[1] ?? [])),
     );
   }
+
+  #callFor(feeds: readonly AppFeed[], isFetch: boolean): PeerCall {
+    const { env, hostname } = this.#options;
+    const appid = feeds.map(({ name }) => name);
+    if (isFetch)
+      return { name: `fetchs?${stringify({ env, appid, status: instanceStatus.ready })}`, timeoutMs: fetchTimeoutMs };
+    const query = new URLSearchParams(stringify({ env, hostname, appid, delta: true }));
+    for (const { known } of feeds) query.append('latest_timestamp', String(known));
+    return { name: `polls?${query}`, timeoutMs: pollTimeoutMs };
+  }
 }
 
-function takeAnswer(feed: AppFeed, { data, error }: ReadAnswer, zone: string): void {
+function takeAnswer(feed: AppFeed, { data, error }: ReadAnswer, zone: string, isFetch: boolean): void {
   const list = isObject(data) && Object.hasOwn(data, feed.name) ? data[feed.name] : undefined;
   const missing = isObject(error) && Array.isArray(error['-404']) ? error['-404'] : [];
   if (isObject(list)) {
@@ -167,7 +197,7 @@ function takeAnswer(feed: AppFeed, { data, error }: ReadAnswer, zone: string): v
       list['delta'] === true ? merged(feed.source, list) : instancesOf(list),
       timestampOf(list['latest_timestamp']),
     );
-  } else if (missing.includes(feed.name)) feed.take([], 0n);
+  } else if (isFetch || missing.includes(feed.name)) feed.take([], 0n);
   else feed.confirm();
 }
 

@@ -23,7 +23,8 @@ export interface NodeQuestion {
 export async function askNodes(network: PeerNetwork, nodes: NodeChoice, question: NodeQuestion): Promise<ReadAnswer> {
   let cause: unknown;
   for (let tries = nodes.size; tries > 0; tries -= 1) {
-    if (question.signal?.aborted === true) throw new ClosedError('given up', { cause: question.signal.reason });
+    if (question.signal?.aborted === true)
+      throw new ClosedError('the request was aborted', { cause: question.signal.reason });
     const address = nodes.current;
     try {
       const { status, text } = await network.call(address, question);

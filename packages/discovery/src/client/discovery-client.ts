@@ -93,6 +93,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
   readonly #channels: ServiceChannels;
   readonly #choosers = new Map<string, Chooser>();
   readonly #kept = new Set<KeptAppInstance>();
+  /** Registrations that are on their way; `close` waits for them, so that it can cancel them. */
+  readonly #opening = new Set<Promise<unknown>>();
   readonly #watches = new Set<FeedWatch>();
   #closed: Promise<void> | undefined;
 
@@ -141,8 +143,10 @@ class HttpDiscoveryClient implements DiscoveryClient {
       renewMs,
       onClose: () => this.#kept.delete(kept),
     });
-    await kept.open(signal);
-    this.#kept.add(kept);
+    const opening = kept.open(signal).then(() => this.#kept.add(kept));
+    this.#opening.add(opening);
+    await opening.finally(() => this.#opening.delete(opening));
+    this.#checkOpen();
     return kept;
   }
 
@@ -208,6 +212,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
     for (const watch of [...this.#watches]) await watch.close();
     for (const { release } of this.#choosers.values()) release();
     this.#feeds.close();
+    await Promise.allSettled(this.#opening);
     await Promise.all([...this.#kept].map((kept) => kept.close()));
     this.#ownNetwork?.close();
   }

@@ -54,6 +54,7 @@ export class KeptAppInstance implements KeptInstance {
    */
   async open(signal: AbortSignal | undefined): Promise<void> {
     const stop = (): void => this.#closing.abort();
+    if (signal?.aborted === true) stop();
     signal?.addEventListener('abort', stop, { once: true });
     try {
       await this.#ask('register', this.#form);
@@ -80,7 +81,7 @@ export class KeptAppInstance implements KeptInstance {
   async #cancel(): Promise<void> {
     this.#closing.abort();
     this.#options.onClose();
-    if (!this.#isRegistered) return;
+    // The cancel is sent after failed renewals too: the nodes may still list the instance.
     this.#isRegistered = false;
     try {
       await this.#ask('cancel', this.#id, new AbortController().signal);

@@ -29,5 +29,9 @@ export function streamEvents(node: DiscoveryNode, first: PollRequest, response: 
     });
   };
   response.once('close', () => giveUp());
+  if (node.status().isReadable) {
+    // The first event may be a whole hold away, and a client counts as connected only once it has the head.
+    response.writeHead(200, headers).flushHeaders();
+  }
   ask();
 }
