@@ -103,7 +103,9 @@ export class ConfigRecords {
   decodeVersion(key: string, kv: KeyValue): ConfigVersion {
     const parsed = versionRecord.safeParse(jsonOf(kv.value));
     if (!parsed.success) {
-      throw new ValidationError(`the history of ${JSON.stringify(key)} holds a record that is not a version: ${Buffer.from(kv.key)}`);
+      throw new ValidationError(
+        `the history of ${JSON.stringify(key)} holds a record that is not a version: ${Buffer.from(kv.key)}`,
+      );
     }
     const { type, time, author, comment } = parsed.data;
     return {
