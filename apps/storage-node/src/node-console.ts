@@ -99,5 +99,5 @@ export function overhear(client: SchedulerClient, { onReport, isCutOff }: Overhe
 
 /** Whether a host is reachable from this machine only. */
 function isLoopback(host: string): boolean {
-  return host === '' || host === 'localhost' || host === '::1' || host.startsWith('127.');
+  return host === '' || host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 }

@@ -85,8 +85,8 @@ class NodeConsole implements Console {
         return undefined;
       });
       api.addHook('preHandler', async (request, reply) => {
-        const { body, method, query, url } = request;
-        const demands = demandsOf({ body, method, path: url.split('?', 1)[0] ?? '', query });
+        const { body, method, query } = request;
+        const demands = demandsOf({ body, method, path: routedPathOf(request), query });
         for (const demand of demands) {
           const refusal = refusalOfVisitor(request, demand);
           if (refusal !== undefined) return reply.code(403).send({ error: refusal });
@@ -172,6 +172,12 @@ class NodeConsole implements Console {
       void access?.close();
     });
   }
+}
+
+/** The path of the route that handles a request. The URL itself may spell that path in many ways, such as with escaped letters. */
+function routedPathOf({ params, routeOptions }: FastifyRequest): string {
+  const { topic = '' } = params as { readonly topic?: string };
+  return (routeOptions.url ?? '').replace(':topic', encodeURIComponent(topic));
 }
 
 function originOf({ method, headers }: FastifyRequest) {

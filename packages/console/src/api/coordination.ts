@@ -64,6 +64,9 @@ export interface Coordination {
   readonly services: readonly ServiceView[];
   readonly config: readonly ConfigEntryView[];
   readonly leases: readonly LeaseView[];
+  /** The numbers of all services, configuration values and leases, listed or not. */
+  readonly serviceCount: number;
+  readonly configCount: number;
   readonly leaseCount: number;
 }
 
@@ -80,6 +83,8 @@ export interface ConfigVersionView {
 
 /** The answer of `/api/config/history?key=…`, the latest version first. */
 export interface ConfigHistory {
+  /** Whether this console may roll the value back. */
+  readonly isEditable: boolean;
   readonly key: string;
   readonly versions: readonly ConfigVersionView[];
 }

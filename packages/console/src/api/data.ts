@@ -37,3 +37,8 @@ export interface DataDelete {
   readonly key: string;
   readonly before: string | null;
 }
+
+/** The answer of `/api/data/region?key=…`; `null` while the scheduler knows no region for the key. */
+export interface DataRegion {
+  readonly regionId: number | null;
+}

@@ -12,26 +12,31 @@ const shownCharacters = 200;
 
 /** Reads locks, elections, semaphores, services, configuration and leases. */
 export async function readCoordination(coordinator: Coordinator, nowMs: number): Promise<Coordination> {
-  const [lines, services, { values }, leaseIds] = await Promise.all([
+  const [lines, names, { values }, leaseIds] = await Promise.all([
     readLines(coordinator.backend, nowMs),
-    readServices(coordinator),
+    coordinator.serviceRegistry().names(),
     coordinator.configCenter().list(),
     coordinator.backend.leases(),
   ]);
   return {
     lines,
-    services,
+    services: await readServices(coordinator, names.slice(0, mostServices)),
     config: values.slice(0, mostConfigEntries).map(({ key, value, version, updateTime, author }) => ({
       ...{ key, value: value.slice(0, shownCharacters), version: String(version) },
       ...{ updatedAtMs: updateTime.getTime(), author: author ?? '' },
     })),
     leases: await readLeases(coordinator, leaseIds.slice(0, mostLeases), nowMs),
+    serviceCount: names.length,
+    configCount: values.length,
     leaseCount: leaseIds.length,
   };
 }
 
 /** The versions of a value that are kept, each with what it changed. */
-export async function readConfigHistory(coordinator: Coordinator, key: string): Promise<ConfigHistory> {
+export async function readConfigHistory(
+  coordinator: Coordinator,
+  key: string,
+): Promise<Omit<ConfigHistory, 'isEditable'>> {
   const center = coordinator.configCenter();
   const versions = await center.getHistory(key, mostVersions);
   const changes = await Promise.all(
@@ -48,9 +53,8 @@ export async function readConfigHistory(coordinator: Coordinator, key: string): 
   return { key, versions: views.reverse() };
 }
 
-async function readServices(coordinator: Coordinator): Promise<ServiceView[]> {
+async function readServices(coordinator: Coordinator, names: readonly string[]): Promise<ServiceView[]> {
   const registry = coordinator.serviceRegistry();
-  const names = (await registry.names()).slice(0, mostServices);
   return Promise.all(
     names.map(async (name) => {
       const { instances } = await registry.discover(name, { includeUnhealthy: true });

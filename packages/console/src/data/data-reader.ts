@@ -1,6 +1,7 @@
-import type { RawClient } from '@flotilla/client';
+import { KeySpace, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
-import type { DataPage, DataValue } from '../api/data.ts';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { DataPage, DataRegion, DataValue } from '../api/data.ts';
 
 const pairsOfPage = 100;
 /** The number of leading bytes of a value that a list shows. */
@@ -26,6 +27,12 @@ export async function readData(
 export async function readValue(client: RawClient, key: Uint8Array): Promise<DataValue> {
   const value = await client.get(key);
   return { value: value === undefined ? null : base64(value) };
+}
+
+/** The region whose range contains a user's key, whether the key exists or not. */
+export async function readRegionOfKey(scheduler: SchedulerClient, key: Uint8Array): Promise<DataRegion> {
+  const found = await scheduler.getRegion(new KeySpace(rawKeyPrefix).inner(key));
+  return { regionId: found?.region.id ?? null };
 }
 
 function base64(bytes: Uint8Array): string {

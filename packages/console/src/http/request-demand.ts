@@ -4,7 +4,7 @@ import { type Demand, type KeyArea, spanOfKey, spanOfRange } from '@flotilla/sec
 /** The parts of a request that decide which permissions it needs. */
 export interface AskedRequest {
   readonly method: string;
-  /** The path without its query string. */
+  /** The path of the route that handles the request. */
   readonly path: string;
   readonly query: unknown;
   readonly body: unknown;
@@ -24,7 +24,7 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
   if (method !== 'GET' && method !== 'HEAD') return demandsOfChange(path, body);
   if (path.startsWith('/api/config/')) return [seesAll('coordination')];
   if (path === '/api/data') return [readsPrefix(bytesOf(asked['prefix']))];
-  if (path === '/api/data/value') return [usesKey('read', asked['key'])];
+  if (path === '/api/data/value' || path === '/api/data/region') return [usesKey('read', asked['key'])];
   const topics = topic === 'live' ? [asked['topic'] ?? []].flat().map(String) : [decodeURIComponent(topic)];
   return topics.length === 0 ? [monitor] : topics.flatMap(demandsOfTopic);
 }

@@ -1,10 +1,11 @@
 import type { FastifyInstance } from 'fastify';
 import { z } from 'zod';
+import type { ConfigHistory } from '../api/coordination.ts';
 import type { DataPage } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { readConfigHistory } from '../coordination/coordination-reader.ts';
 import { changeData, dataDelete, dataPut } from '../data/data-change.ts';
-import { readData, readValue } from '../data/data-reader.ts';
+import { readData, readRegionOfKey, readValue } from '../data/data-reader.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
 
 /** The dependencies of the routes. */
@@ -27,7 +28,9 @@ export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: R
   api.post('/api/settings/preview', async ({ body }) => {
     return previewSetting(await access().operators(), settingChange.parse(body));
   });
-  api.get('/api/config/history', ({ query }) => readConfigHistory(access().coordinator, keyQuery.parse(query).key));
+  api.get('/api/config/history', async ({ query }): Promise<ConfigHistory> => {
+    return { ...(await readConfigHistory(access().coordinator, keyQuery.parse(query).key)), isEditable };
+  });
   api.get('/api/data', async ({ query }): Promise<DataPage> => {
     const { prefix, after } = dataQuery.parse(query);
     const page = await readData(access().client, Buffer.from(prefix, 'base64'), Buffer.from(after, 'base64'));
@@ -36,12 +39,15 @@ export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: R
   api.get('/api/data/value', ({ query }) => {
     return readValue(access().client, Buffer.from(valueQuery.parse(query).key, 'base64'));
   });
+  api.get('/api/data/region', ({ query }) => {
+    return readRegionOfKey(access().cluster.schedulerClient, Buffer.from(valueQuery.parse(query).key, 'base64'));
+  });
   api.register(async (changes) => {
     changes.addHook('onRequest', async (_request, reply) => {
       if (isEditable) return undefined;
       return reply
         .code(403)
-        .send({ error: 'this console only shows; started with --console on, the node takes changes' });
+        .send({ error: 'this console is read-only; start the node with --console on to allow changes' });
     });
     changes.post('/api/config/rollback', async ({ body }) => {
       const { key, version } = rollback.parse(body);
