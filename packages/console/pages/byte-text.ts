@@ -4,6 +4,7 @@
 export type ByteFormat = 'text' | 'json' | 'hex';
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const deepestIndent = 20;
 const encoder = new TextEncoder();
 
 /** The bytes of a base64 text. */
@@ -40,6 +41,12 @@ export function labelOf(bytes: Uint8Array): string {
   return textOf(bytes) ?? `0x${hexOf(bytes)}`;
 }
 
+/** Formats the beginning of a longer value, which may end in the middle of a character. */
+export function labelOfBeginning(bytes: Uint8Array): string {
+  const texts = [0, 1, 2, 3].map((cut) => textOf(bytes.subarray(0, bytes.length - cut)));
+  return `${texts.find((text) => text !== undefined) ?? labelOf(bytes)}…`;
+}
+
 /** The format in which bytes are best read. */
 export function formatOf(bytes: Uint8Array): ByteFormat {
   const text = textOf(bytes);
@@ -47,13 +54,27 @@ export function formatOf(bytes: Uint8Array): ByteFormat {
   return /^\s*[{[]/.test(text) && isJson(text) ? 'json' : 'text';
 }
 
-/** Bytes in a format; JSON with its fields on lines of their own. */
+/** Formats bytes for editing; JSON gets a line for each field. @throws {Error} when the bytes have no form as text. */
 export function write(bytes: Uint8Array, format: ByteFormat): string {
   if (format === 'hex') return hexOf(bytes);
-  const text = textOf(bytes) ?? '';
-  // Numbers that JavaScript would round stay as they are written.
-  const isExact = format === 'json' && isJson(text) && !/\d{16}|\d[eE]/.test(text);
-  return isExact ? JSON.stringify(JSON.parse(text), undefined, 2) : text;
+  const text = textOf(bytes);
+  if (text === undefined) throw new Error('This value is not printable text, so it can only be shown as hex.');
+  return format === 'json' && isJson(text) ? indent(text) : text;
+}
+
+/** Changes only the white space of valid JSON. Parsing and printing it would round numbers and reorder fields. */
+function indent(json: string): string {
+  let depth = 0;
+  const newLine = (step: number): string => {
+    depth += step;
+    return `\n${'  '.repeat(Math.min(depth, deepestIndent))}`;
+  };
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') return token + newLine(1);
+    if (token === '}' || token === ']') return newLine(-1) + token;
+    if (token === ',') return token + newLine(0);
+    return token === ':' ? ': ' : token.trim();
+  });
 }
 
 /** Parses typed input into bytes. @throws {Error} with a message that says what is wrong with the input. */

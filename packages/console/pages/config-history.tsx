@@ -1,11 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigHistory, ConfigVersionView } from '../src/api/coordination.ts';
+import { useCardFocus } from './card-focus.ts';
 import { moment } from './quantity.ts';
 import { Question } from './question.tsx';
 import { get, post } from './request.ts';
 
 /** Shows the versions of a configuration value, and offers a rollback to each. */
-export function ConfigHistoryCard({ name }: { readonly name: string }) {
+export function ConfigHistoryCard({ name, latest }: { readonly name: string; readonly latest: string | undefined }) {
   const [history, setHistory] = useState<ConfigHistory | undefined>(undefined);
   const [failure, setFailure] = useState('');
   const [target, setTarget] = useState<ConfigVersionView | undefined>(undefined);
@@ -13,7 +14,7 @@ export function ConfigHistoryCard({ name }: { readonly name: string }) {
     get<ConfigHistory>(`/api/config/history?${new URLSearchParams({ key: name })}`).then(setHistory, (error: Error) => {
       setFailure(error.message);
     });
-  }, [name]);
+  }, [name, latest]);
   const rollBack = async (version: string): Promise<void> => {
     setTarget(undefined);
     await post('/api/config/rollback', { key: name, version }).then(
@@ -21,8 +22,9 @@ export function ConfigHistoryCard({ name }: { readonly name: string }) {
       (error: Error) => setFailure(error.message),
     );
   };
+  const card = useCardFocus();
   return (
-    <section class="card" aria-labelledby="history-title">
+    <section ref={card} tabIndex={-1} class="card" aria-labelledby="history-title">
       <header>
         <h2 id="history-title">History of {name}</h2>
         <a href="#/coordination">Close</a>
@@ -40,7 +42,7 @@ export function ConfigHistoryCard({ name }: { readonly name: string }) {
                 {version.author !== '' && `, by ${version.author}`}
                 {version.comment !== '' && `: ${version.comment}`}
               </span>{' '}
-              {position > 0 && version.type !== 'delete' && (
+              {history.isEditable && position > 0 && version.type !== 'delete' && (
                 <button type="button" onClick={() => setTarget(version)}>
                   Go back to this …
                 </button>

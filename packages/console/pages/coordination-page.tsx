@@ -12,7 +12,7 @@ import { ConfigHistoryCard } from './config-history.tsx';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { useLive } from './live.ts';
 import type { PageProps } from './page.ts';
-import { counted, moment, span } from './quantity.ts';
+import { counted, moment, span, whole } from './quantity.ts';
 
 /** The page of locks, services, configuration and their leases. */
 export function CoordinationPage({ rest: chosen }: PageProps) {
@@ -31,8 +31,8 @@ export function CoordinationPage({ rest: chosen }: PageProps) {
             lines={coordination.lines.filter(({ kind }) => kind === 'election')}
             holder="Led by"
           />
-          <Services services={coordination.services} />
-          <ConfigEntries entries={coordination.config} chosen={chosen} />
+          <Services services={coordination.services} count={coordination.serviceCount} />
+          <ConfigEntries entries={coordination.config} count={coordination.configCount} chosen={chosen} />
           <Leases leases={coordination.leases} count={coordination.leaseCount} />
         </>
       )}
@@ -43,15 +43,22 @@ export function CoordinationPage({ rest: chosen }: PageProps) {
 interface PartProps {
   readonly title: string;
   readonly count: number;
+  /** How many of them are listed, where that may be fewer. */
+  readonly listed?: number;
   readonly children: ComponentChildren;
 }
 
-function Part({ title, count, children }: PartProps) {
+function Part({ title, count, listed = count, children }: PartProps) {
   const id = `${title.toLowerCase()}-title`;
   return (
     <section aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {count === 0 ? <p class="soft">None.</p> : <div class="scroll">{children}</div>}
+      {listed < count && (
+        <p class="soft">
+          Only the first {whole(listed)} of {whole(count)} are listed here.
+        </p>
+      )}
     </section>
   );
 }
@@ -102,7 +109,7 @@ function Places({ places, isHolding }: { readonly places: readonly PlaceView[]; 
           {owner || 'somebody without a name'}
           {isShared && ' (shared)'}
           <span class="address">
-            {sinceMs !== null && `${isHolding ? '' : 'waits '}for ${span(Date.now() - sinceMs)}, `}token {token}
+            {sinceMs !== null && ageText(span(Date.now() - sinceMs), isHolding)}token {token}
           </span>
         </li>
       ))}
@@ -111,9 +118,14 @@ function Places({ places, isHolding }: { readonly places: readonly PlaceView[]; 
   );
 }
 
-function Services({ services }: { readonly services: readonly ServiceView[] }) {
+/** Only the time of the request is known, so the age of a holder includes its wait. */
+function ageText(age: string, isHolding: boolean): string {
+  return isHolding ? `asked ${age} ago, ` : `waiting for ${age}, `;
+}
+
+function Services({ services, count }: { readonly services: readonly ServiceView[]; readonly count: number }) {
   return (
-    <Part title="Services" count={services.length}>
+    <Part title="Services" count={count} listed={services.length}>
       <table>
         <thead>
           <tr>
@@ -147,13 +159,19 @@ function Services({ services }: { readonly services: readonly ServiceView[] }) {
   );
 }
 
-function ConfigEntries({ entries, chosen }: { readonly entries: readonly ConfigEntryView[]; readonly chosen: string }) {
+interface ConfigEntriesProps {
+  readonly entries: readonly ConfigEntryView[];
+  readonly count: number;
+  readonly chosen: string;
+}
+
+function ConfigEntries({ entries, count, chosen }: ConfigEntriesProps) {
   const [search, setSearch] = useState('');
   const found = entries.filter(({ key }) => key.includes(search));
   const open = entries.find(({ key }) => key === chosen);
   return (
     <>
-      <Part title="Configuration" count={entries.length}>
+      <Part title="Configuration" count={count} listed={entries.length}>
         <div class="controls inner">
           <label>
             Search
@@ -184,14 +202,14 @@ function ConfigEntries({ entries, chosen }: { readonly entries: readonly ConfigE
           </tbody>
         </table>
       </Part>
-      {chosen !== '' && <ConfigHistoryCard key={`${chosen} ${open?.version}`} name={chosen} />}
+      {chosen !== '' && <ConfigHistoryCard key={chosen} name={chosen} latest={open?.version} />}
     </>
   );
 }
 
 function Leases({ leases, count }: { readonly leases: readonly LeaseView[]; readonly count: number }) {
   return (
-    <Part title="Leases" count={count}>
+    <Part title="Leases" count={count} listed={leases.length}>
       <table class="leases">
         <thead>
           <tr>
@@ -219,11 +237,6 @@ function Leases({ leases, count }: { readonly leases: readonly LeaseView[]; read
           ))}
         </tbody>
       </table>
-      {count > leases.length && (
-        <p class="soft inner">
-          The first {leases.length} of {counted(count, 'lease')}.
-        </p>
-      )}
     </Part>
   );
 }

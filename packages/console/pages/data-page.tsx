@@ -1,42 +1,21 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { DataPage, DataValue, PairView } from '../src/api/data.ts';
-import { type ByteFormat, fromBase64, labelOf, read, toBase64 } from './byte-text.ts';
+import type { DataValue, PairView } from '../src/api/data.ts';
+import { type ByteFormat, fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
+import { useKeyList } from './key-list.ts';
 import type { PageProps } from './page.ts';
 import { bytes } from './quantity.ts';
 import { get } from './request.ts';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 
-/** The delay before a failed read is retried: a region elects a new leader within seconds. */
-const retryMs = 3_000;
-const noPage: DataPage = { pairs: [], hasMore: false, isEditable: false };
-
 /** The page that lists users' keys by prefix and shows their values. */
 export function DataBrowser({ rest: chosen }: PageProps) {
   const [typed, setTyped] = useState('');
   const [format, setFormat] = useState<ByteFormat>('text');
-  const [page, setPage] = useState<DataPage>(noPage);
-  const [failure, setFailure] = useState('');
   const [round, setRound] = useState(0);
-  const [attempt, setAttempt] = useState(0);
+  const { page, failure, showMore } = useKeyList(typed, format, round);
+  const isEditable = page?.isEditable ?? false;
   const [isNew, setNew] = useState(false);
   const [news, setNews] = useState('');
-  const load = async (after: string): Promise<void> => {
-    try {
-      const prefix = toBase64(read(typed, format));
-      const found = await get<DataPage>(`/api/data?${new URLSearchParams({ prefix, after })}`).catch((error: Error) => {
-        setTimeout(() => setAttempt(attempt + 1), retryMs);
-        throw new Error(`These keys cannot be read now, and are asked for again: ${error.message}`);
-      });
-      setPage((before) => (after === '' ? found : { ...found, pairs: [...before.pairs, ...found.pairs] }));
-      setFailure('');
-    } catch (error) {
-      setFailure((error as Error).message);
-    }
-  };
-  useEffect(() => {
-    const soon = setTimeout(() => void load(''), 150);
-    return () => clearTimeout(soon);
-  }, [typed, format, round, attempt]);
   const done = (outcome: EditOutcome): void => {
     setNew(false);
     setNews(outcome === 'left' ? '' : `The key was ${outcome}.`);
@@ -57,7 +36,7 @@ export function DataBrowser({ rest: chosen }: PageProps) {
             <option value="hex">hex</option>
           </select>
         </label>
-        {page.isEditable && (
+        {isEditable && (
           <button type="button" onClick={() => setNew(true)}>
             New key
           </button>
@@ -67,12 +46,12 @@ export function DataBrowser({ rest: chosen }: PageProps) {
         {failure || news}
       </p>
       {isNew && <ValueEditor pair={undefined} isEditable onDone={done} />}
-      {chosen !== '' && (
-        <ChosenKey key={`${chosen} ${round}`} name={chosen} isEditable={page.isEditable} onDone={done} />
+      {chosen !== '' && !isNew && (
+        <ChosenKey key={`${chosen} ${round}`} name={chosen} isEditable={isEditable} onDone={done} />
       )}
-      <PairTable pairs={page.pairs} chosen={chosen} />
-      {page.hasMore && (
-        <button type="button" onClick={() => void load(page.pairs.at(-1)?.key ?? '')}>
+      {page === undefined ? <p class="soft">Asking the cluster …</p> : <PairTable pairs={page.pairs} chosen={chosen} />}
+      {page?.hasMore && (
+        <button type="button" onClick={showMore}>
           Show more
         </button>
       )}
@@ -100,7 +79,7 @@ function PairTable({ pairs, chosen }: { readonly pairs: readonly PairView[]; rea
               <th scope="row">
                 <a href={`#/data/${encodeURIComponent(key)}`}>{labelOf(fromBase64(key)) || '(empty key)'}</a>
               </th>
-              <td>{labelOf(fromBase64(value))}</td>
+              <td>{previewOf(fromBase64(value), valueBytes)}</td>
               <td class="number">{bytes(valueBytes)}</td>
             </tr>
           ))}
@@ -108,6 +87,10 @@ function PairTable({ pairs, chosen }: { readonly pairs: readonly PairView[]; rea
       </table>
     </div>
   );
+}
+
+function previewOf(beginning: Uint8Array, valueBytes: number): string {
+  return beginning.length < valueBytes ? labelOfBeginning(beginning) : labelOf(beginning);
 }
 
 interface ChosenKeyProps {

@@ -156,7 +156,7 @@ function SettingForm({ settings }: { readonly settings: readonly SettingView[] }
           <button type="submit">Show what it would move</button>
         </div>
         <p class="soft">
-          {setting?.what}. Now {setting?.value || 'empty'}, by default {setting?.defaultValue || 'empty'}.
+          {name}: {setting?.what}. Now {setting?.value || 'empty'}, by default {setting?.defaultValue || 'empty'}.
         </p>
         <div role="status">{answer !== undefined && <PreviewAnswer answer={answer} change={`${name}=${value}`} />}</div>
       </form>

@@ -31,7 +31,7 @@ function TrafficCharts({ traffic }: { readonly traffic: Traffic }) {
     <section aria-labelledby="traffic-title">
       <h2 id="traffic-title">The last hour</h2>
       {atMs.length < 2 ? (
-        <p class="soft">The first figures come within twenty seconds of a node's start.</p>
+        <p class="soft">The charts begin about half a minute after a node's start.</p>
       ) : (
         <div class="charts">
           <TimeChart

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Heat, HeatRow } from '../src/api/regions.ts';
 import { useDarkness } from './darkness.ts';
-import { clock, counted, rate } from './quantity.ts';
+import { clock, counted, rate, zone } from './quantity.ts';
 
 type Kind = 'writes' | 'reads';
 
@@ -90,6 +90,7 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
             setPlace(next);
           }}
         />
+        <KeyAxis rows={rows} />
         {place !== undefined && (
           <span
             class="crosshair"
@@ -105,15 +106,34 @@ export function HeatChart({ heat }: { readonly heat: Heat }) {
       </div>
       <p class="soft scale">
         <span>{clock(atMs[0] ?? 0).slice(0, 5)}</span>
-        <span>first key above, last key below</span>
+        <span>{zone}</span>
         <span>{clock(atMs.at(-1) ?? 0).slice(0, 5)}</span>
       </p>
     </section>
   );
 }
 
+const mostAxisLabels = 10;
+
+/** Names the keys of evenly spaced rows. Screen readers get the same names by the arrow keys. */
+function KeyAxis({ rows }: { readonly rows: readonly HeatRow[] }) {
+  const step = Math.ceil(rows.length / mostAxisLabels);
+  return (
+    <div class="key-axis" aria-hidden="true">
+      {rows.map(
+        ({ regionId, keys }, row) =>
+          row % step === 0 && (
+            <span key={regionId} style={{ top: `${(100 * (row + 0.5)) / rows.length}%` }}>
+              {keys}
+            </span>
+          ),
+      )}
+    </div>
+  );
+}
+
 function hottestText(rows: readonly HeatRow[], kind: Kind): string {
-  const latest = (row: HeatRow): number => row[kind].at(-2) ?? row[kind].at(-1) ?? 0;
+  const latest = (row: HeatRow): number => Math.max(0, ...row[kind].slice(-2));
   const [hottest] = [...rows].sort((a, b) => latest(b) - latest(a));
   return hottest === undefined || latest(hottest) === 0 ? 'nothing' : `${hottest.keys}, ${rate(latest(hottest))}`;
 }

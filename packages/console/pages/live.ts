@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { follow } from './live-connection.ts';
 
 /** The live data of a page. */
 export interface Live<Topics> {
@@ -14,8 +15,6 @@ export interface Live<Topics> {
 export type Merges<Topics> = {
   readonly [Topic in keyof Topics]?: (change: never, before: Topics[Topic] | undefined) => Topics[Topic];
 };
-
-const reconnectMs = 1_000;
 
 /** Follows topics of the node, over one connection, for as long as the page is shown. */
 export function useLive<Topics extends object>(
@@ -38,47 +37,10 @@ export function useLive<Topics extends object>(
         return { ...before, failures: Object.fromEntries(message === '' ? others : [...others, [topic, message]]) };
       });
     };
-    // Whatever failed before is told again on a new connection, if it still does.
     const onConnection = (isConnected: boolean): void => {
-      setLive(({ values, failures }) => ({ values, failures: isConnected ? {} : failures, isConnected }));
+      setLive((before) => (before.isConnected === isConnected ? before : { ...before, isConnected }));
     };
     return follow(query, { topics, onValue, onFailure, onConnection });
   }, [query]);
   return live;
-}
-
-interface Listener<Topic> {
-  readonly topics: readonly Topic[];
-  readonly onValue: (topic: Topic, value: unknown) => void;
-  readonly onFailure: (topic: string, message: string) => void;
-  readonly onConnection: (isConnected: boolean) => void;
-}
-
-/** Keeps a connection open, also across a restart of the node; returns a function that closes it. */
-function follow<Topic extends string>(query: string, listener: Listener<Topic>): () => void {
-  let source: EventSource;
-  let next: ReturnType<typeof setTimeout> | undefined;
-  const connect = (): void => {
-    source = new EventSource(`/api/live?${query}`);
-    for (const topic of listener.topics) {
-      source.addEventListener(topic, ({ data }: MessageEvent<string>) => listener.onValue(topic, JSON.parse(data)));
-    }
-    source.addEventListener('failure', ({ data }: MessageEvent<string>) => {
-      const { topic, message } = JSON.parse(data) as { topic: string; message: string };
-      listener.onFailure(topic, message);
-    });
-    source.addEventListener('open', () => listener.onConnection(true));
-    source.addEventListener('error', () => {
-      listener.onConnection(false);
-      // A browser does not come back to a server that has refused it, as a node does while it starts.
-      source.close();
-      clearTimeout(next);
-      next = setTimeout(connect, reconnectMs);
-    });
-  };
-  connect();
-  return () => {
-    clearTimeout(next);
-    source.close();
-  };
 }

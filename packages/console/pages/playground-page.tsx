@@ -4,38 +4,55 @@ import type { Playground, PlaygroundAction, PlaygroundNode } from '../src/api/pl
 import { ConnectionNotice } from './connection-notice.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
+import { RegionMatrix } from './region-matrix.tsx';
+import { mergeRegions, type RegionTable } from './region-table.ts';
 import { post } from './request.ts';
 import { StoreTable } from './store-table.tsx';
 
 interface Topics {
   readonly playground: Playground;
   readonly glance: Glance;
+  readonly regions: RegionTable;
 }
+
+/** How long the page waits for the answer of a node that it has ordered to stop. */
+const lastAnswerMs = 1_000;
 
 /** The page that injects faults into the nodes of a playground and shows the cluster heal. */
 export function PlaygroundPage() {
-  const live = useLive<Topics>(['playground', 'glance']);
+  const live = useLive<Topics>(['playground', 'glance', 'regions'], { regions: mergeRegions });
   const [failure, setFailure] = useState('');
-  const { playground, glance } = live.values;
+  const { playground, glance, regions } = live.values;
   const order = (node: string, action: PlaygroundAction): void => {
-    post('/api/playground', { node, action }).then(
+    const sent = post('/api/playground', { node, action });
+    const other = playground?.nodes.find(({ name, state }) => name !== node && hasConsole(state));
+    if (other !== undefined && node === playground?.here && (action === 'kill' || action === 'pause')) {
+      // This node may stop before it answers, and only the console of another node can bring it back.
+      const waited = new Promise((resolve) => setTimeout(resolve, lastAnswerMs));
+      void Promise.race([Promise.allSettled([sent]), waited]).then(() => location.assign(`${other.url}#/playground`));
+      return;
+    }
+    sent.then(
       () => setFailure(''),
       (error: Error) => setFailure(error.message),
     );
   };
+  const silentStores = glance?.stores.filter(({ state }) => state === 'silent').map(({ id }) => id) ?? [];
   return (
     <>
       <ConnectionNotice live={live} />
-      <p>Take a node away, and watch the others go on. What clients were told is written stays written.</p>
+      <p>Take a node away, and watch the others go on. Every acknowledged write survives.</p>
       <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
         {failure}
       </p>
-      <div class="cards">
+      <h2>Nodes</h2>
+      <div class="cards nodes">
         {playground?.nodes.map((node) => (
           <NodeCard
             key={node.name}
             node={node}
             isHere={node.name === playground.here}
+            isLast={!playground.nodes.some((each) => each !== node && hasConsole(each.state))}
             onOrder={(action) => order(node.name, action)}
           />
         ))}
@@ -45,6 +62,7 @@ export function PlaygroundPage() {
           <h2>What this node sees</h2>
           <HealthCard glance={glance} />
           <StoreTable stores={glance.stores} />
+          {regions !== undefined && <RegionMatrix regions={{ ...regions, silentStores }} chosen={undefined} />}
         </>
       )}
     </>
@@ -72,11 +90,12 @@ const actions: Readonly<Record<PlaygroundNode['state'], readonly (readonly [Play
 interface NodeCardProps {
   readonly node: PlaygroundNode;
   readonly isHere: boolean;
+  /** Whether no other node has a console from which this one could be brought back. */
+  readonly isLast: boolean;
   readonly onOrder: (action: PlaygroundAction) => void;
 }
 
-function NodeCard({ node: { name, state, address, url }, isHere, onOrder }: NodeCardProps) {
-  const isAnswering = state === 'running' || state === 'cut off';
+function NodeCard({ node: { name, state, address, url }, isHere, isLast, onOrder }: NodeCardProps) {
   const light = state === 'running' ? 'up' : state === 'killed' ? 'gone' : 'silent';
   return (
     <section class={`card ${light}`} aria-label={name}>
@@ -85,8 +104,8 @@ function NodeCard({ node: { name, state, address, url }, isHere, onOrder }: Node
       </h3>
       <p class="soft">
         {address}
-        {isHere && ' · you look through this one; without it, go on in the console of another'}
-        {!isHere && isAnswering && (
+        {isHere && ' · serves this page'}
+        {!isHere && hasConsole(state) && (
           <>
             {' · '}
             <a href={`${url}#/playground`}>its console</a>
@@ -95,11 +114,20 @@ function NodeCard({ node: { name, state, address, url }, isHere, onOrder }: Node
       </p>
       <div class="controls">
         {actions[state].map(([action, title]) => (
-          <button key={action} type="button" onClick={() => onOrder(action)}>
+          <button
+            key={action}
+            type="button"
+            disabled={isLast && (action === 'kill' || action === 'pause')}
+            onClick={() => onOrder(action)}
+          >
             {title}
           </button>
         ))}
       </div>
     </section>
   );
+}
+
+function hasConsole(state: PlaygroundNode['state']): boolean {
+  return state === 'running' || state === 'cut off';
 }

@@ -1,4 +1,5 @@
 import type { ConsiderationView, RegionDetail } from '../src/api/regions.ts';
+import { useCardFocus } from './card-focus.ts';
 import { useLive } from './live.ts';
 import { bytes, rate, whole } from './quantity.ts';
 
@@ -8,13 +9,14 @@ export function RegionDetailCard({ regionId }: { readonly regionId: number }) {
   const { values, failures } = useLive<Record<typeof topic, RegionDetail>>([topic]);
   const detail = values[topic];
   const failure = failures[topic];
+  const card = useCardFocus();
   return (
-    <section class="card" aria-labelledby="region-title">
+    <section ref={card} tabIndex={-1} class="card" aria-labelledby="region-title">
       <header>
         <h2 id="region-title">Region {regionId}</h2>
         <a href="#/regions">Close</a>
       </header>
-      {failure !== undefined && <p>{failure}. It may have merged into a neighbour.</p>}
+      {failure !== undefined && <p>This region cannot be read now, or has merged into a neighbour: {failure}.</p>}
       {detail !== undefined && <RegionFacts detail={detail} />}
     </section>
   );
@@ -40,7 +42,7 @@ function RegionFacts({ detail }: { readonly detail: RegionDetail }) {
         </dd>
         <dt>Epoch</dt>
         <dd>
-          version {detail.version}, members {detail.memberVersion}, term {detail.term}
+          version {detail.version}, membership version {detail.memberVersion}, term {detail.term}
         </dd>
         {row.work !== '' && (
           <>

@@ -1,7 +1,8 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { RegionRow, ReplicaState } from '../src/api/regions.ts';
 import { bytes, counted, rate } from './quantity.ts';
-import { isUnusual, type RegionTable } from './region-table.ts';
+import { useRegionOfKey } from './region-of-key.ts';
+import { isUnusual, type RegionTable, rowsWithLosses } from './region-table.ts';
 
 const rowHeight = 34;
 /** With more stores than that, a region's row names those that have it, as most columns would be empty. */
@@ -13,16 +14,16 @@ const marks: Readonly<Record<ReplicaState, string>> = {
   leader: '◆',
   voter: '●',
   learner: '○',
-  lagging: '◌',
+  lagging: '◐',
   missing: '✕',
 };
 
 const meanings: readonly (readonly [ReplicaState, string])[] = [
   ['leader', 'leader'],
   ['voter', 'replica'],
-  ['learner', 'learner: not yet counted'],
-  ['lagging', 'catching up'],
-  ['missing', 'not heard of'],
+  ['learner', 'learner: no vote yet'],
+  ['lagging', 'behind its leader'],
+  ['missing', 'does not answer'],
 ];
 
 type Choice = 'all' | 'unusual' | 'busy';
@@ -37,7 +38,11 @@ export function RegionMatrix({
 }) {
   const [search, setSearch] = useState('');
   const [choice, setChoice] = useState<Choice>('all');
-  const rows = useMemo(() => selectRows(regions.rows, search, choice), [regions, search, choice]);
+  const holder = useRegionOfKey(search);
+  const rows = useMemo(
+    () => selectRows(findRows(rowsWithLosses(regions), search, holder), choice),
+    [regions, search, holder, choice],
+  );
   const { frame, first, last } = useVisibleRows(rows.length);
   const columns = regions.stores.length > mostColumns ? undefined : regions.stores;
   return (
@@ -136,6 +141,11 @@ function MatrixRow({ row, columns, position, isChosen }: MatrixRowProps) {
         <a href={`#/regions/${row.id}`} title={row.work === '' ? row.keys : `${row.keys}; ${row.work}`}>
           {row.id}
         </a>{' '}
+        {row.work !== '' && (
+          <span class="work" title={row.work}>
+            changing
+          </span>
+        )}
         <span class="keys">{row.keys}</span>
       </th>
       {columns === undefined ? (
@@ -210,10 +220,14 @@ function useVisibleRows(count: number) {
   return { frame, first, last: Math.min(count, first + Math.ceil(view.height / rowHeight) + 2 * spareRows) };
 }
 
-function selectRows(rows: readonly RegionRow[], search: string, choice: Choice): readonly RegionRow[] {
+/** The rows whose id or label matches the search, or else the row of the region that contains the search as a key. */
+function findRows(rows: readonly RegionRow[], search: string, holder: number | null): readonly RegionRow[] {
   const wanted = search.trim().toLowerCase();
-  const found =
-    wanted === '' ? rows : rows.filter(({ id, keys }) => String(id) === wanted || keys.toLowerCase().includes(wanted));
+  const named = rows.filter(({ id, keys }) => String(id) === wanted || keys.toLowerCase().includes(wanted));
+  return named.length > 0 ? named : rows.filter(({ id }) => id === holder);
+}
+
+function selectRows(found: readonly RegionRow[], choice: Choice): readonly RegionRow[] {
   if (choice === 'unusual') return found.filter(isUnusual);
   return choice === 'busy' ? [...found].sort((a, b) => trafficOf(b) - trafficOf(a)) : found;
 }

@@ -3,6 +3,7 @@ import type { RegionRow, Regions } from '../src/api/regions.ts';
 /** All regions as a page has them. */
 export interface RegionTable {
   readonly stores: readonly number[];
+  readonly silentStores: readonly number[];
   /** In key order. */
   readonly rows: readonly RegionRow[];
 }
@@ -12,10 +13,22 @@ export function mergeRegions(change: Regions, before: RegionTable | undefined): 
   const byId = new Map((before?.rows ?? []).map((row) => [row.id, row]));
   for (const row of change.rows) byId.set(row.id, row);
   const order = change.order ?? before?.rows.map(({ id }) => id) ?? [];
-  return { stores: change.stores ?? before?.stores ?? [], rows: order.flatMap((id) => byId.get(id) ?? []) };
+  return {
+    stores: change.stores ?? before?.stores ?? [],
+    silentStores: change.silentStores ?? before?.silentStores ?? [],
+    rows: order.flatMap((id) => byId.get(id) ?? []),
+  };
 }
 
-/** Whether a region has an operator, or a replica that is not a healthy voter. */
+/** The rows with each replica on a silent store marked as missing: a leader itself reports that only after many minutes. */
+export function rowsWithLosses({ rows, silentStores }: RegionTable): readonly RegionRow[] {
+  return rows.map((row) => {
+    const lost = silentStores.filter((store) => store in row.replicas).map((store) => [store, 'missing']);
+    return lost.length === 0 ? row : { ...row, replicas: { ...row.replicas, ...Object.fromEntries(lost) } };
+  });
+}
+
+/** Whether a region has an operator, no leader, or a replica that is not a healthy voter. */
 export function isUnusual({ replicas, work }: RegionRow): boolean {
   const states = Object.values(replicas);
   return work !== '' || !states.includes('leader') || states.some((state) => state !== 'leader' && state !== 'voter');

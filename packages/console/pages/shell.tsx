@@ -33,13 +33,13 @@ export function Shell() {
   const shown = pages.filter(({ path }) => path !== 'playground' || isPlayground);
   useEffect(() => {
     document.title = `${page.title} · Flotilla`;
-    document.querySelector('nav [aria-current]')?.scrollIntoView({ inline: 'center', block: 'nearest' });
-  }, [page, isPlayground]);
+    scrollTo(0, 0);
+  }, [page]);
   return (
     <>
-      <a class="skip" href="#content">
+      <button type="button" class="skip" onClick={() => document.querySelector('main')?.focus()}>
         Skip to the content
-      </a>
+      </button>
       <header>
         <span class="brand">Flotilla</span>
         <nav aria-label="Pages">
@@ -50,7 +50,7 @@ export function Shell() {
           ))}
         </nav>
       </header>
-      <main id="content" tabIndex={-1}>
+      <main tabIndex={-1}>
         <h1>{page.title}</h1>
         <page.Content key={page.path} rest={rest} />
       </main>

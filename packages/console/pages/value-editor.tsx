@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
-import { type ByteFormat, formatOf, fromBase64, labelOf, read, toBase64, write } from './byte-text.ts';
+import { type ByteFormat, formatOf, fromBase64, labelOf, read, textOf, toBase64, write } from './byte-text.ts';
+import { useCardFocus } from './card-focus.ts';
 import { bytes } from './quantity.ts';
 import { Question } from './question.tsx';
 import { post } from './request.ts';
@@ -15,6 +16,9 @@ export interface ValueEditorProps {
   readonly onDone: (outcome: EditOutcome) => void;
 }
 
+/** Browsers drop this byte from the text of an edited field. */
+const carriageReturn = 0x0d;
+
 const formats: readonly (readonly [ByteFormat, string])[] = [
   ['text', 'Text'],
   ['json', 'JSON'],
@@ -23,10 +27,13 @@ const formats: readonly (readonly [ByteFormat, string])[] = [
 
 /** Shows a value, and changes it after a confirmation. */
 export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
-  const stored = fromBase64(pair?.value ?? '');
+  const [stored] = useState(() => fromBase64(pair?.value ?? ''));
   const [newKey, setNewKey] = useState('');
-  const [format, setFormat] = useState<ByteFormat>(formatOf(stored));
+  const [format, setFormat] = useState<ByteFormat>(() => formatOf(stored));
   const [typed, setTyped] = useState(() => write(stored, format));
+  // The exact bytes behind the text, until that is edited: viewing a value in another format must not change it.
+  const [exact, setExact] = useState<Uint8Array | undefined>(stored);
+  const current = (): Uint8Array => exact ?? read(typed, format);
   const [failure, setFailure] = useState('');
   const [question, setQuestion] = useState<'put' | 'delete' | undefined>(undefined);
   const name = pair === undefined ? newKey : labelOf(fromBase64(pair.key));
@@ -39,11 +46,16 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
       setFailure((error as Error).message);
     }
   };
+  const showAs = (next: ByteFormat): void => {
+    setTyped(write(current(), next));
+    setExact(current());
+    setFormat(next);
+  };
   const change = async (): Promise<void> => {
     try {
       const key = pair?.key ?? toBase64(read(newKey, 'text'));
       const before = pair?.value ?? null;
-      const value = question === 'put' ? { value: toBase64(read(typed, format)) } : {};
+      const value = question === 'put' ? { value: toBase64(current()) } : {};
       await post(`/api/data/${question}`, { key, before, ...value });
       onDone(question === 'put' ? 'written' : 'deleted');
     } catch (error) {
@@ -51,8 +63,14 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
       setFailure((error as Error).message);
     }
   };
+  const card = useCardFocus();
   return (
-    <section class="card editor" aria-label={pair === undefined ? 'New key' : `Value of ${name}`}>
+    <section
+      ref={card}
+      tabIndex={-1}
+      class="card editor"
+      aria-label={pair === undefined ? 'New key' : `Value of ${name}`}
+    >
       <header>
         <h2>{pair === undefined ? 'New key' : name}</h2>
         <button type="button" onClick={() => onDone('left')}>
@@ -66,25 +84,11 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
         </label>
       )}
       <div class="controls">
-        <fieldset class="switch">
-          <legend class="hidden-text">Format of the value</legend>
-          {formats.map(([each, title]) => (
-            <label key={each}>
-              <input
-                type="radio"
-                name="format"
-                checked={format === each}
-                onChange={() =>
-                  attempt(() => {
-                    setTyped(write(read(typed, format), each));
-                    setFormat(each);
-                  })
-                }
-              />
-              {title}
-            </label>
-          ))}
-        </fieldset>
+        <FormatSwitch
+          format={format}
+          isBinary={exact !== undefined && textOf(exact) === undefined}
+          onChange={(next) => attempt(() => showAs(next))}
+        />
         <span class="soft">{bytes(stored.length)}</span>
       </div>
       <textarea
@@ -93,7 +97,10 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
         rows={Math.min(20, Math.max(4, typed.split('\n').length))}
         readOnly={!isEditable}
         value={typed}
-        onInput={(event) => setTyped(event.currentTarget.value)}
+        onInput={(event) => {
+          setTyped(event.currentTarget.value);
+          setExact(undefined);
+        }}
       />
       <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
         {failure}
@@ -104,7 +111,7 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
             type="button"
             onClick={() =>
               attempt(() => {
-                read(typed, format);
+                current();
                 setQuestion('put');
               })
             }
@@ -128,9 +135,38 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
           <p>
             <strong>{name || '(empty key)'}</strong>
           </p>
+          {question === 'put' && stored.includes(carriageReturn) && !current().includes(carriageReturn) && (
+            <p>The carriage returns of the old value will be gone. To keep them, edit the value as hex.</p>
+          )}
           <p>Applications see the change at once, and there is no way back.</p>
         </Question>
       )}
     </section>
+  );
+}
+
+interface FormatSwitchProps {
+  readonly format: ByteFormat;
+  readonly isBinary: boolean;
+  readonly onChange: (format: ByteFormat) => void;
+}
+
+function FormatSwitch({ format, isBinary, onChange }: FormatSwitchProps) {
+  return (
+    <fieldset class="switch">
+      <legend class="hidden-text">Format of the value</legend>
+      {formats.map(([each, title]) => (
+        <label key={each}>
+          <input
+            type="radio"
+            name="format"
+            checked={format === each}
+            disabled={isBinary && each !== 'hex'}
+            onChange={() => onChange(each)}
+          />
+          {title}
+        </label>
+      ))}
+    </fieldset>
   );
 }

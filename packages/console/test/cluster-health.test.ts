@@ -48,7 +48,7 @@ test('a silent store is named, with the regions that go on without it', () => {
 test('regions without a majority come before everything else', () => {
   const stores = [storeGlance(1), storeGlance(2, { state: 'silent' }), storeGlance(3, { state: 'silent' })];
   const { headline, findings } = judge(stores, [regionOn(1, 2, 3), regionOn(1, 2, 3)], { schedulerRefusal: 'refused' });
-  expect(headline).toBe('2 regions cannot be read or written, and 3 things more');
+  expect(headline).toBe('2 regions cannot be read or written, and 3 more problems');
   expect(findings[0]?.severity).toBe('trouble');
 });
 

@@ -1,5 +1,6 @@
 import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
+import { mergeRegions, rowsWithLosses } from '../pages/region-table.ts';
 import { RegionMatrixMaker, regionNews } from '../src/region/region-matrix.ts';
 import { regionRow } from '../src/region/region-row.ts';
 
@@ -24,10 +25,10 @@ test('says what each replica is', () => {
 
 test('tells what has changed, and nothing when nothing has', async () => {
   const maker = new RegionMatrixMaker(async () => {});
-  let seen = await maker.make({ regions: [info(1, [1, 2]), info(2, [1, 2])], storeIds: [1, 2] });
+  let seen = await maker.make({ regions: [info(1, [1, 2]), info(2, [1, 2])], storeIds: [1, 2], silentStoreIds: [] });
   expect(regionNews(seen, undefined)).toMatchObject({ order: [1, 2], stores: [1, 2], rows: [{ id: 1 }, { id: 2 }] });
   const next = async (storeIds: readonly number[], ...regions: flotillapb.RegionInfo[]) => {
-    const matrix = await maker.make({ regions, storeIds });
+    const matrix = await maker.make({ regions, storeIds, silentStoreIds: [] });
     const news = regionNews(matrix, seen);
     seen = matrix;
     return news;
@@ -37,4 +38,18 @@ test('tells what has changed, and nothing when nothing has', async () => {
   expect(await next([1, 2], info(1, [1, 2]), grown)).toEqual({ rows: [expect.objectContaining({ id: 2, bytes: 9 })] });
   const split = await next([1, 2, 4], info(1, [1, 2]), info(3, [1, 4]), grown);
   expect([split?.rows.map(({ id }) => id), split?.order, split?.stores]).toEqual([[3], [1, 3, 2], [1, 2, 4]]);
+});
+
+test('shows the replicas of a store as missing for as long as the store is silent', async () => {
+  const maker = new RegionMatrixMaker(async () => {});
+  const cluster = { regions: [info(1, [1, 2]), info(2, [1])], storeIds: [1, 2] };
+  const lost = await maker.make({ ...cluster, silentStoreIds: [2] });
+  const table = mergeRegions(regionNews(lost, undefined)!, undefined);
+  expect(rowsWithLosses(table).map(({ replicas }) => replicas)).toEqual([
+    { 1: 'leader', 2: 'missing' },
+    { 1: 'leader' },
+  ]);
+  const news = regionNews(await maker.make({ ...cluster, silentStoreIds: [] }), lost);
+  expect(news).toEqual({ silentStores: [], rows: [] });
+  expect(rowsWithLosses(mergeRegions(news!, table))[0]?.replicas).toEqual({ 1: 'leader', 2: 'voter' });
 });

@@ -15,13 +15,14 @@ if (browserPath === undefined) process.stderr.write('skipped: the console needs 
 
 describe.skipIf(browserPath === undefined)('the console in a real browser', () => {
   let cluster: Awaited<ReturnType<typeof startSampleCluster>>;
+  let sample: Awaited<ReturnType<typeof connectSample>>;
   let browser: Awaited<ReturnType<typeof openBrowser>>;
   const ends: (() => Promise<void>)[] = [];
 
   beforeAll(async () => {
     cluster = await startSampleCluster();
     ends.push(cluster.stop);
-    const sample = await connectSample(cluster);
+    sample = await connectSample(cluster);
     const coordination = await startSampleCoordination(sample);
     ends.push(sample.close, startSampleTraffic(sample.client, 50), coordination.stop);
     browser = await openBrowser();
@@ -73,6 +74,15 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       expect(await page.getByRole('rowheader').count()).toBe(3);
       const id = await thirdStoreId();
       await withoutThirdNode(async () => {
+        for (const [path, text] of [
+          ['regions', 'Regions on stores'],
+          ['why', 'balance-region'],
+          ['coordination', 'mailer-7'],
+        ]) {
+          await page.goto(`${cluster.urls[0]}/#/${path}`);
+          await page.getByText(text).first().waitFor();
+        }
+        await page.getByRole('link', { name: 'At a glance' }).click();
         await page
           .getByText(new RegExp(`^Store ${id} at .* does not answer`))
           .first()
@@ -97,6 +107,13 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('searchbox', { name: 'Search' }).fill('coordination');
       await page.getByRole('status').getByText('1 region').waitFor();
       expect(await page.getByRole('rowheader', { name: /coordination/ }).count()).toBe(1);
+      await page.getByRole('searchbox', { name: 'Search' }).fill('zebra');
+      await page
+        .getByRole('rowheader', { name: /from |all keys/ })
+        .getByRole('link')
+        .click();
+      await page.getByRole('button', { name: 'Skip to the content' }).press('Enter');
+      await page.locator('main:focus').getByRole('heading', { name: 'Regions', exact: true }).waitFor();
     },
     limitMs,
   );
@@ -154,6 +171,50 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
           .first()
           .waitFor();
       });
+    },
+    limitMs,
+  );
+
+  test(
+    'opens a value in view, and does not change it by showing it in other formats',
+    async () => {
+      const value = Buffer.from('{"2":1.0,\r\n"1":2}');
+      await sample.client.put(Buffer.from('!exact'), value);
+      const page = await open('data');
+      await page.getByRole('link', { name: '!exact' }).click();
+      await page.locator('.editor:focus').waitFor();
+      await page.getByRole('radio', { name: 'Text' }).check();
+      await page.getByRole('radio', { name: 'Hex' }).check();
+      expect(await page.getByRole('textbox', { name: 'Value' }).inputValue()).toBe(value.toString('hex'));
+      await page.getByRole('button', { name: 'Close' }).click();
+      await page.locator('a:focus', { hasText: '!exact' }).waitFor();
+    },
+    limitMs,
+  );
+
+  test(
+    'says that its node hangs, or why it refuses, and disconnects while it is hidden',
+    async () => {
+      const page = await browser.newPage();
+      page.setDefaultTimeout(limitMs);
+      onTestFinished(() => page.close());
+      const setHidden = (value: boolean) =>
+        page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${value}, configurable: true });
+        document.dispatchEvent(new Event('visibilitychange'))`);
+      await page.clock.install();
+      await page.route(/api\/live/, () => {});
+      await Promise.all([page.waitForRequest(/api\/live/), page.goto(cluster.urls[0])]);
+      await page.clock.fastForward(11_000);
+      await page.getByText('This node does not answer').waitFor();
+      await Promise.all([page.waitForEvent('requestfailed'), setHidden(true)]);
+      await page.route(/api\/live/, (route: { fulfill(answer: object): Promise<void> }) =>
+        route.fulfill({ status: 403, json: { error: 'no role allows it' } }),
+      );
+      await setHidden(false);
+      await page.getByText('No role allows it.').waitFor();
+      await page.unroute(/api\/live/);
+      await page.getByRole('heading', { name: 'Stores' }).waitFor();
+      await page.getByText('No role allows it.').waitFor({ state: 'hidden' });
     },
     limitMs,
   );

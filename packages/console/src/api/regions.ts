@@ -28,6 +28,8 @@ export interface Regions {
   readonly order?: readonly number[];
   /** The ids of the stores that have replicas; left out of an event when they are unchanged. */
   readonly stores?: readonly number[];
+  /** The ids of the stores whose heartbeats the scheduler misses; left out of an event when they are unchanged. */
+  readonly silentStores?: readonly number[];
   readonly rows: readonly RegionRow[];
 }
 

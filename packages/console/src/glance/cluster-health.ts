@@ -34,7 +34,7 @@ export function judgeHealth(condition: ClusterCondition): Health {
 function headlineOf(wrong: readonly Finding[]): string {
   const [first] = wrong;
   const others = wrong.length - 1;
-  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'thing')} more`}`;
+  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'more problem')}`}`;
 }
 
 function regionFindings({ tally }: ClusterCondition): Finding[] {
@@ -104,7 +104,7 @@ function replicaFindings({ tally, wantedReplicas, stores }: ClusterCondition): F
       severity: 'note',
       what:
         present === 1
-          ? 'There is one store, so that everything exists once'
+          ? 'There is only one store, so the data have no second copy'
           : `Regions are to have ${wantedReplicas} replicas, and there are ${present} stores`,
       todo: `Add ${counted(wantedReplicas - present, 'store')}, and the loss of one costs nothing:`,
       command: 'npx flotilla-node --scheduler HOST:PORT',

@@ -14,7 +14,7 @@ export interface Topic {
   readonly tell?: ((value: unknown, before: unknown) => unknown) | undefined;
 }
 
-/** Receives events. A viewer returns `false` when it cannot take more now, and gets the newest value later. */
+/** Receives events. A viewer that `isBusy` is skipped, and gets the newest value later. */
 export interface Viewer {
   send(topic: string, json: string): void;
   readonly isBusy: boolean;

@@ -1,14 +1,12 @@
 import type { ServerResponse } from 'node:http';
 import type { Runtime } from '@flotilla/runtime';
+import { aliveIntervalMs } from '../api/live.ts';
 import type { LiveFeed } from './live-feed.ts';
 import { pageHeaders } from './page-files.ts';
 
-/** The interval of keep-alive comments: proxies may cut a connection that is silent for longer. */
-const signOfLifeMs = 15_000;
-
 /**
- * Sends a page what it shows, as server-sent events: the event is the topic, its data are the JSON. `failure` tells why a
- * topic cannot be read now, or with an empty message that it can be again. A page that reads slowly gets the newest, and not all that was between.
+ * Streams topics as server-sent events: the event's name is the topic, its data are the JSON. `failure` tells why a topic cannot be read
+ * now, or with an empty message that it can be read again. A slow reader skips values and gets the newest.
  */
 export function streamLive(feeds: readonly LiveFeed[], response: ServerResponse, { timers }: Runtime): void {
   response.writeHead(200, {
@@ -26,8 +24,8 @@ export function streamLive(feeds: readonly LiveFeed[], response: ServerResponse,
     },
   };
   const leaveAll = feeds.map((feed) => feed.watch(viewer));
-  const signs = timers.every(signOfLifeMs, () => {
-    if (!response.writableNeedDrain) response.write(': still here\n\n');
+  const signs = timers.every(aliveIntervalMs, () => {
+    if (!response.writableNeedDrain) response.write('event: alive\ndata: {}\n\n');
   });
   response.once('close', () => {
     signs.cancel();

@@ -9,6 +9,7 @@ export interface RegionMatrix {
   readonly version: number;
   readonly rows: readonly RegionRow[];
   readonly stores: readonly number[];
+  readonly silentStores: readonly number[];
   /** The rows that have changed since the previous matrix. */
   readonly changed: readonly RegionRow[];
 }
@@ -32,7 +33,11 @@ export class RegionMatrixMaker {
     this.#letOthers = letOthers;
   }
 
-  async make({ regions, storeIds }: Pick<RegionSnapshot, 'regions' | 'storeIds'>): Promise<RegionMatrix> {
+  async make({
+    regions,
+    storeIds,
+    silentStoreIds,
+  }: Omit<RegionSnapshot, 'atMs' | 'maxReplicas'>): Promise<RegionMatrix> {
     const latest = new Map<number, KnownRow>();
     const changed: RegionRow[] = [];
     let made = 0;
@@ -53,18 +58,19 @@ export class RegionMatrixMaker {
     this.#known = latest;
     this.#version += 1;
     const rows = Array.from(latest.values(), ({ row }) => row);
-    return { version: this.#version, rows, stores: storeIds, changed };
+    return { version: this.#version, rows, stores: storeIds, silentStores: silentStoreIds, changed };
   }
 }
 
 /** The event for a viewer who has the matrix `before`: the changed rows, all rows for a new viewer, or `undefined` without changes. */
 export function regionNews(matrix: RegionMatrix, before: RegionMatrix | undefined): Regions | undefined {
-  const { version, rows, stores } = matrix;
+  const { version, rows, stores, silentStores } = matrix;
   if (version === before?.version) return undefined;
   const isInOrder = rows.length === before?.rows.length && rows.every(({ id }, place) => id === before.rows[place]?.id);
   const news = {
     ...(isInOrder ? {} : { order: rows.map(({ id }) => id) }),
     ...(isSame(stores, before?.stores) ? {} : { stores }),
+    ...(isSame(silentStores, before?.silentStores) ? {} : { silentStores }),
   };
   const changed =
     before === undefined ? rows : version === before.version + 1 ? matrix.changed : othersThan(before, rows);
