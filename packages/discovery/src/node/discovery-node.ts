@@ -260,6 +260,7 @@ export class DiscoveryNode {
     if (this.#haveNodesChanged && this.#isSynced && !this.#isLeaving) {
       this.#haveNodesChanged = false;
       this.#peers.follow();
+      this.#startup.hurry(this.#peers.status().map(({ address }) => address));
     }
     this.#polls.tell();
     this.#peers.flush();

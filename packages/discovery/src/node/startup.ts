@@ -29,6 +29,8 @@ export interface StartupOptions {
 export class Startup {
   readonly #options: StartupOptions;
   readonly #stop = new AbortController();
+  /** Ends the pause of each source that has not answered yet, and has not been hurried. */
+  readonly #pauses = new Map<SyncSource, AbortController>();
 
   constructor(options: StartupOptions) {
     this.#options = options;
@@ -43,8 +45,16 @@ export class Startup {
     }
   }
 
+  /** Asks silent sources that have registered here at once, instead of after a pause of up to half a minute; once for each source. */
+  hurry(listed: readonly string[]): void {
+    for (const [{ addresses }, pause] of this.#pauses) {
+      if (addresses.some((address) => listed.includes(address))) pause.abort();
+    }
+  }
+
   stop(): void {
     this.#stop.abort();
+    for (const pause of this.#pauses.values()) pause.abort();
   }
 
   /** The address that answered, if any did. */
@@ -70,14 +80,14 @@ export class Startup {
   async #copyLater(source: SyncSource): Promise<void> {
     const { runtime, durations, onLateCopy } = this.#options;
     let pauseMs = durations.retryMs;
+    this.#pauses.set(source, new AbortController());
     while (!this.#stop.signal.aborted) {
-      try {
-        await runtime.timers.sleep(pauseMs, this.#stop.signal);
-      } catch {
-        return;
-      }
+      const { signal } = this.#pauses.get(source) ?? this.#stop;
+      await runtime.timers.sleep(pauseMs, signal).catch(() => this.#pauses.delete(source));
+      if (this.#stop.signal.aborted) return;
       const address = await this.#copy(source);
       if (address !== undefined) {
+        this.#pauses.delete(source);
         onLateCopy(address, source);
         return;
       }
