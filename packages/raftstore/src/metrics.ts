@@ -126,8 +126,9 @@ export class StoreMetrics {
   readonly logWrite = new LatencyHistogram();
   readonly #applyWrite = new LatencyHistogram();
 
-  proposalApplied(ms: number): void {
-    this.#proposeToApply.record(ms);
+  /** Counts each operation of an entry, since the writes of many clients may share one. */
+  proposalApplied(ms: number, operations = 1): void {
+    this.#proposeToApply.record(ms, operations);
   }
 
   readDone(ms: number): void {

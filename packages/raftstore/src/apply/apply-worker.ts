@@ -373,7 +373,9 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     const nowMs = clock.monotonicMs();
     for (const committedAtMs of this.#committedAtMs) metrics.apply.record(nowMs - committedAtMs);
     this.#committedAtMs.length = 0;
-    for (const [{ proposedAtMs }] of answers) metrics.proposalApplied(nowMs - proposedAtMs);
+    for (const [{ proposedAtMs, request }] of answers) {
+      metrics.proposalApplied(nowMs - proposedAtMs, Math.max(1, request.requests.length));
+    }
   }
 
   /** Resolves when the batch is written, or else after a turn of the loop, in which a write that is refused at once has failed. */

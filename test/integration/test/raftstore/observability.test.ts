@@ -64,6 +64,15 @@ describe('what a store tells its owner of', () => {
 });
 
 describe('what a store measures', () => {
+  it('counts each of the writes that share an entry of the log', async () => {
+    await using cluster = await TestCluster.start(1, { syncMs: { min: 10, max: 10 } });
+    const store = (await cluster.awaitLeader()).store!;
+    const before = store.metrics();
+    await Promise.all(Array.from({ length: 10 }, (_, number) => cluster.put(`k${number}`, 'v')));
+    expect(store.metrics().proposals - before.proposals).toBeLessThan(10);
+    expect(store.metrics().proposeToApply.count - before.proposeToApply.count).toBe(10);
+  });
+
   it('measures every stage of a write, and elections', async () => {
     const cluster = await TestCluster.start(3, { syncMs: { min: 10, max: 10 } });
     const before = cluster.nodes.map(({ store }) => store!.metrics());
