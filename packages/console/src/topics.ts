@@ -49,7 +49,7 @@ function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topi
   return {
     intervalMs: () => 2_000,
     read: async () => {
-      const known = await regions.read();
+      const known = await regions.read('rows');
       if (latest?.atMs === known.atMs) return latest.matrix;
       const matrix = await maker.make(known);
       latest = { atMs: known.atMs, matrix };
@@ -60,7 +60,7 @@ function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topi
 }
 
 /** Each read of the heat map asks every store, so the interval grows with their number. */
-const heatIntervalPerStoreMs = 200;
+const heatIntervalPerStoreMs = 600;
 
 /** The whole heat map at first, then its newest minutes. */
 function heatTopic(access: ClusterAccess, regions: RegionWatch, nowMs: () => number): Topic {
@@ -70,7 +70,7 @@ function heatTopic(access: ClusterAccess, regions: RegionWatch, nowMs: () => num
   return {
     intervalMs: () => Math.max(10_000, storeCount * heatIntervalPerStoreMs),
     read: async (signal) => {
-      const { regions: known, storeIds } = await regions.read();
+      const { regions: known, storeIds } = await regions.read('sums');
       storeCount = storeIds.length;
       await memory.refresh(storeIds, nowMs(), signal);
       return map.draw(known, nowMs());

@@ -86,6 +86,6 @@ test('tells a page the minutes that have changed, from which it makes the same m
     seen = next;
   }
   expect(heatNews(seen, seen)).toBeUndefined();
-  // After a minute the busy regions get their rows anew.
-  expect(heatNews(map.draw(many, 30 * minuteMs), seen)).toHaveProperty('rows');
+  // After five minutes the busy regions get their rows anew.
+  expect(heatNews(map.draw(many, 34 * minuteMs), seen)).toHaveProperty('rows');
 });

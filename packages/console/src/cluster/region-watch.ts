@@ -18,8 +18,13 @@ export interface RegionSnapshot {
 /** The scheduler's verdicts on a store that has sent no heartbeat for too long. */
 const missed: ReadonlySet<string> = new Set(['disconnected', 'unhealthy', 'down']);
 const leastIntervalMs = 2_000;
-/** Reading one region costs some microseconds here and at the scheduler: ten thousand are read every fifteen seconds. */
-const intervalPerRegionMs = 1.5;
+/**
+ * How old a snapshot may be for each of its regions, since reading one costs some microseconds here and at the scheduler. Ten thousand are
+ * read every 30 s for their rows, and once a minute for sums, which change slowly.
+ */
+const intervalPerRegionMs = { rows: 3, sums: 6 } as const;
+
+type RegionUse = keyof typeof intervalPerRegionMs;
 
 /** Reads the regions of the cluster once for all viewers. The interval between reads grows with the number of regions. */
 export class RegionWatch {
@@ -35,9 +40,9 @@ export class RegionWatch {
   }
 
   /** Returns the regions, read again if the last snapshot is too old. @throws {SchedulerError} when the scheduler does not answer. */
-  async read(): Promise<RegionSnapshot> {
+  async read(use: RegionUse): Promise<RegionSnapshot> {
     const known = this.#snapshot;
-    if (known !== undefined && this.#nowMs() - known.atMs < intervalOf(known)) return known;
+    if (known !== undefined && this.#nowMs() - known.atMs < intervalOf(known, use)) return known;
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined;
     });
@@ -64,6 +69,6 @@ export class RegionWatch {
   }
 }
 
-function intervalOf({ regions }: RegionSnapshot): number {
-  return Math.max(leastIntervalMs - 100, regions.length * intervalPerRegionMs);
+function intervalOf({ regions }: RegionSnapshot, use: RegionUse): number {
+  return Math.max(leastIntervalMs - 100, regions.length * intervalPerRegionMs[use]);
 }

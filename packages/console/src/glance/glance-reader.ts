@@ -9,7 +9,7 @@ import { RegionSums } from './region-sums.ts';
 import { perSecond, TrafficSeries } from './traffic-series.ts';
 
 const leastIntervalMs = 2_000;
-const intervalPerStoreMs = 150;
+const intervalPerStoreMs = 200;
 
 /** Combines the reports of scheduler and stores for the page "At a glance". */
 export class GlanceReader {
@@ -85,7 +85,7 @@ export class GlanceReader {
   async #askScheduler(): Promise<string | undefined> {
     try {
       const operators = await this.#access.operators();
-      const [stores, regions] = await Promise.all([operators.listStores(), this.#regions.read()]);
+      const [stores, regions] = await Promise.all([operators.listStores(), this.#regions.read('sums')]);
       this.#stores = stores;
       this.#lastRegions = regions;
       return undefined;

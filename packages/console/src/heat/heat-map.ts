@@ -19,8 +19,8 @@ export interface HeatSource {
 const minuteMs = 60_000;
 /** The least number of minutes that a map shows, even for a cluster that is younger. */
 const leastMinutes = 10;
-/** The interval between layouts grows with the number of regions: ten thousand are laid out once a minute. */
-const layoutIntervalPerRegionMs = 6;
+/** The interval between layouts grows with the number of regions: ten thousand are laid out every five minutes. */
+const layoutIntervalPerRegionMs = 30;
 
 interface DrawnColumn {
   readonly column: HeatColumn;

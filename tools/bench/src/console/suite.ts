@@ -60,6 +60,8 @@ export async function measureConsole(
     children.push(node);
     const url = `http://127.0.0.1:${port}`;
     await ready(`${url}/readyz`);
+    // The compilation and garbage collection that follow a start are not part of an idle node's cost.
+    await pause(sizes.seconds / 2);
     const measured = { node, scheduler, url, seconds: sizes.seconds };
     print(`${sizes.regions.toLocaleString('en')} regions on ${sizes.stores} stores; CPU of one core`);
     print(`${'nobody looks'.padEnd(14)}${await costOf(measured, [])}`);
