@@ -60,7 +60,7 @@ export class NodeConsole {
       schedulerClient: link.client,
       schedulerAddress: link.address,
       connectOperators: (signal) => {
-        const config = { connectTimeoutMs: 1_000, requestTimeoutMs: 2_000, maxAttempts: 2 };
+        const config = { connectTimeoutMs: 1_000, requestTimeoutMs: 2_000, electionTimeoutMs: 3_000, maxAttempts: 2 };
         return OperatorClient.connect({ endpoints: [link.address], runtime, signal, config });
       },
       localStore: createLocalStore(store, defaultServerConfig, transactions),

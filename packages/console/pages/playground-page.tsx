@@ -25,9 +25,10 @@ export function PlaygroundPage() {
   const { playground, glance, regions } = live.values;
   const order = (node: string, action: PlaygroundAction): void => {
     const sent = post('/api/playground', { node, action });
-    const other = playground?.nodes.find(({ name, state }) => name !== node && hasConsole(state));
-    if (other !== undefined && node === playground?.here && (action === 'kill' || action === 'pause')) {
-      // This node may stop before it answers, and only the console of another node can bring it back.
+    const others = playground?.nodes.filter(({ name, state }) => name !== node && hasConsole(state)) ?? [];
+    const other = others.find(({ state }) => state === 'running') ?? others[0];
+    if (other !== undefined && node === playground?.here && ['kill', 'pause', 'cutOff'].includes(action)) {
+      // The loss of this node is watched, and undone, from the console of another. This one may stop before it answers.
       const waited = new Promise((resolve) => setTimeout(resolve, lastAnswerMs));
       void Promise.race([Promise.allSettled([sent]), waited]).then(() => location.assign(`${other.url}#/playground`));
       return;
@@ -51,6 +52,7 @@ export function PlaygroundPage() {
           <NodeCard
             key={node.name}
             node={node}
+            storeId={glance?.stores.find(({ address }) => address === node.address)?.id}
             isHere={node.name === playground.here}
             isLast={!playground.nodes.some((each) => each !== node && hasConsole(each.state))}
             onOrder={(action) => order(node.name, action)}
@@ -89,18 +91,20 @@ const actions: Readonly<Record<PlaygroundNode['state'], readonly (readonly [Play
 
 interface NodeCardProps {
   readonly node: PlaygroundNode;
+  readonly storeId: number | undefined;
   readonly isHere: boolean;
   /** Whether no other node has a console from which this one could be brought back. */
   readonly isLast: boolean;
   readonly onOrder: (action: PlaygroundAction) => void;
 }
 
-function NodeCard({ node: { name, state, address, url }, isHere, isLast, onOrder }: NodeCardProps) {
+function NodeCard({ node: { name, state, address, url }, storeId, isHere, isLast, onOrder }: NodeCardProps) {
   const light = state === 'running' ? 'up' : state === 'killed' ? 'gone' : 'silent';
   return (
     <section class={`card ${light}`} aria-label={name}>
       <h3>
-        <span class="light" aria-hidden="true" /> {name} <span class="state">{state}</span>
+        <span class="light" aria-hidden="true" /> {name}
+        {storeId !== undefined && ` (store ${storeId})`} <span class="state">{state}</span>
       </h3>
       <p class="soft">
         {address}

@@ -93,14 +93,14 @@ async function identify(options: BootstrapOptions): Promise<raft_serverpb.StoreI
   return ident;
 }
 
-/** Nothing but the format record may be there. */
+/** Nothing but the database mark may be there. */
 async function refuseUnlessEmpty(engine: Engine, name: string): Promise<void> {
   const found = await engine.scan({ start: firstKeyAfterFormat, limit: 1 });
   if (found.length === 0) return;
   throw new RaftStoreError('notEmpty', `the ${name} database holds data but no store identity`);
 }
 
-/** `01 00 00`: behind the format record `01 00`. */
+/** `01 00 00`: behind the database mark `01 00`. */
 const firstKeyAfterFormat = Uint8Array.of(0x01, 0x00, 0x00);
 
 async function writeFirstData(engine: Engine, data: FirstData): Promise<void> {

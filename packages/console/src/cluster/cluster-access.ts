@@ -61,7 +61,8 @@ export class ClusterAccess {
   /** The channels to individual stores. */
   get channels(): StoreChannels {
     const { schedulerClient, localStore } = this.cluster;
-    const config = defaultRawClientConfig;
+    // A page has to say soon that a store is gone, also while no scheduler tells where the store is.
+    const config = { ...defaultRawClientConfig, connectTimeoutMs: 1_500 };
     this.#channels ??= createStoreChannels({ schedulerClient, localStore, runtime: this.#runtime, config });
     return this.#channels;
   }

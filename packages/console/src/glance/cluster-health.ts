@@ -54,7 +54,7 @@ function schedulerFindings({ schedulerRefusal, schedulerAddress }: ClusterCondit
     {
       severity: 'warning',
       what: `The scheduler at ${schedulerAddress} does not answer`,
-      todo: 'Start it again, or look into its log. Reads and writes go on meanwhile; no region is split or moved, and transactions wait for timestamps.',
+      todo: 'Start it again, or a majority of the nodes that run it. Meanwhile regions with a majority take reads and writes; no region is split or moved, and transactions wait for timestamps.',
     },
   ];
 }
