@@ -1,9 +1,10 @@
 // Bytes of users as text: what is no text is shown, and taken, as hexadecimal digits.
 
-/** How somebody reads and writes bytes. */
+/** A format in which bytes are displayed and edited. */
 export type ByteFormat = 'text' | 'json' | 'hex';
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const deepestIndent = 20;
 const encoder = new TextEncoder();
 
 /** The bytes of a base64 text. */
@@ -20,7 +21,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Bytes as the text that they are; `undefined` when they are none, or have characters that cannot be seen. */
+/** Decodes bytes as text; `undefined` when they are not valid UTF-8 or contain unprintable characters. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = decoder.decode(bytes);
@@ -35,9 +36,15 @@ export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** Bytes for a list: text where they are, else digits after `0x`. */
+/** Formats bytes for a list: as text if they are printable, else as hexadecimal digits after `0x`. */
 export function labelOf(bytes: Uint8Array): string {
   return textOf(bytes) ?? `0x${hexOf(bytes)}`;
+}
+
+/** Formats the beginning of a longer value, which may end in the middle of a character. */
+export function labelOfBeginning(bytes: Uint8Array): string {
+  const texts = [0, 1, 2, 3].map((cut) => textOf(bytes.subarray(0, bytes.length - cut)));
+  return `${texts.find((text) => text !== undefined) ?? labelOf(bytes)}…`;
 }
 
 /** The format in which bytes are best read. */
@@ -47,16 +54,30 @@ export function formatOf(bytes: Uint8Array): ByteFormat {
   return /^\s*[{[]/.test(text) && isJson(text) ? 'json' : 'text';
 }
 
-/** Bytes in a format; JSON with its fields on lines of their own. */
+/** Formats bytes for editing; JSON gets a line for each field. @throws {Error} when the bytes have no form as text. */
 export function write(bytes: Uint8Array, format: ByteFormat): string {
   if (format === 'hex') return hexOf(bytes);
-  const text = textOf(bytes) ?? '';
-  // Numbers that JavaScript would round stay as they are written.
-  const isExact = format === 'json' && isJson(text) && !/\d{16}|\d[eE]/.test(text);
-  return isExact ? JSON.stringify(JSON.parse(text), undefined, 2) : text;
+  const text = textOf(bytes);
+  if (text === undefined) throw new Error('This value is not printable text, so it can only be shown as hex.');
+  return format === 'json' && isJson(text) ? indent(text) : text;
 }
 
-/** The bytes of what somebody has typed. @throws {Error} that says what is wrong with it. */
+/** Changes only the white space of valid JSON. Parsing and printing it would round numbers and reorder fields. */
+function indent(json: string): string {
+  let depth = 0;
+  const newLine = (step: number): string => {
+    depth += step;
+    return `\n${'  '.repeat(Math.min(depth, deepestIndent))}`;
+  };
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') return token + newLine(1);
+    if (token === '}' || token === ']') return newLine(-1) + token;
+    if (token === ',') return token + newLine(0);
+    return token === ':' ? ': ' : token.trim();
+  });
+}
+
+/** Parses typed input into bytes. @throws {Error} with a message that says what is wrong with the input. */
 export function read(typed: string, format: ByteFormat): Uint8Array {
   if (format === 'hex') {
     const digits = typed.replace(/\s|^0x/g, '');

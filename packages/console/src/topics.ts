@@ -10,18 +10,18 @@ import type { Topic } from './http/live-feed.ts';
 import { readRegionDetail } from './region/region-detail.ts';
 import { type RegionMatrix, RegionMatrixMaker, regionNews } from './region/region-matrix.ts';
 
-/** Finds what pages show by its name: `glance`, `region:12`. */
+/** Finds a topic by its name: `glance`, `region:12`. */
 export type FindTopic = (name: string) => Topic | undefined;
 
-/** What topics need beside the cluster. */
+/** The dependencies of topics beside the cluster. */
 export interface TopicOptions {
   readonly nowMs: () => number;
-  /** Resolves once what waits has had its turn. */
+  /** Yields to the event loop. */
   readonly letOthers: () => Promise<void>;
   readonly playground: () => Playground;
 }
 
-/** Everything that can be looked at in a cluster. */
+/** Creates all topics of a cluster. */
 export function createTopics(access: ClusterAccess, { nowMs, letOthers, playground }: TopicOptions): FindTopic {
   const regions = new RegionWatch(access, nowMs);
   const glance = new GlanceReader(access, regions, nowMs);
@@ -49,7 +49,7 @@ function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topi
   return {
     intervalMs: () => 2_000,
     read: async () => {
-      const known = await regions.read();
+      const known = await regions.read('rows');
       if (latest?.atMs === known.atMs) return latest.matrix;
       const matrix = await maker.make(known);
       latest = { atMs: known.atMs, matrix };
@@ -59,8 +59,8 @@ function matrixTopic(regions: RegionWatch, letOthers: () => Promise<void>): Topi
   };
 }
 
-/** Each store is asked for its part of the heat map, and the more there are, the more seldom. */
-const heatIntervalPerStoreMs = 200;
+/** Each read of the heat map asks every store, so the interval grows with their number. */
+const heatIntervalPerStoreMs = 600;
 
 /** The whole heat map at first, then its newest minutes. */
 function heatTopic(access: ClusterAccess, regions: RegionWatch, nowMs: () => number): Topic {
@@ -70,7 +70,7 @@ function heatTopic(access: ClusterAccess, regions: RegionWatch, nowMs: () => num
   return {
     intervalMs: () => Math.max(10_000, storeCount * heatIntervalPerStoreMs),
     read: async (signal) => {
-      const { regions: known, storeIds } = await regions.read();
+      const { regions: known, storeIds } = await regions.read('sums');
       storeCount = storeIds.length;
       await memory.refresh(storeIds, nowMs(), signal);
       return map.draw(known, nowMs());

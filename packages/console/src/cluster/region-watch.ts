@@ -5,19 +5,28 @@ import type { ClusterAccess } from './cluster-access.ts';
 /** All regions as the scheduler knew them at a moment. */
 export interface RegionSnapshot {
   readonly atMs: number;
-  /** In key order. A region that is as it was is the same object as in the last snapshot. */
+  /** The regions in key order. An unchanged region is the same object as in the last snapshot. */
   readonly regions: readonly flotillapb.RegionInfo[];
-  /** The stores that there are, by rising id. */
+  /** The ids of all stores, ascending. */
   readonly storeIds: readonly number[];
+  /** The ids of the stores whose heartbeats the scheduler misses. */
+  readonly silentStoreIds: readonly number[];
   /** Replicas that a region is to have. */
   readonly maxReplicas: number;
 }
 
+/** The scheduler's verdicts on a store that has sent no heartbeat for too long. */
+const missed: ReadonlySet<string> = new Set(['disconnected', 'unhealthy', 'down']);
 const leastIntervalMs = 2_000;
-/** Reading one region costs some microseconds here and at the scheduler: ten thousand are read every fifteen seconds. */
-const intervalPerRegionMs = 1.5;
+/**
+ * How old a snapshot may be for each of its regions, since reading one costs some microseconds here and at the scheduler. Ten thousand are
+ * read every 30 s for their rows, and once a minute for sums, which change slowly.
+ */
+const intervalPerRegionMs = { rows: 3, sums: 6 } as const;
 
-/** The regions of the cluster, read for all who look at once, and the more seldom the more there are. */
+type RegionUse = keyof typeof intervalPerRegionMs;
+
+/** Reads the regions of the cluster once for all viewers. The interval between reads grows with the number of regions. */
 export class RegionWatch {
   readonly #access: ClusterAccess;
   readonly #nowMs: () => number;
@@ -30,10 +39,10 @@ export class RegionWatch {
     this.#nowMs = nowMs;
   }
 
-  /** The regions, as new as they need be. @throws {SchedulerError} when the scheduler does not tell. */
-  async read(): Promise<RegionSnapshot> {
+  /** Returns the regions, read again if the last snapshot is too old. @throws {SchedulerError} when the scheduler does not answer. */
+  async read(use: RegionUse): Promise<RegionSnapshot> {
     const known = this.#snapshot;
-    if (known !== undefined && this.#nowMs() - known.atMs < intervalOf(known)) return known;
+    if (known !== undefined && this.#nowMs() - known.atMs < intervalOf(known, use)) return known;
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined;
     });
@@ -53,12 +62,13 @@ export class RegionWatch {
       atMs: this.#nowMs(),
       regions,
       storeIds: present.map(({ store }) => store?.id ?? 0),
+      silentStoreIds: present.filter(({ liveness }) => missed.has(liveness)).map(({ store }) => store?.id ?? 0),
       maxReplicas,
     };
     return this.#snapshot;
   }
 }
 
-function intervalOf({ regions }: RegionSnapshot): number {
-  return Math.max(leastIntervalMs - 100, regions.length * intervalPerRegionMs);
+function intervalOf({ regions }: RegionSnapshot, use: RegionUse): number {
+  return Math.max(leastIntervalMs - 100, regions.length * intervalPerRegionMs[use]);
 }

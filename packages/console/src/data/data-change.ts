@@ -3,22 +3,22 @@ import { z } from 'zod';
 
 const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
 
-/** What a put is asked with. */
+/** The schema of a put request. */
 export const dataPut = z.object({ key: bytes, value: bytes, before: bytes.nullable() });
-/** What a deletion is asked with. */
+/** The schema of a delete request. */
 export const dataDelete = z.object({ key: bytes, before: bytes.nullable() });
 
-/** A key is not what it was when it was shown. */
+/** The value of a key has changed since it was shown. */
 export class ChangedMeanwhileError extends Error {
   override readonly name = 'ChangedMeanwhileError';
   readonly code = 'conflict';
 }
 
 /**
- * Writes a value, or deletes the key when there is none, if it is still what was shown. A write that comes between the look and the
- * change is overwritten: raw keys have no compare-and-set.
+ * Writes a value, or deletes the key when no value is given, provided the key still has the value that was shown. A write between the check
+ * and the change is overwritten: raw keys have no compare-and-set.
  *
- * @throws {ChangedMeanwhileError} when it is not; nothing is written then.
+ * @throws {ChangedMeanwhileError} when the value has changed; nothing is written then.
  */
 export async function changeData(
   client: RawClient,

@@ -2,7 +2,7 @@ import type { Finding, Health, StoreGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import type { RegionTally } from './region-tally.ts';
 
-/** What is known of a cluster when its health is judged. */
+/** The facts from which a cluster's health is judged. */
 export interface ClusterCondition {
   /** Why the scheduler did not answer; `undefined` when it did. */
   readonly schedulerRefusal: string | undefined;
@@ -34,7 +34,7 @@ export function judgeHealth(condition: ClusterCondition): Health {
 function headlineOf(wrong: readonly Finding[]): string {
   const [first] = wrong;
   const others = wrong.length - 1;
-  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'thing')} more`}`;
+  return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'more problem')}`}`;
 }
 
 function regionFindings({ tally }: ClusterCondition): Finding[] {
@@ -54,7 +54,7 @@ function schedulerFindings({ schedulerRefusal, schedulerAddress }: ClusterCondit
     {
       severity: 'warning',
       what: `The scheduler at ${schedulerAddress} does not answer`,
-      todo: 'Start it again, or look into its log. Reads and writes go on meanwhile; no region is split or moved, and transactions wait for timestamps.',
+      todo: 'Start it again, or a majority of the nodes that run it. Meanwhile regions with a majority take reads and writes; no region is split or moved, and transactions wait for timestamps.',
     },
   ];
 }
@@ -104,7 +104,7 @@ function replicaFindings({ tally, wantedReplicas, stores }: ClusterCondition): F
       severity: 'note',
       what:
         present === 1
-          ? 'There is one store, so that everything exists once'
+          ? 'There is only one store, so the data have no second copy'
           : `Regions are to have ${wantedReplicas} replicas, and there are ${present} stores`,
       todo: `Add ${counted(wantedReplicas - present, 'store')}, and the loss of one costs nothing:`,
       command: 'npx flotilla-node --scheduler HOST:PORT',

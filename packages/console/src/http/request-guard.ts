@@ -1,19 +1,19 @@
 import { isIP } from 'node:net';
 
-/** What a request says of where it comes from. */
+/** The headers that show where a request comes from. */
 export interface RequestOrigin {
   readonly method: string;
   readonly host: string | undefined;
   readonly origin: string | undefined;
-  /** What the browser says of the site that asks: `sec-fetch-site`. */
+  /** The browser's `sec-fetch-site` header. */
   readonly site: string | undefined;
   /** The header {@link guardHeader}. */
   readonly mark: string | undefined;
 }
 
 /**
- * Every request that changes something has this header. A page of another site cannot set it without asking first, and is not answered
- * then.
+ * Every request that changes something has this header. A page of another site cannot set it without a CORS preflight, which is never
+ * granted.
  */
 export const guardHeader = 'x-flotilla-console';
 
@@ -22,7 +22,7 @@ export const guardHeader = 'x-flotilla-console';
  *
  * - A name in `Host` that is not this machine's could have been pointed here by whoever owns it, and its pages would count as ours.
  *   Addresses cannot be.
- * - What changes something has to come from a page of this very address, or from a program.
+ * - A request that changes something has to come from a page of this very address, or from a program.
  */
 export function refusalOf(request: RequestOrigin, ownNames: readonly string[]): string | undefined {
   const { method, host, origin, site, mark } = request;

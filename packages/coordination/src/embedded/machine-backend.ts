@@ -41,13 +41,13 @@ export interface MachineBackendOptions {
   readonly name: string;
   readonly location: BackendLocation;
   readonly runtime: Runtime;
-  /** Of calls that give none; 5,000 ms by default. */
+  /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
   /** A watch that hears nothing for this long takes its connection for dead; 15,000 ms by default, three progress intervals. */
   readonly watchSilenceMs?: number | undefined;
 }
 
-/** The contract of backends over a coordination machine. Owns the channel. */
+/** Implements `CoordinationBackend` over a coordination machine. Owns the channel. */
 export class MachineBackend implements CoordinationBackend {
   readonly name: string;
   readonly location: BackendLocation;
@@ -94,7 +94,7 @@ export class MachineBackend implements CoordinationBackend {
   async grantLease(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrant> {
     const { ttlMs, leaseId } = request;
     if (!(ttlMs >= 1) || (leaseId !== undefined && leaseId <= 0n)) {
-      throw new BackendError('invalidArgument', 'a lease lasts 1 ms at least, and its id is above 0');
+      throw new BackendError('invalidArgument', 'a lease must last at least 1 ms, and its id must be above 0');
     }
     const { clock, random } = this.#runtime;
     for (;;) {
@@ -169,7 +169,7 @@ export class MachineBackend implements CoordinationBackend {
     await this.close();
   }
 
-  /** Above 0, of 62 bits. */
+  /** A random positive id of 62 bits. */
   #randomId(): bigint {
     const { random } = this.#runtime;
     return (BigInt(random.integer(0, 2 ** 31)) << 31n) + BigInt(random.integer(1, 2 ** 31));

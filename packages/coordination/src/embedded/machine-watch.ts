@@ -6,7 +6,7 @@ import type { MachineCaller } from './machine-caller.ts';
 import type { MachineChannel } from './machine-channel.ts';
 import { fromWireKeyValue, toWireRange } from './machine-message.ts';
 
-/** What a watch needs of its backend. */
+/** The dependencies of a {@link MachineWatch}. */
 export interface MachineWatchOptions {
   readonly channel: MachineChannel;
   readonly caller: MachineCaller;
@@ -42,7 +42,7 @@ export class MachineWatch implements Watch {
   #subscription: { readonly pieces: AsyncIterator<Uint8Array>; readonly abort: AbortController } | undefined;
   /** A piece is being waited for. */
   #isReading = false;
-  /** What came of it, until it is taken. */
+  /** The result of that read, until it is taken. */
   #step: Step | undefined;
   /** Ends the wait for a step, or for whatever else may have come up. */
   #wake: () => void = () => {};
@@ -65,7 +65,7 @@ export class MachineWatch implements Watch {
     if (signal?.aborted === true) this.#finish();
     else onceAborted(signal, this.#onAbort);
     this.#start = this.#findStart();
-    // Whoever reads hears of it.
+    // The reader gets the error.
     this.#start.catch(() => {});
   }
 
@@ -167,7 +167,7 @@ export class MachineWatch implements Watch {
     );
   }
 
-  /** Has a subscription that is silent for too long while it is read taken for lost; one timer serves many pieces. */
+  /** Treats a subscription as lost when it is silent for too long during a read; one timer serves many pieces. */
   #listen(): void {
     const { silenceMs, runtime } = this.#options;
     const now = runtime.clock.monotonicMs();
@@ -224,7 +224,7 @@ export class MachineWatch implements Watch {
       return;
     }
     for (const event of response.events) {
-      // What a replica sends twice is not yielded twice.
+      // An event that a replica sends twice is not yielded twice.
       if ((event.kv?.modRevision ?? 0n) >= (this.#position ?? 0n)) this.#partial.push(fromWireEvent(event));
     }
     if (response.fragment) return;
@@ -288,7 +288,7 @@ export class MachineWatch implements Watch {
   }
 }
 
-/** Whether a failure may be gone when it is tried again. */
+/** Whether a failure is temporary. */
 function canPass(error: unknown): boolean {
   return error instanceof BackendError && ['unavailable', 'timeout', 'outcomeUnknown'].includes(error.code);
 }

@@ -41,7 +41,7 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /**
-   * Acquires a lock for itself alone, waiting for those who came before.
+   * Acquires an exclusive lock, waiting behind earlier requests.
    *
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
    */
@@ -59,7 +59,7 @@ export class DistributedLock implements AsyncDisposable {
     return this.#acquire(key, 'shared', options);
   }
 
-  /** Acquires a lock alone, waiting for readers and writers that came before: the same as `acquire`. */
+  /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
   acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
     return this.#acquire(key, 'exclusive', options);
   }
@@ -93,8 +93,8 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   /**
-   * Acquires several locks, all or none. They are acquired in the order of their names, so that two who want the same locks never
-   * wait for each other in a circle.
+   * Acquires several locks, all or none. They are acquired in the order of their names, so that two callers that want the same locks never
+   * deadlock.
    */
   async acquireAll(keys: readonly string[], options: AcquireOptions = {}): Promise<MultiLock> {
     const sorted = [...new Set(keys)].sort();
@@ -145,11 +145,11 @@ export class DistributedLock implements AsyncDisposable {
     return owned;
   }
 
-  async #stand(key: string, kind: PlaceKind, options: AcquireOptions, isTrial: boolean): Promise<Lock | undefined> {
+  async #stand(key: string, kind: PlaceKind, options: AcquireOptions, onlyIfFree: boolean): Promise<Lock | undefined> {
     const { owner = '', ...bounds } = options;
     const name = lineName(this.#options.keyPrefix ?? '/locks', key);
     const place = { name, kind, value: Buffer.from(owner) };
-    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, isTrial };
+    const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };
     return this.#keeper.acquire(wanted, (hold) => new HeldLock(key, hold));
   }
 }

@@ -4,7 +4,7 @@ import { ClosedError } from '../coordination-error.ts';
 import { defaultTtlMs, type LineOptions } from './line-options.ts';
 import type { PlaceRequest } from './place-in-line.ts';
 import type { SessionHold, SessionHoldOptions } from './session-hold.ts';
-import { type Stand, standInLine } from './stand-in-line.ts';
+import { type LineRequest, standInLine } from './stand-in-line.ts';
 
 /** A lock, or another place in a line, that is waited for. */
 export interface Wanted extends ScopeOptions {
@@ -13,45 +13,45 @@ export interface Wanted extends ScopeOptions {
   readonly place: PlaceRequest;
   /** The default of the options unless given. */
   readonly ttlMs?: number | undefined;
-  /** Takes only what is free now. */
-  readonly isTrial?: boolean;
-  readonly enter?: Stand['enter'];
+  /** Acquires only if that needs no waiting. */
+  readonly onlyIfFree?: boolean;
+  readonly enter?: LineRequest['enter'];
 }
 
-/** Keeps what was acquired through one object: releases all of it, and ends all waiting, when that is closed. */
+/** Tracks the holds that were acquired through one object. Closing it releases all of them and ends all waits. */
 export class HoldKeeper implements AsyncDisposable {
   readonly options: LineOptions;
   readonly #what: string;
   readonly #closed = new AbortController();
   readonly #held = new Set<SessionHold>();
-  /** Places that are being taken away. */
+  /** Pending removals of abandoned places. */
   readonly #tidying = new Set<Promise<void>>();
 
-  /** @param what What is closed, for the message of the error: `the election "a"`. */
+  /** @param what The name of the owner, for the message of the error: `the election "a"`. */
   constructor(what: string, options: LineOptions) {
     this.#what = what;
     this.options = options;
   }
 
-  /** A scope for a call, which ends with this too. */
+  /** A scope for a call, which also ends when the keeper is closed. */
   scope(action: string, options: ScopeOptions): CallScope {
     return new CallScope(this.options.runtime.timers, action, options, [this.#closed.signal]);
   }
 
-  /** Stands in line and keeps what comes of it; `undefined` when a trial finds it taken. */
+  /** Waits in line and tracks the resulting hold; `undefined` when `onlyIfFree` is set and the hold is taken. */
   async acquire<Hold extends SessionHold>(
     wanted: Wanted,
     make: (options: SessionHoldOptions) => Hold,
   ): Promise<Hold | undefined> {
     const { backend, runtime, renewIntervalMs } = this.options;
-    const { what, place, enter, signal, timeoutMs, isTrial = false } = wanted;
+    const { what, place, enter, signal, timeoutMs, onlyIfFree = false } = wanted;
     const ttlMs = wanted.ttlMs ?? this.options.defaultTtlMs ?? defaultTtlMs;
     const onAbandoned = (tidying: Promise<void>): void => {
       this.#tidying.add(tidying);
       void tidying.then(() => this.#tidying.delete(tidying));
     };
     const stand = { backend, runtime, what, place, closed: this.#closed.signal, onAbandoned, enter };
-    const options = await standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, isTrial);
+    const options = await standInLine(stand, { signal, timeoutMs, ttlMs, renewIntervalMs }, onlyIfFree);
     return options === undefined ? undefined : this.keep(make(options));
   }
 

@@ -54,8 +54,8 @@ export class PlaceInLine {
   }
 
   /**
-   * Takes the last place. Asked again while the outcome is unknown: the key is the session's own, so that it is taken once.
-   * Whoever gives up closes the session, which takes the place away, also when its taking is still on its way.
+   * Takes the last place in line. The request is repeated while its outcome is unknown, which is safe because the key belongs to the
+   * session. A caller that gives up closes the session, which removes the place even if the request is still in flight.
    */
   static async take(
     backend: CoordinationBackend,
@@ -67,7 +67,7 @@ export class PlaceInLine {
     const { name, kind, value } = request;
     const key = placeKey(name, session.leaseId, kind);
     // Read before the put: whoever is there then is older.
-    const rivals: Operation = { type: 'range', ...youngest(name, kind) };
+    const rivals: Operation = { type: 'range', ...lastRivalQuery(name, kind) };
     const result = await standInLine(runtime, signal, (options) =>
       backend.transact(
         {
@@ -94,8 +94,8 @@ export class PlaceInLine {
   }
 
   /**
-   * Takes a place only if nobody is ahead; leaves no key otherwise, unless locks with longer names made it look again: whoever
-   * gets no first place closes the session.
+   * Takes a place only if the line is empty. Otherwise no key is left, unless keys of locks with longer names forced a second read; so a
+   * caller that does not get the first place closes the session.
    */
   static async takeIfFirst(
     backend: CoordinationBackend,
@@ -117,7 +117,7 @@ export class PlaceInLine {
           success: [{ type: 'put', key, value, leaseId: session.leaseId }],
           failure: [
             { type: 'range', key, keysOnly: true },
-            { type: 'range', ...youngest(name, kind) },
+            { type: 'range', ...lastRivalQuery(name, kind) },
           ],
         },
         options,
@@ -135,7 +135,7 @@ export class PlaceInLine {
     return place.isFirst ? place : undefined;
   }
 
-  /** Whether nobody was ahead when it was last looked. */
+  /** Whether no place was ahead at the last read. */
   get isFirst(): boolean {
     return this.#view.ahead === undefined;
   }
@@ -163,14 +163,14 @@ export class PlaceInLine {
   async #look(signal: AbortSignal): Promise<void> {
     const { name, kind } = this.#request;
     const older = { maxCreateRevision: this.createRevision - 1n };
-    const first = await this.#read({ ...youngest(name, kind), ...older }, signal);
+    const first = await this.#read({ ...lastRivalQuery(name, kind), ...older }, signal);
     const [ahead] = kvsOf(first.results[0]);
     if (ahead === undefined || isPlace(name, ahead.key)) {
       this.#view = { revision: first.revision, ahead };
       return;
     }
     // Locks whose names begin with this one's have keys in the same range. Their number is small, or the names are badly chosen.
-    const all = await this.#read({ ...youngest(name, kind), ...older, limit: undefined }, signal);
+    const all = await this.#read({ ...lastRivalQuery(name, kind), ...older, limit: undefined }, signal);
     this.#view = { revision: all.revision, ahead: kvsOf(all.results[0]).find((kv) => isPlace(name, kv.key)) };
   }
 
@@ -188,7 +188,7 @@ export class PlaceInLine {
   }
 }
 
-/** The first in a line, which has what the line is for: an election's leader. */
+/** The first place of a line, which is its holder: for example the leader of an election. */
 export async function firstInLine(
   backend: CoordinationBackend,
   name: string,
@@ -203,8 +203,8 @@ export async function firstInLine(
   return { revision: all.revision, first: all.kvs.find(({ key }) => isPlace(name, key)) };
 }
 
-/** The last of those whom a place of `kind` waits for. */
-function youngest(name: string, kind: PlaceKind): RangeRequest {
+/** The query for the newest key that a place of `kind` has to wait for. */
+function lastRivalQuery(name: string, kind: PlaceKind): RangeRequest {
   const sort = { by: 'createRevision', order: 'descending' } as const;
   return { ...rivalsOf(name, kind), sort, limit: 1, keysOnly: true };
 }

@@ -13,19 +13,19 @@ import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
  * writes the key that is held in the end. A hold keeps that key alive by the lease of a session. A trial takes only what is free now.
  */
 
-/** The longest that an abandoned wait is held up by taking its place away; after that it is taken away unheard. */
+/** The longest that an abandoned wait blocks on the removal of its place; after that the removal goes on in the background. */
 const tidyMs = 1_000;
 /** The wait between tries to stand in line again while no server answers. */
 const reopenMs = 250;
 
-/** Bounds of a wait, and the lease of what is waited for. */
-export interface StandOptions extends ScopeOptions {
+/** The limits of a wait, and the lease of the resulting hold. */
+export interface WaitOptions extends ScopeOptions {
   readonly ttlMs: number;
   readonly renewIntervalMs: number | undefined;
 }
 
 /** A request for a place in a line. */
-export interface Stand {
+export interface LineRequest {
   readonly backend: CoordinationBackend;
   readonly runtime: Runtime;
   /** For messages: `the lock "a"`. */
@@ -33,11 +33,11 @@ export interface Stand {
   readonly place: PlaceRequest;
   /** Ends all waiting when the owner of the line is closed. */
   readonly closed: AbortSignal;
-  /** What goes on after a wait was abandoned: the place being taken away. */
+  /** Called with the pending removal of the place after a wait was abandoned. */
   readonly onAbandoned: (tidying: Promise<void>) => void;
   /**
-   * What is left to do when it is our turn, for lines where the place alone is not what is wanted: the key that is held in the end,
-   * or `undefined` when a trial finds nothing free.
+   * The last step for lines where the first place is not yet the hold, as with semaphores. Returns the key that is held in the end, or
+   * `undefined` when `onlyIfFree` is set and nothing is free.
    */
   readonly enter?: ((turn: Turn) => Promise<HeldKey | undefined>) | undefined;
 }
@@ -48,7 +48,7 @@ export interface Turn {
   readonly session: Session;
   /** Ends with the wait and with the session. */
   readonly signal: AbortSignal;
-  readonly isTrial: boolean;
+  readonly onlyIfFree: boolean;
 }
 
 /** A key on a session's lease, and the revision that made it. */
@@ -58,18 +58,18 @@ export interface HeldKey {
 }
 
 /**
- * Stands in line until it is our turn; or, with `isTrial`, takes what is free now and is otherwise `undefined`. A lease that ends
- * while it waits costs the place: it stands in line again, at the end.
+ * Waits in line until the place is first. With `onlyIfFree` it does not wait, and returns `undefined` if the line is taken. If the lease
+ * ends during the wait, the caller joins the line again at its end.
  *
- * Whoever gives up leaves nothing: the lease is revoked, so that a place whose taking has an unknown outcome is gone, or will not
- * be taken. That is waited for, but not for long.
+ * An abandoned wait leaves nothing behind: the lease is revoked, which also voids a place whose creation has an unknown outcome. The call
+ * waits for the revocation, but only briefly.
  *
  * @throws {CancelledError} or {TimeoutError} when the wait is over.
  */
 export async function standInLine(
-  stand: Stand,
-  options: StandOptions,
-  isTrial: boolean,
+  stand: LineRequest,
+  options: WaitOptions,
+  onlyIfFree: boolean,
 ): Promise<SessionHoldOptions | undefined> {
   const { backend, runtime, what } = stand;
   const { ttlMs, timeoutMs } = options;
@@ -81,7 +81,7 @@ export async function standInLine(
   for (let isAgain = false; ; isAgain = true) {
     const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime, signal: scope.signal }, isAgain);
     try {
-      const held = await waitForTurn(stand, session, scope.signal, isTrial);
+      const held = await waitForTurn(stand, session, scope.signal, onlyIfFree);
       if (held !== undefined) {
         const { key, createRevision } = held;
         return { backend, runtime, session, ttlMs, renewIntervalMs, key, createRevision, what };
@@ -96,9 +96,9 @@ export async function standInLine(
   }
 }
 
-/** Opens a session; for one who waited already, as soon as a server can be reached again. */
+/** Opens a session; for a caller that has waited already, retries until a server can be reached. */
 async function openWithin(
-  { backend, runtime }: Stand,
+  { backend, runtime }: LineRequest,
   options: SessionOptions & { readonly signal: AbortSignal },
   isAgain: boolean,
 ): Promise<Session> {
@@ -116,17 +116,17 @@ async function openWithin(
 }
 
 async function waitForTurn(
-  { backend, runtime, what, place: request, enter }: Stand,
+  { backend, runtime, what, place: request, enter }: LineRequest,
   session: Session,
   bounds: AbortSignal,
-  isTrial: boolean,
+  onlyIfFree: boolean,
 ): Promise<HeldKey | undefined> {
   using scope = new CallScope(runtime.timers, `acquiring ${what}`, {}, [bounds, session.signal]);
   const { signal } = scope;
-  const take = isTrial ? PlaceInLine.takeIfFirst : PlaceInLine.take;
+  const take = onlyIfFree ? PlaceInLine.takeIfFirst : PlaceInLine.take;
   const place = await take(backend, runtime, session, request, signal);
   await place?.waitForTurn(signal);
-  const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, isTrial });
+  const held = place === undefined || enter === undefined ? place : await enter({ place, session, signal, onlyIfFree });
   // The lease may have ended, or the caller given up, while the last answer was on its way.
   if (held !== undefined && !session.isAlive)
     throw new SessionLostError('the lease ended while the session waited in line');
@@ -134,7 +134,7 @@ async function waitForTurn(
   return held;
 }
 
-async function tidy({ runtime, onAbandoned, what }: Stand, session: Session): Promise<void> {
+async function tidy({ runtime, onAbandoned, what }: LineRequest, session: Session): Promise<void> {
   const closing = session.close().catch((error: unknown) => {
     runtime.logger.warn('the lease of an abandoned place in line is left to run out', { what, error });
   });

@@ -33,7 +33,7 @@ import { KeptAppInstance, statusOf } from './kept-app-instance.ts';
 import { NodeChoice } from './node-choice.ts';
 import { zoneShares } from './zone-weights.ts';
 
-/** How a process uses the registry. */
+/** The options of {@link createDiscoveryClient}. */
 export interface DiscoveryClientOptions {
   /** Nodes of the registry, `host:port`; the others are learnt from them. */
   readonly nodes: readonly string[];
@@ -42,9 +42,9 @@ export interface DiscoveryClientOptions {
   /** Where this process runs: it is registered there, and prefers instances of that zone. `zone01` unless given. */
   readonly zone?: string | undefined;
   readonly region?: string | undefined;
-  /** The name by which this process polls; by chance unless given. */
+  /** The name by which this process polls; random unless given. */
   readonly hostname?: string | undefined;
-  /** Renewals come so often; 30 s unless given. */
+  /** The interval between renewals; 30 s unless given. */
   readonly renewMs?: number | undefined;
   readonly runtime?: Runtime | undefined;
   readonly network?: PeerNetwork | undefined;
@@ -57,7 +57,7 @@ export interface AppRegistration extends ServiceRegistration {
   readonly version?: string | undefined;
 }
 
-/** The client of the available registry. It has all that `@flotilla/coordination`'s registry means alike, and a choice by zones. */
+/** The client of the available registry: the methods that it shares with `@flotilla/coordination`'s registry, and a choice by zones. */
 export interface DiscoveryClient extends ServiceDirectory {
   register(registration: AppRegistration, options?: RegistryCallOptions): Promise<KeptAppInstance>;
   /**
@@ -93,6 +93,8 @@ class HttpDiscoveryClient implements DiscoveryClient {
   readonly #channels: ServiceChannels;
   readonly #choosers = new Map<string, Chooser>();
   readonly #kept = new Set<KeptAppInstance>();
+  /** Registrations that are on their way; `close` waits for them, so that it can cancel them. */
+  readonly #opening = new Set<Promise<unknown>>();
   readonly #watches = new Set<FeedWatch>();
   #closed: Promise<void> | undefined;
 
@@ -141,8 +143,10 @@ class HttpDiscoveryClient implements DiscoveryClient {
       renewMs,
       onClose: () => this.#kept.delete(kept),
     });
-    await kept.open(signal);
-    this.#kept.add(kept);
+    const opening = kept.open(signal).then(() => this.#kept.add(kept));
+    this.#opening.add(opening);
+    await opening.finally(() => this.#opening.delete(opening));
+    this.#checkOpen();
     return kept;
   }
 
@@ -208,6 +212,7 @@ class HttpDiscoveryClient implements DiscoveryClient {
     for (const watch of [...this.#watches]) await watch.close();
     for (const { release } of this.#choosers.values()) release();
     this.#feeds.close();
+    await Promise.allSettled(this.#opening);
     await Promise.all([...this.#kept].map((kept) => kept.close()));
     this.#ownNetwork?.close();
   }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Answer } from '../wire/answer.ts';
 import { type PlainRequest, readPlainRequest } from './plain-request.ts';
 
-/** What a connection needs of its server. */
+/** The dependencies of a {@link PlainConnection}. */
 export interface PlainConnectionOptions {
   readonly socket: Socket;
   /** Answers a request; the returned function gives it up. */
@@ -37,7 +37,7 @@ export class PlainConnection {
 
   readonly #take = (bytes: Buffer): void => {
     this.#unread = this.#unread === undefined ? bytes : Buffer.concat([this.#unread, bytes]);
-    // Who sends on without waiting for answers is read again after them.
+    // Pipelined requests are read after the current answer.
     if (this.#isAnswering) this.#options.socket.pause();
     else this.#next();
   };

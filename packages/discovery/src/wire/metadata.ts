@@ -1,6 +1,6 @@
 import { ParameterError } from './parameters.ts';
 
-/** What an instance says of itself besides its addresses: pairs of text. */
+/** The metadata of an instance: string keys and values. */
 export type Metadata = Readonly<Record<string, string>>;
 
 /** Texts and numbers of JSON. */
@@ -9,7 +9,7 @@ const tokens = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 /**
  * Reads metadata from the JSON text of an object. Numbers and booleans become text, as existing clients send them.
  *
- * @throws {ParameterError} for anything else: what a value became would surprise whoever sent it.
+ * @throws {ParameterError} for anything else: a silent conversion would surprise the sender.
  */
 export function parseMetadata(text: string): Metadata {
   if (text === '') return {};
@@ -20,7 +20,7 @@ export function parseMetadata(text: string): Metadata {
     throw new ParameterError('metadata is not valid JSON', { cause });
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw new ParameterError('metadata is no JSON object');
+    throw new ParameterError('metadata is not a JSON object');
   }
   return Object.fromEntries(Object.entries(parsed).map(([key, value]) => [key, textOf(key, value)]));
 }
@@ -34,5 +34,5 @@ function withExactIntegers(text: string): string {
 function textOf(key: string, value: unknown): string {
   if (typeof value === 'string') return value;
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
-  throw new ParameterError(`metadata ${JSON.stringify(key.slice(0, 60))} is no text, number or boolean`);
+  throw new ParameterError(`metadata ${JSON.stringify(key.slice(0, 60))} is not a string, number or boolean`);
 }

@@ -14,12 +14,12 @@ import { ParameterError, Parameters } from './parameters.ts';
 /** A request as it came over the wire. */
 export interface WireRequest {
   readonly method: string;
-  /** What follows `/discovery/` in the path. */
+  /** The path after `/discovery/`. */
   readonly name: string;
   /** The query string, without its question mark. */
   readonly query: string;
   readonly body: string;
-  /** Where it came from: tells pollers apart that give no name. */
+  /** The sender's address, which distinguishes pollers that give no name. */
   readonly remote: string;
 }
 
@@ -64,7 +64,7 @@ const reads: Readonly<Record<string, (parameters: Parameters, remote: string) =>
 };
 
 /**
- * Reads what a stream of events is about: the parameters of `polls`.
+ * Parses the subscription of an event stream, which has the parameters of `polls`.
  *
  * @throws {ParameterError} when a parameter is missing or malformed.
  */
@@ -128,7 +128,7 @@ function parseRegister(parameters: Parameters): RegisterRequest {
   };
 }
 
-/** What a peer knows of an operator's word. */
+/** Parses the status override that a peer sends with an instance. */
 function overrideOf(parameters: Parameters, status: InstanceStatus): StatusOverride | undefined {
   const setAt = parameters.integer('override_timestamp');
   if (setAt <= 0n) return undefined;
@@ -151,7 +151,7 @@ function parseSet(parameters: Parameters): SetRequest {
   const metadata = parameters.list('metadata').map(parseMetadata);
   for (const [name, { length }] of Object.entries({ status: statuses, metadata } satisfies Record<string, unknown[]>)) {
     if (length > 0 && length !== hostnames.length) {
-      throw new ParameterError(`there are ${hostnames.length} of hostname and ${length} of ${name}`);
+      throw new ParameterError(`hostname has ${hostnames.length} values, but ${name} has ${length}`);
     }
   }
   const changes = hostnames.map((hostname, index) => ({
@@ -190,7 +190,7 @@ function parsePoll(parameters: Parameters, appids: readonly string[], remote: st
   const env = parameters.required('env');
   const known = parameters.integers('latest_timestamp');
   if (known.length > 0 && known.length !== appids.length) {
-    throw new ParameterError(`there are ${appids.length} of appid and ${known.length} of latest_timestamp`);
+    throw new ParameterError(`appid has ${appids.length} values, but latest_timestamp has ${known.length}`);
   }
   return {
     type: 'poll',

@@ -10,11 +10,11 @@ import { readProcessUsage } from '../cluster/process-usage.ts';
 import type { ClusterSize } from './busy-cluster.ts';
 import { StoreCrowd } from './store-crowd.ts';
 
-/** What is measured. */
+/** The size of the cluster and the length of the measurement. */
 export interface ConsoleSizes extends ClusterSize {
   /** How long each page is looked at. */
   readonly seconds: number;
-  /** How much the stores remember. */
+  /** The length of each store's history. */
   readonly minutes: number;
 }
 
@@ -60,6 +60,8 @@ export async function measureConsole(
     children.push(node);
     const url = `http://127.0.0.1:${port}`;
     await ready(`${url}/readyz`);
+    // The compilation and garbage collection that follow a start are not part of an idle node's cost.
+    await pause(sizes.seconds / 2);
     const measured = { node, scheduler, url, seconds: sizes.seconds };
     print(`${sizes.regions.toLocaleString('en')} regions on ${sizes.stores} stores; CPU of one core`);
     print(`${'nobody looks'.padEnd(14)}${await costOf(measured, [])}`);
@@ -79,7 +81,7 @@ interface Measured {
   readonly seconds: number;
 }
 
-/** What the processes use while somebody looks at topics, after the first answers. */
+/** Measures the CPU that the processes use while topics are watched, after the first answers. */
 async function costOf({ node, scheduler, url, seconds }: Measured, topics: readonly string[]): Promise<string> {
   const leaving = new AbortController();
   const before = [cpuOf(node), cpuOf(scheduler)] as const;
