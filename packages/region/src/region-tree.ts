@@ -1,15 +1,10 @@
 import type { metapb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
-import SortedBTree from 'sorted-btree';
 import { compareKeys } from './key-range.ts';
+import { compareFrom } from './key-run.ts';
+import { KeyTree } from './key-tree.ts';
 
-// The module is CommonJS: Node hands out its exports, with the class on `default`, and vitest hands out the class itself.
-const BTree: typeof SortedBTree.default = SortedBTree.default ?? (SortedBTree as unknown as typeof SortedBTree.default);
-
-/** Keys of a node of the tree: with so many a search has few steps from node to node, which cost more than those within one. */
-const nodeSize = 128;
-
-/** Something that is known about a region. */
+/** A region, together with any data that the owner of the tree keeps about it. */
 export interface RegionEntry {
   readonly region: metapb.Region;
 }
@@ -17,16 +12,11 @@ export interface RegionEntry {
 /**
  * Regions by key range and by id. Ranges are half-open, in byte order; an empty end key is the end of the key space.
  *
- * Start keys are kept as strings with a character for each byte, which sort as the bytes do: among a million of them a key is found in
- * a third of the time that arrays of bytes take.
- *
  * Invariant: no two entries overlap, and each id occurs once.
  */
 export class RegionTree<Entry extends RegionEntry> {
-  readonly #byStartKey = new BTree<string, Entry>(undefined, compareTexts, nodeSize);
+  readonly #byStartKey = new KeyTree<Entry>();
   readonly #byId = new Map<number, Entry>();
-  /** What was found last: keys are often looked up in the region of the one before. */
-  #last: { readonly entry: Entry; readonly start: string; readonly end: string } | undefined;
 
   /** Regions held. */
   get size(): number {
@@ -39,21 +29,13 @@ export class RegionTree<Entry extends RegionEntry> {
 
   /** The region whose range holds `key`. */
   find(key: Uint8Array): Entry | undefined {
-    const text = textOf(key);
-    const last = this.#last;
-    if (last !== undefined && text >= last.start && isBefore(text, last.end)) return last.entry;
-    const pair = this.#byStartKey.getPairOrNextLower(text);
-    if (pair === undefined) return undefined;
-    const [start, entry] = pair;
-    const end = textOf(entry.region.endKey);
-    if (!isBefore(text, end)) return undefined;
-    this.#last = { entry, start, end };
-    return entry;
+    const entry = this.#byStartKey.floor(key);
+    return entry !== undefined && isBefore(key, entry.region.endKey) ? entry : undefined;
   }
 
   /** The bytes that a neighbour already keeps for a border of a region. */
   borderAt(key: Uint8Array): Uint8Array | undefined {
-    const region = this.#byStartKey.getPairOrNextLower(textOf(key))?.[1].region;
+    const region = this.#byStartKey.floor(key)?.region;
     return [region?.startKey, region?.endKey].find((border) => border !== undefined && compareKeys(border, key) === 0);
   }
 
@@ -61,7 +43,7 @@ export class RegionTree<Entry extends RegionEntry> {
   findPrevious(key: Uint8Array): Entry | undefined {
     const current = this.find(key);
     if (current === undefined) return undefined;
-    const previous = this.#byStartKey.nextLowerPair(textOf(current.region.startKey))?.[1];
+    const previous = this.#byStartKey.lower(current.region.startKey);
     return previous !== undefined && compareKeys(previous.region.endKey, current.region.startKey) === 0
       ? previous
       : undefined;
@@ -76,10 +58,9 @@ export class RegionTree<Entry extends RegionEntry> {
   scan(startKey: Uint8Array, endKey: Uint8Array, limit: number): Entry[] {
     const found: Entry[] = [];
     const first = this.find(startKey)?.region.startKey ?? startKey;
-    const end = textOf(endKey);
-    for (const [start, entry] of this.#byStartKey.entries(textOf(first))) {
+    for (const entry of this.#byStartKey.valuesFrom(first)) {
       if (found.length >= limit) break;
-      if (!isBefore(start, end)) break;
+      if (!isBefore(entry.region.startKey, endKey)) break;
       found.push(entry);
     }
     return found;
@@ -99,8 +80,7 @@ export class RegionTree<Entry extends RegionEntry> {
     const earlier = this.#byId.get(region.id);
     if (earlier !== undefined && !displaced.includes(earlier)) displaced.push(earlier);
     for (const old of displaced) this.delete(old.region.id);
-    this.#last = undefined;
-    this.#byStartKey.set(textOf(region.startKey), entry);
+    this.#byStartKey.set(region.startKey, entry);
     this.#byId.set(region.id, entry);
     return displaced;
   }
@@ -115,36 +95,25 @@ export class RegionTree<Entry extends RegionEntry> {
       'an update that moves a region',
       { regionId: entry.region.id },
     );
-    this.#last = undefined;
-    this.#byStartKey.set(textOf(entry.region.startKey), entry);
+    this.#byStartKey.set(entry.region.startKey, entry);
     this.#byId.set(entry.region.id, entry);
   }
 
   delete(regionId: number): Entry | undefined {
     const entry = this.#byId.get(regionId);
     if (entry === undefined) return undefined;
-    this.#last = undefined;
     this.#byId.delete(regionId);
-    this.#byStartKey.delete(textOf(entry.region.startKey));
+    this.#byStartKey.delete(entry.region.startKey);
     return entry;
   }
 
   /** Every entry in key order. */
-  *entries(): IterableIterator<Entry> {
-    yield* this.#byStartKey.values();
+  entries(): IterableIterator<Entry> {
+    return this.#byStartKey.valuesFrom(new Uint8Array(0));
   }
 }
 
-function textOf(key: Uint8Array): string {
-  return (Buffer.isBuffer(key) ? key : Buffer.from(key)).toString('latin1');
-}
-
 /** Whether a key lies before the end of a range; an empty end is the end of the key space. */
-function isBefore(text: string, end: string): boolean {
-  return end === '' || text < end;
-}
-
-function compareTexts(left: string, right: string): number {
-  if (left < right) return -1;
-  return left > right ? 1 : 0;
+function isBefore(key: Uint8Array, end: Uint8Array): boolean {
+  return end.length === 0 || compareFrom(0, key, end) < 0;
 }
