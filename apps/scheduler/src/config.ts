@@ -12,7 +12,7 @@ import {
 } from '@flotilla/program';
 import { z } from 'zod';
 
-/** What each option may be. Its keys are the options' names in configuration files. */
+/** The schema of the options. Its keys are the options' names in configuration files. */
 const schema = z.strictObject({
   dataDir: z.string({ error: 'expected a path' }).min(1, { error: 'expected a path' }),
   listen: listenAddress,

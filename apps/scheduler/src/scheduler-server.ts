@@ -32,7 +32,7 @@ export interface SchedulerServer {
   /** The scheduler itself. @throws {SchedulerError} with code `unavailable` while another member leads. */
   readonly core: SchedulerCore;
   readonly member: SchedulerMember;
-  /** Where it listens, with the real ports. */
+  /** The listening addresses, with the ports that were actually bound. */
   readonly listen: string;
   readonly http: string;
   readonly dataDir: string;
@@ -112,7 +112,7 @@ interface MemberParts {
   readonly address: string;
 }
 
-/** Goes on as what the database has, or joins a cluster, or begins one. One that has no others is open once it leads. */
+/** Resumes the member stored in the database, joins a cluster, or starts a new one. A sole member is open once it leads. */
 async function openMember(host: SchedulerHost, parts: MemberParts): Promise<SchedulerMember> {
   const { address, config, engine, runtime } = parts;
   const own = { name: 'scheduler', address };
@@ -130,7 +130,7 @@ async function openMember(host: SchedulerHost, parts: MemberParts): Promise<Sche
   return member;
 }
 
-/** What is shown before there is anything to show. */
+/** The status reported until the member is open. */
 const unopened: SchedulerStatus = {
   clusterId: 0,
   isBootstrapped: false,

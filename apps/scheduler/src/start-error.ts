@@ -25,7 +25,7 @@ const meaningOfCode: Readonly<Record<string, StartErrorCode>> = {
   otherCluster: 'damagedData',
 };
 
-/** What to do about it; it follows the reason. */
+/** Advice for each error code, appended to the reason. */
 const adviceFor: Readonly<Record<StartErrorCode, string>> = {
   directoryInUse: ': another process uses it; stop that one, or give this one a --data-dir of its own',
   directoryNotWritable: '',

@@ -2,7 +2,7 @@ import { styleText } from 'node:util';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import type { StorageNode } from './storage-node.ts';
 
-/** What a person reads once the node is up: what runs where, and what to try next. */
+/** The banner printed once the node is up: its addresses, and commands to try next. */
 export function bannerOf(node: StorageNode, config: StorageNodeConfig, version: string, showsColour: boolean): string {
   const style = (format: Parameters<typeof styleText>[0], text: string): string =>
     showsColour ? styleText(format, text, { validateStream: false }) : text;

@@ -1,4 +1,4 @@
-/** What has been opened and is closed again in the opposite order, each step whatever became of the one before. */
+/** Closes resources in reverse order of opening. Each step runs even if the previous one failed. */
 export class CleanupStack {
   readonly #steps: { readonly name: string; readonly close: () => Promise<unknown> | unknown }[] = [];
   readonly #onFailure: (name: string, error: unknown) => void;

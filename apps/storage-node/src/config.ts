@@ -14,7 +14,7 @@ import {
 } from '@flotilla/program';
 import { z } from 'zod';
 
-/** What each option may be. Its keys are the options' names in configuration files. */
+/** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({
   dataDir: z.string().min(1, { error: 'expected a path' }),
   listen: listenAddress,
@@ -134,7 +134,7 @@ export function resolveStorageNodeConfig(partial: Readonly<Record<string, unknow
   return Object.freeze(parsed.data);
 }
 
-/** What each option allows by itself but not together. */
+/** Finds options that are valid alone but contradict each other. */
 function contradictions(config: StorageNodeConfig): OptionViolation[] {
   const violations: OptionViolation[] = [];
   const refuse = (option: keyof StorageNodeConfig, reason: string): void => {

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { NodeError } from './node-error.ts';
 
 /**
- * What a node keeps, and where:
+ * The layout of a node's data directory:
  *
  * ```
  * FLOTILLA     this is a node's directory: format, and whose it is once known
@@ -32,7 +32,7 @@ export interface DataDirectory {
   readonly snapshotPath: string;
   readonly schedulerPath: string;
   readonly membersPath: string;
-  /** What the marker says. */
+  /** The identity recorded in the marker file. */
   readonly identity: DirectoryIdentity;
 }
 

@@ -1,6 +1,6 @@
 import { exitCode as commonExitCode } from '@flotilla/program';
 
-/** What the exit code of `flotilla-node` means to a supervisor: what every program's does, and three of its own. */
+/** The exit codes of `flotilla-node`: those common to all server programs, and three of its own. */
 export const exitCode = {
   ...commonExitCode,
   snapshotRefused: 66,

@@ -23,7 +23,7 @@ import { storageNodeProgram } from './storage-node-program.ts';
 
 // The one module of this program that owns the process: its streams, its signals and its exit code.
 
-/** What a shutdown may take beyond the handing over of leadership before it is cut off. */
+/** The time allowed for a shutdown in addition to the leadership handover. */
 const closeTimeoutMs = 20_000;
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
@@ -110,7 +110,7 @@ try {
   }
 }
 
-/** Says why the node stops: to people in one line, to machines as a log line; the stack only where it helps. */
+/** Reports why the node stops, as one readable line or as a JSON log line. The stack is included only where it helps. */
 function refuse(error: NodeError): ExitCode {
   if (error.code === 'internal') logger.fatal(error.message, { error });
   else if (isPretty) process.stderr.write(`flotilla-node: ${error.message}\n`);

@@ -5,7 +5,7 @@ import type { KnownMembers } from '@flotilla/server';
 /** How long an answer serves further askers. */
 const freshMs = 500;
 
-/** Who the members of the scheduler are, for a node that runs none. */
+/** Tracks the scheduler's members for a node that does not run one. */
 export class MemberDirectory {
   readonly #runtime: Runtime;
   readonly #client: OperatorClient;
@@ -23,7 +23,7 @@ export class MemberDirectory {
     return new MemberDirectory(await OperatorClient.connect({ endpoints, runtime, signal }), runtime);
   }
 
-  /** Asks the members themselves; what they said last serves while none answers. */
+  /** Asks the members for the member list. Falls back to the last answer while none of them responds. */
   async ask(): Promise<KnownMembers | undefined> {
     if (this.#runtime.clock.monotonicMs() - this.#latestAtMs < freshMs) return this.#latest;
     this.#asking ??= this.#ask().finally(() => {

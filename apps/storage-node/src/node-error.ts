@@ -54,7 +54,7 @@ const meaningOfCode: Readonly<Record<string, NodeErrorCode>> = {
   storeTombstone: 'storeRemoved',
 };
 
-/** What an error of a node is about. */
+/** The details that a node's error message may name. */
 export interface NodeErrorContext {
   /** The store of the node's directory, once it is known. */
   readonly storeId?: number | undefined;
@@ -69,7 +69,7 @@ export function toNodeError(doing: string, cause: unknown, context: NodeErrorCon
 
 const beginAnew = 'move the directory away and start with an empty one, which the other replicas will fill';
 
-/** What to do about it; it follows the reason. */
+/** Advice for an error code, appended to the reason. */
 function adviceFor(code: NodeErrorCode, cause: unknown, { storeId }: NodeErrorContext): string {
   const removal = storeId === undefined ? '' : `, and take the lost store out: flotilla store remove ${storeId}`;
   switch (code) {

@@ -13,7 +13,7 @@ export interface ParentChannel {
   send?(message: unknown): unknown;
 }
 
-/** A node's way to the playground that it runs in, if it does: whoever looks at its console can do harm to nodes from there. */
+/** A node's channel to its playground, if it runs in one. The console uses it to inject faults into nodes. */
 export class PlaygroundLink {
   /** Nothing, until the playground has told. */
   state: Playground = { nodes: [], here: '' };
@@ -34,7 +34,7 @@ export class PlaygroundLink {
     return this.#network.isCut;
   }
 
-  /** Has the playground do something to a node; resolves with why it did not, or an empty text. */
+  /** Asks the playground to act on a node. Resolves with the reason for a refusal, or with an empty string. */
   order({ node, action }: PlaygroundOrder): Promise<string> {
     this.#lastId += 1;
     const id = this.#lastId;

@@ -1,7 +1,7 @@
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { Readiness } from '@flotilla/server';
 
-/** What a node is doing besides serving. */
+/** The lifecycle phase of a node. */
 export type NodePhase = 'starting' | 'serving' | 'stopping' | 'failed';
 
 /** Decides whether a node is ready: it serves, and every region here knows its leader. */

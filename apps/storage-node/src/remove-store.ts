@@ -2,7 +2,7 @@ import { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 
-/** Has the scheduler take a store out for good, as `flotilla store remove` does. @throws {SchedulerError}. */
+/** Asks the scheduler to remove a store permanently, as `flotilla store remove` does. @throws {SchedulerError}. */
 export async function removeStore(
   schedulerAddress: string,
   storeId: number,

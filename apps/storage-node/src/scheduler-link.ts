@@ -22,7 +22,7 @@ export interface SchedulerLink {
   readonly isInside: boolean;
 }
 
-/** What linking to a scheduler needs. */
+/** Options for connecting a node to its scheduler. */
 export interface SchedulerLinkOptions {
   readonly config: StorageNodeConfig;
   readonly directory: DataDirectory;
@@ -33,7 +33,7 @@ export interface SchedulerLinkOptions {
   readonly host: SchedulerHost;
   /** Where the other nodes reach this one, as host:port. */
   readonly address: string;
-  /** What users may do. */
+  /** The users' permissions. */
   readonly access?: AccessList | undefined;
 }
 
@@ -128,7 +128,7 @@ export async function openMember(options: SchedulerLinkOptions, invitation?: Inv
   return { member: await host.open({ ...own, engine, runtime, invitation }), close };
 }
 
-/** Serves the scheduler at an address of its own as well, where people and older nodes look for it. */
+/** Also serves the scheduler on its own address, where the command line and older nodes expect it. */
 async function serveApart({ access, cleanup, config, host, runtime }: SchedulerLinkOptions): Promise<string> {
   const { services } = host;
   const server = await startGrpcServer({

@@ -29,9 +29,9 @@ import { openStore, type ServingStore } from './store.ts';
 import { refuseTwin } from './twin-check.ts';
 import { startVersionCollection } from './version-collection.ts';
 
-/** What a start needs beside configuration and runtime. */
+/** Options of `startStorageNode` other than the configuration and the runtime. */
 export interface StartOptions {
-  /** Version of the program, told to whoever asks for the store's status. */
+  /** The program's version, reported in the store's status. */
   readonly version: string;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
@@ -39,7 +39,7 @@ export interface StartOptions {
   readonly playground?: PlaygroundLink | undefined;
 }
 
-/** A node on its way up: what is open so far. */
+/** The resources that a starting node has opened so far. */
 interface StartContext extends StartOptions {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
@@ -47,7 +47,7 @@ interface StartContext extends StartOptions {
   readonly cleanup: CleanupStack;
   readonly probe: ReadinessProbe;
   readonly registry: Registry;
-  /** What users may do, as far as the node knows it by now. */
+  /** The users' permissions, as far as the node has learned them. */
   readonly access: AccessList;
 }
 

@@ -50,7 +50,7 @@ export interface ServingStore {
   readonly failed: Promise<Error>;
 }
 
-/** What a store is opened on. */
+/** The dependencies of a store. */
 export interface StoreParts {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
@@ -64,10 +64,10 @@ export interface StoreParts {
   readonly schedulerAddress: string;
   readonly registry: Registry;
   readonly observe: CallObserver;
-  /** What users may do; kept up to date once the store is open. */
+  /** The users' permissions, kept up to date once the store is open. */
   readonly access: AccessList;
   readonly version: string;
-  /** What it remembers, for consoles. */
+  /** The store's recent history, shown by the console. */
   readonly history: StoreHistory;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
@@ -124,7 +124,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   return { store, transactions, description, startTimeMs, failed };
 }
 
-/** What a new cluster begins with. A node that knows its store has begun already. */
+/** The initial data of a new cluster. A node that already has a store id needs none. */
 async function firstDataOf({ config, directory, scheduler, signal }: StoreParts): Promise<FirstData | undefined> {
   const { etcdSnapshot } = config;
   if (etcdSnapshot === undefined || directory.identity.storeId !== undefined) return undefined;

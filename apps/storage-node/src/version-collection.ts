@@ -7,8 +7,8 @@ import type { TransactionClient } from '@flotilla/transaction';
 const firstKey = Buffer.from(transactionalKeyPrefix);
 
 /**
- * Has old versions of transactional keys forgotten, twice in each of their lifetimes. Of all nodes the one does it that leads the region
- * where those keys begin. Returns what ends it.
+ * Garbage-collects old versions of transactional keys, twice per version lifetime. Only the node that leads the first region of
+ * those keys does the work. Returns a function that stops the collection.
  */
 export function startVersionCollection(
   store: RaftStore,

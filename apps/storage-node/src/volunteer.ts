@@ -9,7 +9,7 @@ import { rememberMembers } from './remembered-members.ts';
 /** How often a node without a member of the scheduler looks whether one is needed. */
 const lookEveryMs = 5_000;
 
-/** What a node needs to run a member of the scheduler when one is missing. */
+/** Options for starting a scheduler member when the cluster lacks one. */
 export interface VolunteerOptions {
   /** Where others reach the node. */
   readonly address: string;
@@ -20,8 +20,8 @@ export interface VolunteerOptions {
 }
 
 /**
- * Has a node that runs no member of the scheduler remember where the members are, and begin one when there are fewer than there should be:
- * so a member that was removed is replaced by itself.
+ * Runs on nodes without a scheduler member. Remembers the members' addresses and starts a member when there are too few, so that a
+ * removed member is replaced automatically.
  */
 export function volunteer(
   { address, cleanup, directory, host, runtime }: VolunteerOptions,

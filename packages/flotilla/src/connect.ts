@@ -12,7 +12,7 @@ export interface ConnectOptions {
   readonly certs?: string | undefined;
   /** Whose certificate of that directory is used. Unless given, that of root, or the only one that is there. */
   readonly user?: string | undefined;
-  /** Of connecting, and of calls that say nothing else; 10,000 ms unless given. */
+  /** The timeout for connecting, and the default timeout of calls. Defaults to 10,000 ms. */
   readonly timeoutMs?: number | undefined;
   /** Gives up connecting. */
   readonly signal?: AbortSignal | undefined;

@@ -22,7 +22,7 @@ import { NotTextError } from './not-text-error.ts';
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
 
-/** What every call takes. */
+/** Options accepted by every call. */
 export interface CallOptions {
   /** Gives the call up. */
   readonly signal?: AbortSignal | undefined;
@@ -38,7 +38,7 @@ export interface Pair<Content> {
 
 /** Which pairs a scan gives; all of them unless something is said. */
 export interface ScanRange<Content> {
-  /** What the keys begin with. */
+  /** Selects the keys that begin with this prefix. */
   readonly prefix?: Content | undefined;
   /** The first key, included. */
   readonly start?: Content | undefined;
@@ -56,7 +56,7 @@ export interface ByteView {
   scan(range?: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>>;
 }
 
-/** What a database is made of. */
+/** The components behind a `Database`. */
 export interface DatabaseParts {
   readonly client: RawClient;
   /** Makes what coordinates over the same data; called when it is first asked for. */
@@ -137,7 +137,7 @@ export class Database implements AsyncDisposable {
     return this.#transact().begin(options);
   }
 
-  /** What transactions have written, as it is now or was a while ago. */
+  /** A read-only view of the transactional keys, now or at an earlier time. */
   snapshot(options?: SnapshotOptions): Promise<ReadView<string>> {
     return this.#transact().snapshot(options);
   }

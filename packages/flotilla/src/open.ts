@@ -8,7 +8,7 @@ import { Database } from './database.ts';
 
 /** How a database is opened. */
 export interface OpenOptions {
-  /** Of calls that give none; 10,000 ms unless given. */
+  /** The default timeout of calls. Defaults to 10,000 ms. */
   readonly timeoutMs?: number | undefined;
 }
 

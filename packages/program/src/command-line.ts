@@ -4,7 +4,7 @@ import { configFromSources, OptionsError } from './option-sources.ts';
 import type { ProgramDescription } from './program-description.ts';
 import { undecodedArgument } from './undecoded-argument.ts';
 
-/** What a command line asks for. */
+/** A parsed command line. */
 export interface CommandLine<Config> {
   readonly config: Config;
   /** Print the configuration and end. */

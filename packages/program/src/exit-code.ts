@@ -1,11 +1,11 @@
 /**
- * What the exit code of a server program means to a supervisor; a program may add its own. Numbers from 64 follow
- * sysexits.h where it has a match; 130 is 128 + SIGINT.
+ * The exit codes common to all server programs; a program may add its own. Numbers from 64 follow sysexits.h where it has a match;
+ * 130 is 128 + SIGINT.
  */
 export const exitCode = {
   stopped: 0,
   invalidOptions: 64,
-  /** What is on disk is not what was written, or not this program's. */
+  /** The data on disk are corrupt, or belong to another program. */
   damagedData: 65,
   internal: 70,
   portInUse: 72,

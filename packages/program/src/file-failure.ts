@@ -1,4 +1,4 @@
-/** What people can do about a failure of the file system, by the system's code or by the text that a database passes on. */
+/** Remedies for file system errors, matched by the error code or by the message that a database passes on. */
 const cures: readonly (readonly [RegExp, string])[] = [
   [/\b(ENOSPC|EDQUOT)\b|no space left|quota exceeded/i, 'make room on that disk and start again; nothing was lost'],
   [
@@ -10,7 +10,7 @@ const cures: readonly (readonly [RegExp, string])[] = [
   [/\bEIO\b|input\/output error/i, 'the disk fails: replace it'],
 ];
 
-/** What to do about an error that the file system is the cause of, behind a semicolon; empty where that is not known. */
+/** The remedy for a file system error, preceded by a semicolon. Empty if no remedy is known. */
 export function cureOf(cause: unknown): string {
   const texts: string[] = [];
   for (let error = cause; error instanceof Error; error = error.cause) {

@@ -15,7 +15,7 @@ export const dialAddress = z.string().refine(isDialable, {
 /** The levels of a log, in rising order of gravity. */
 export const logLevel = oneOf(['trace', 'debug', 'info', 'warn', 'error', 'fatal']);
 
-/** How log lines look; `auto` is for people on a terminal, and for machines elsewhere. */
+/** The log format. `auto` means readable lines on a terminal and JSON elsewhere. */
 export const logFormat = oneOf(['auto', 'pretty', 'json']);
 
 /** A whole number in a range, both ends included. */
@@ -31,7 +31,7 @@ function oneOf<const Choice extends string>(choices: readonly Choice[]) {
   return z.enum(choices, { error: `expected one of ${choices.join(', ')}` });
 }
 
-/** What zod found, by option: values as given, and options that there are not. */
+/** Converts zod's issues into violations by option: invalid values as they were given, and unknown options. */
 export function schemaViolations(
   error: z.ZodError | undefined,
   given: Readonly<Record<string, unknown>>,

@@ -2,7 +2,7 @@ import type { ProgramOption } from './option.ts';
 import { OptionsConfigError, type OptionViolation } from './options-config-error.ts';
 import type { ProgramDescription } from './program-description.ts';
 
-/** What was set where. Texts are as typed; a file's values are as parsed from its JSON. */
+/** The option values of each source. Texts are as typed; a file's values are as parsed from its JSON. */
 export interface OptionSources {
   /** Values of flags, by option key; `true` for one without an argument. */
   readonly flags: Readonly<Record<string, string | true | undefined>>;

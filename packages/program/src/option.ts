@@ -1,4 +1,4 @@
-/** One option as people set it: on the command line, in the environment, in a file. */
+/** An option that can be set on the command line, in the environment or in a file. */
 export interface ProgramOption<Key extends string = string> {
   /** Its name in a configuration file. */
   readonly key: Key;

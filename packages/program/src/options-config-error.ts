@@ -1,7 +1,7 @@
 /** One thing that is wrong with a configuration. */
 export interface OptionViolation {
   readonly option: string;
-  /** What was given; `undefined` when the options do not fit together. */
+  /** The rejected value; `undefined` when the options do not fit together. */
   readonly value?: unknown;
   readonly reason: string;
 }

@@ -4,7 +4,7 @@ import type { ProgramOption } from './option.ts';
 export interface ProgramDescription<Config extends object> {
   /** The command. */
   readonly name: string;
-  /** What it does, for the help. */
+  /** The program's summary in `--help`. */
   readonly description: string;
   /** Every option, in the order of the help. */
   readonly options: readonly ProgramOption<keyof Config & string>[];
@@ -13,7 +13,7 @@ export interface ProgramDescription<Config extends object> {
   readonly fileVariable: string;
   /** Heading of `--config` and `--print-config` in the help; without one they stand under the general heading. */
   readonly lastGroup?: string | undefined;
-  /** What the help ends with. */
+  /** The text at the end of `--help`. */
   readonly helpAfter: string;
   /**
    * Completes what was given with the defaults.

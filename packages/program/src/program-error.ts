@@ -29,8 +29,8 @@ export const commonMeanings = {
 } as const;
 
 /**
- * What an error means to a program, by the stable codes along its causes: the one nearest the root decides, because what
- * wraps it knows less. An error without any is `internal`. Errors of the system about files go by `fileFailure`.
+ * Classifies an error by the stable codes in its chain of causes. The code nearest the root cause decides, because wrappers know
+ * less. An error without a code is `internal`. File system errors are classified by `fileFailure`.
  */
 export function meaningOf<Code extends string>(
   cause: unknown,
@@ -44,7 +44,7 @@ export function meaningOf<Code extends string>(
   return code;
 }
 
-/** What an error says, and whatever else was thrown, in words. */
+/** The message of an error, or a description of any other thrown value. */
 export function reasonOf(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }

@@ -8,7 +8,7 @@ export interface LogOptions {
 
 /** Where the log goes. */
 export interface LogOutput {
-  /** Whether people watch it. */
+  /** Whether the stream is a terminal. */
   readonly isTerminal: boolean;
   /** Colours in pretty lines. */
   readonly showsColour: boolean;
@@ -16,7 +16,7 @@ export interface LogOutput {
   readonly destination?: LogDestination | undefined;
 }
 
-/** Whether log lines are for people: when asked for, and by default on a terminal. */
+/** Whether log lines are human-readable: on request, and by default on a terminal. */
 export function isPrettyLog({ logFormat }: Pick<LogOptions, 'logFormat'>, isTerminal: boolean): boolean {
   return logFormat === 'pretty' || (logFormat === 'auto' && isTerminal);
 }

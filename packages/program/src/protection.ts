@@ -8,11 +8,11 @@ import type { OptionViolation } from './options-config-error.ts';
 export interface Protection {
   /** Directory of its certificates; with them all connections are encrypted, and callers have to show who they are. */
   readonly certs?: string | undefined;
-  /** Whether it may be reached from other machines without certificates. */
+  /** Whether the program may be reached from other machines without certificates. */
   readonly insecure: boolean;
 }
 
-/** What the options of `Protection` may be, for a program's schema. */
+/** The schema of the `Protection` options, to be included in a program's schema. */
 export const protectionSchema = {
   certs: z.string({ error: 'expected a path' }).min(1, { error: 'expected a path' }).optional(),
   insecure: z.boolean({ error: 'expected true or false' }),
@@ -29,11 +29,11 @@ export const protectionRows: readonly OptionRow<keyof Protection>[] = [
   { key: 'insecure', argument: '', type: 'flag', description: 'let other machines connect without certificates' },
 ];
 
-/** What `--insecure` means, for the log of each start. */
+/** The warning that `--insecure` logs at each start. */
 export const insecureWarning =
   '--insecure: nothing is encrypted, and whoever reaches the ports of this process can read and change everything';
 
-/** What a program listens on, by option, and the address by which others reach it. */
+/** A program's listening addresses by option, and its advertised address. */
 interface Reachable {
   readonly program: string;
   readonly listeners: Readonly<Record<string, string>>;

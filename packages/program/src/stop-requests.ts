@@ -23,7 +23,7 @@ export interface SupervisedProcess {
 /** Pause between two looks at who the parent is. */
 const parentPollMs = 300;
 
-/** What happens on a request to stop. */
+/** The callbacks for a shutdown request. */
 export interface StopHandlers {
   /** The longest that `stop` may take. */
   readonly timeoutMs: number;
@@ -89,8 +89,9 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
 }
 
 /**
- * npm runs scripts and commands by a shell, and hands SIGTERM on to that shell alone, which ends and tells nobody. What a script has put into
- * the background has lost its shell before it looks, and goes on.
+ * Detects the end of the parent process. npm runs commands through a shell and forwards SIGTERM only to that shell, which exits
+ * without passing it on. A program that a script starts in the background has lost its shell before the first check, and keeps
+ * running.
  */
 function onParentEnd(process: SupervisedProcess, listener: () => void): void {
   const { ppid } = process;

@@ -1,7 +1,7 @@
 import { compareKeys } from './key-range.ts';
 
 /**
- * What keys of transactions begin with in the cluster. A key is kept in several versions, which lie together: its bytes in groups of
+ * The prefix of transactional keys in the cluster. A key is kept in several versions, which lie together: its bytes in groups of
  * eight, each followed by 255 less the padding of the last one, and then the version.
  */
 export const transactionalKeyPrefix = 't';
@@ -9,7 +9,7 @@ export const transactionalKeyPrefix = 't';
 const prefixByte = transactionalKeyPrefix.charCodeAt(0);
 const markedGroupBytes = 9;
 const fullGroup = 0xff;
-/** Of a group that is all padding. */
+/** The marker of a group that consists only of padding. */
 const firstMarker = fullGroup - 8;
 
 /** How many bytes of a key come before its version; 0 for a key that is not transactional, or is cut off in the middle. */

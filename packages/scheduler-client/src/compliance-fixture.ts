@@ -37,7 +37,7 @@ export function peer(id: number, storeId: number): metapb.Peer {
   return metapb.Peer.create({ id, storeId });
 }
 
-/** What a case says about a region; the rest is the first region's. */
+/** The fields of a region that a case overrides. The other fields are those of the first region. */
 export interface RegionShape {
   readonly id?: number;
   readonly start?: string;

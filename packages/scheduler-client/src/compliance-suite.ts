@@ -20,7 +20,7 @@ import { storeCompliance } from './store-compliance.ts';
 
 export type { ComplianceCase, ComplianceHarness } from './compliance-fixture.ts';
 
-/** What every implementation of `SchedulerClient` is held to. Independent of any test runner. */
+/** The cases that every implementation of `SchedulerClient` must pass. Independent of any test runner. */
 export const schedulerClientCompliance: readonly ComplianceCase[] = [
   { name: 'gives out ids that never repeat, across clients and before the bootstrap', run: idsNeverRepeat },
   { name: 'gives out timestamps that only rise, across clients', run: timestampsRise },

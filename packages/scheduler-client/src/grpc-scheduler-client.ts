@@ -12,7 +12,7 @@ import { checkSplitCount } from './split-exchange.ts';
 import { checkTimestampCount } from './timestamp-count.ts';
 import { TimestampStream } from './timestamp-stream.ts';
 
-/** What a gRPC client needs. */
+/** Options of `GrpcSchedulerClient.connect`. */
 export interface GrpcSchedulerClientOptions {
   /** Schedulers of one cluster, each `host:port`; one is used until it cannot be reached. */
   readonly endpoints: readonly string[];

@@ -5,7 +5,7 @@ import { backoffMs } from './backoff.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
 
-/** What opens the streams. */
+/** The part of a connection that opens heartbeat streams. */
 export type HeartbeatConnection = Pick<SchedulerConnection, 'openStream' | 'rotate' | 'endpoint'>;
 
 type Stream = ClientDuplexStream<schedulerpb.RegionHeartbeatRequest, schedulerpb.RegionHeartbeatResponse>;
@@ -20,8 +20,8 @@ export interface HeartbeatCounts {
 }
 
 /**
- * Carries region heartbeats to the scheduler and its answers back, over a stream that is opened when there is something
- * to send and opened again, after a pause, when it was lost. What waits is one heartbeat a region, the latest.
+ * Carries region heartbeats to the scheduler and its answers back, over a stream that is opened when there is something to send
+ * and opened again, after a pause, when it was lost. Only the latest heartbeat of each region is queued.
  */
 export class HeartbeatStream {
   readonly #connection: HeartbeatConnection;
@@ -66,7 +66,7 @@ export class HeartbeatStream {
     this.#pump();
   }
 
-  /** Ends the stream; what still waits is dropped. */
+  /** Ends the stream and drops the queued heartbeats. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

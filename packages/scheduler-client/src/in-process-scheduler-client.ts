@@ -7,7 +7,7 @@ import { isSchedulerError, refuseIfAborted, SchedulerError } from './scheduler-e
 /** A scheduler that is called directly. */
 export interface InProcessScheduler {
   readonly clusterId: number;
-  /** What the scheduler asks of regions beside its answers to heartbeats. */
+  /** Operator steps that the scheduler pushes between heartbeats. */
   readonly orders: Observable<schedulerpb.RegionHeartbeatResponse>;
   bootstrap(store: metapb.Store, region: metapb.Region): BootstrapOutcome | Promise<BootstrapOutcome>;
   putStore(store: metapb.Store): void | Promise<void>;

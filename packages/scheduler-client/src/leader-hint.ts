@@ -12,7 +12,7 @@ export function leaderHint(leader: string | undefined): Metadata {
   return metadata;
 }
 
-/** What a refusal by a member that does not lead says. The call has done nothing. */
+/** A refusal by a member that is not the leader. The call had no effect. */
 export interface MemberRefusal {
   /** host:port of the leading member. */
   readonly leader: string | undefined;

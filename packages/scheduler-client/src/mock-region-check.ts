@@ -60,7 +60,7 @@ export function assertWellFormed(region: metapb.Region): void {
   );
 }
 
-/** Checks that a heartbeat's leader is a voter of its region, and that whoever lags is one of the others. */
+/** Checks that a heartbeat's leader is a voter of its region, and that every lagging peer is another member. */
 export function assertReportWellFormed({ region, leader, pendingPeers, downPeers }: RegionReport): void {
   const details = { regionId: region.id, leader, peers: region.peers, pendingPeers, downPeers };
   const member = region.peers.find(({ id }) => id === leader.id);
@@ -83,7 +83,7 @@ export function assertOneLeader(
   assert(known.leader.id === leader.id, 'two leaders of a region in one term', details);
 }
 
-/** What a peer can become by one change; `undefined` stands for no peer. */
+/** The roles that a peer can reach in one membership change; `undefined` stands for no peer. */
 const nextRoles = new Map<metapb.PeerRole | undefined, readonly (metapb.PeerRole | undefined)[]>([
   [undefined, [Voter, Learner, IncomingVoter]],
   [Voter, [undefined, Learner, DemotingVoter]],

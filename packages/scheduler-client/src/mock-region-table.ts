@@ -16,7 +16,7 @@ import {
   unreportedRegion,
 } from './operator/region-report.ts';
 
-/** What a mock region is known by: its latest report, without a leader until the first heartbeat. */
+/** The mock's record of a region: its latest report. It has no leader until the first heartbeat. */
 export interface MockRegion extends RegionCondition {
   readonly leader: metapb.Peer | undefined;
 }
@@ -118,7 +118,7 @@ export class MockRegionTable {
   }
 }
 
-/** What a split does not change about the part that keeps the id. */
+/** The fields that survive a split in the region that keeps the id. */
 function keptAcrossSplit(earlier: MockRegion | undefined): Pick<MockRegion, 'leader' | 'pendingPeers' | 'term'> {
   return {
     leader: earlier?.leader,

@@ -1,7 +1,7 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 
-/** What a `MockScheduler` offers its clients. */
+/** The methods of `MockScheduler` that its clients call. */
 interface ReachedMock extends InProcessScheduler {
   readonly available: boolean;
   gcSafePoint: number;

@@ -14,7 +14,7 @@ import { followLineage, registeredLineage } from './store-lineage.ts';
 import { mergeStore, refuseTombstone } from './store-record.ts';
 import { checkTimestampCount } from './timestamp-count.ts';
 
-/** What became of a region heartbeat; a `stale` one was overtaken by a newer epoch or term, which is nobody's fault. */
+/** The outcome of a region heartbeat. `stale` means that a newer epoch or term is known, which is not an error. */
 export type HeartbeatOutcome =
   | { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse }
   | { readonly type: 'stale' };
@@ -181,7 +181,7 @@ export class MockScheduler {
     return { type: 'answered', response: this.#answer(report) };
   }
 
-  /** What leaders are asked for as soon as it is ordered, if `pushesOrders`, without a heartbeat of theirs to answer. */
+  /** Operator steps that are pushed to leaders without waiting for a heartbeat, if `pushesOrders` is set. */
   get orders(): Observable<schedulerpb.RegionHeartbeatResponse> {
     return this.#orders;
   }
@@ -343,7 +343,7 @@ export class MockScheduler {
     }
   }
 
-  /** What the store's last heartbeat told. */
+  /** The statistics from the store's last heartbeat. */
   storeStats(storeId: number): schedulerpb.StoreStats | undefined {
     return this.#stats.get(storeId);
   }

@@ -6,7 +6,7 @@ import { RegionReader } from './region-reader.ts';
 import { SchedulerConnection } from './scheduler-connection.ts';
 import { SchedulerError } from './scheduler-error.ts';
 
-/** What a client needs. */
+/** Options of `OperatorClient.connect`. */
 export interface OperatorClientOptions {
   /** Schedulers of one cluster, each `host:port`. */
   readonly endpoints: readonly string[];
@@ -15,17 +15,17 @@ export interface OperatorClientOptions {
   readonly signal?: AbortSignal;
 }
 
-/** An order for a region; what its type does not need may be left out. */
+/** An order for a region; fields that its type does not need may be left out. */
 export type OrderFields = Partial<flotillapb.RegionOrder> & Pick<flotillapb.RegionOrder, 'type'>;
 
-/** A change of the schedulers; what its type does not need may be left out. */
+/** A change of the schedulers; fields that its type does not need may be left out. */
 export type SchedulerChangeFields = Partial<Omit<flotillapb.ChangeSchedulerRequest, 'header'>> &
   Pick<flotillapb.ChangeSchedulerRequest, 'change' | 'type'>;
 
-/** What is to be explained: a region, or a scheduler by its name. */
+/** The subject of an explanation: a region, or a scheduler by its name. */
 export type ExplainedThing = { readonly regionId: number } | { readonly scheduler: string };
 
-/** What people say of a store; what is left out stays. */
+/** Changes to a store's attributes. Omitted fields keep their values. */
 export type StoreChangeFields = Partial<Omit<flotillapb.ChangeStoreRequest, 'header'>> &
   Pick<flotillapb.ChangeStoreRequest, 'storeId'>;
 
@@ -40,7 +40,7 @@ const listEncodedRegions: MethodDefinition<flotillapb.ListRegionsRequest, flotil
   responseDeserialize: (bytes) => flotillapb.EncodedRegions.decode(bytes),
 };
 
-/** What people see and order of a scheduler, over gRPC. Every call rejects with a `SchedulerError` of a stable `code`. */
+/** The administrator's gRPC client of a scheduler. Every call rejects with a `SchedulerError` of a stable `code`. */
 export class OperatorClient {
   readonly clusterId: number;
   readonly #connection: SchedulerConnection;
@@ -88,7 +88,7 @@ export class OperatorClient {
     return (await this.#ask(flotillapb.Operators.findOperator, request, signal)).operator;
   }
 
-  /** Ends an operator; what it has done already stays. Undefined when the scheduler does not know it. */
+  /** Cancels an operator without undoing its finished steps. Returns `undefined` for an unknown operator. */
   async cancel(operatorId: number, signal?: AbortSignal): Promise<flotillapb.OperatorInfo | undefined> {
     const request = flotillapb.CancelOperatorRequest.create({ header: this.#header, operatorId });
     return (await this.#ask(flotillapb.Operators.cancelOperator, request, signal)).operator;
@@ -117,8 +117,8 @@ export class OperatorClient {
   }
 
   /**
-   * Every region in key order. Whoever asks again and again gives the same `reader` each time: a region that is as it was is the same
-   * object again, and costs next to nothing.
+   * Lists every region in key order. A caller that polls should pass the same `reader` each time: an unchanged region is then
+   * returned as the same object, without being decoded again.
    */
   async listRegions(signal?: AbortSignal, reader = new RegionReader()): Promise<readonly flotillapb.RegionInfo[]> {
     const regions: flotillapb.RegionInfo[] = [];
@@ -182,7 +182,7 @@ export class OperatorClient {
     return this.#ask(flotillapb.Scheduling.changeSettings, request, signal);
   }
 
-  /** Changes what people say of a store: labels, weights, namespace. */
+  /** Changes a store's labels, weights or namespace. */
   async changeStore(fields: StoreChangeFields, signal?: AbortSignal): Promise<void> {
     const request = flotillapb.ChangeStoreRequest.create({ header: this.#header, ...fields });
     await this.#ask(flotillapb.Scheduling.changeStore, request, signal);

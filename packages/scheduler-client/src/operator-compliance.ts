@@ -11,7 +11,7 @@ import {
   region,
 } from './compliance-fixture.ts';
 
-/** What every implementation makes of operators of several steps. */
+/** Compliance cases for operators with several steps. */
 export const operatorCompliance: readonly ComplianceCase[] = [
   { name: 'adds a learner, and promotes it once it has caught up', run: promotesLearner },
   { name: 'moves leadership away before it removes a leader', run: evictsLeader },

@@ -6,7 +6,7 @@ export class RegionReader {
   #former: ReadonlyMap<string, flotillapb.RegionInfo> = new Map();
   #latest = new Map<string, flotillapb.RegionInfo>();
 
-  /** Begins another list. What the last one did not have is forgotten. */
+  /** Begins a new list, and forgets the regions that were not in the previous one. */
   begin(): void {
     this.#former = this.#latest;
     this.#latest = new Map();

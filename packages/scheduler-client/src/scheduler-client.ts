@@ -68,7 +68,7 @@ export interface SchedulerClient {
   storeHeartbeat(stats: schedulerpb.StoreStats, signal?: AbortSignal): Promise<void>;
   /** Reports a region; sent by its leader only. Never blocks: a heartbeat that cannot be sent is dropped, the next one says the same. */
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): void;
-  /** What the scheduler asks of regions led by this client's store. */
+  /** The scheduler's requests for regions led by this client's store. */
   readonly regionHeartbeatResponses: Observable<schedulerpb.RegionHeartbeatResponse>;
   /** Undefined where the calls are made by no worker of their own. */
   readonly workerStats?: SchedulerWorkerStats;

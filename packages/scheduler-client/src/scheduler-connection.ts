@@ -34,8 +34,8 @@ const learnEveryMs = 5000;
 const mostElectionPauseMs = 200;
 
 /**
- * Calls to the scheduler of one cluster, which may have several members, of which one leads. That one is used until it cannot be reached
- * or names another; who the members are is learned from them.
+ * Calls to the scheduler of one cluster, which may have several members, of which one leads. Calls go to the leader until it is
+ * unreachable or names a successor. The member list is learned from the members.
  */
 export class SchedulerConnection {
   readonly #given: readonly string[];

@@ -14,7 +14,7 @@ import {
 } from './compliance-fixture.ts';
 import type { SchedulerClient } from './scheduler-client.ts';
 
-/** What every implementation does with reports of splits. */
+/** Compliance cases for split reports. */
 export const splitReportCompliance: readonly ComplianceCase[] = [
   { name: 'takes all parts of a split at once, and keeps the leader of the one that kept its id', run: takesParts },
   { name: 'takes the heartbeats of both halves before and after a split report', run: takesHeartbeatsAround },

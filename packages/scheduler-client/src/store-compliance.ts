@@ -3,7 +3,7 @@ import { type metapb, schedulerpb } from '@flotilla/protocol';
 import { bootstrapped, type ComplianceCase, type ComplianceHarness, rejectsWith, store } from './compliance-fixture.ts';
 import { lineageNumbersPerMs } from './store-lineage.ts';
 
-/** Who a store is, and where. */
+/** Compliance cases for the identities and addresses of stores. */
 export const storeCompliance: readonly ComplianceCase[] = [
   { name: 'lets a store go on from any state that it may have reached', run: followsLineage },
   { name: 'refuses a copy of a store that has lived on, however often it tries', run: refusesCopies },

@@ -6,7 +6,7 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
 import { refuseIfAborted, SchedulerError } from './scheduler-error.ts';
 import { fromServiceError, refuseHeaderError } from './wire-error.ts';
 
-/** What opens the streams. */
+/** The part of a connection that opens timestamp streams. */
 export type TimestampConnection = Pick<SchedulerConnection, 'openStream' | 'rotate' | 'isClosed' | 'endpoint'>;
 
 type Stream = ClientDuplexStream<schedulerpb.TsoRequest, schedulerpb.TsoResponse>;

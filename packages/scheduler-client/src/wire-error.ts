@@ -22,7 +22,7 @@ export function refuseHeaderError(
   throw new SchedulerError(codeOf(error.type), `${call}: ${error.message}`);
 }
 
-/** What a failed gRPC call means to the caller. */
+/** Converts the error of a gRPC call into a `SchedulerError`. */
 export function fromServiceError(error: ServiceError | (Error & CallStatus), call: string): SchedulerError {
   const message = `${call}: ${error.details || error.message}`;
   switch (error.code) {
@@ -48,7 +48,7 @@ interface CallStatus {
   readonly details: string;
 }
 
-/** What a call that was refused over frames means to the caller. */
+/** Converts the status of a refused framed call into a `SchedulerError`. */
 export function fromStatus({ code, details }: CallStatus, call: string): SchedulerError {
   return fromServiceError(Object.assign(new Error(details), { code, details }), call);
 }

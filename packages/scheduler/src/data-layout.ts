@@ -57,7 +57,7 @@ export const regionRange: KeyRange = { start: letter('r'), end: letter('s') };
 /** Where the members are. */
 export const memberRange: KeyRange = { start: letter('m'), end: letter('n') };
 
-/** Where the orders of people are. */
+/** The key range that stores manual orders. */
 export const orderRange: KeyRange = { start: letter('w'), end: letter('x') };
 
 /** Where the attributes of stores are. */

@@ -24,8 +24,8 @@ export class DurableWriter {
   }
 
   /**
-   * Refuses to go on once another member may lead. What was reserved before, such as ids and timestamps, may be given out only while
-   * this holds: the next leader begins above it.
+   * Refuses to go on once another member may lead. Reserved ids and timestamps may be given out only while this check passes,
+   * because the next leader begins above the reservation.
    *
    * @throws {SchedulerError} with code `unavailable`.
    */

@@ -19,19 +19,19 @@ import { isDown, may, type StandingContext } from './view/store-standing.ts';
 /** How long splits are remembered at least. */
 const leastKeptMs = 3_600_000;
 
-/** What somebody states of a cluster in the place of what would be measured: a case that is replayed, or a simulation. */
+/** Cluster figures that replace the measured ones in a replayed case or a simulation. */
 export interface StatedCluster {
   store?(measured: StoreFigures): StoreFigures;
   heat?(measured: HeatView): HeatView;
   namespaceOf?(region: metapb.Region): string | undefined;
   /**
-   * True: a report is believed though no steps that were reported lead to it, as somebody states only the moments that matter. One
-   * that is older than what is known is refused all the same.
+   * If true, a report is accepted even when no reported steps lead to it, because a case states only the moments that matter. Stale
+   * reports are still refused.
    */
   readonly hasLeaps?: boolean;
 }
 
-/** What decides about places works on this. */
+/** The dependencies of placement. */
 export interface PlacementOptions {
   readonly runtime: Runtime;
   readonly regions: RegionTable;

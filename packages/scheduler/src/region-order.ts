@@ -8,7 +8,7 @@ import type { RegionView } from './view/region-view.ts';
 /** One of a region's peers, by its store or by its own id. */
 export type PeerSelector = { readonly storeId: number } | { readonly peerId: number };
 
-/** What a person wants done to a region. */
+/** A manual order for a region. */
 export type RegionOrder =
   | { readonly type: 'addPeer'; readonly storeId: number }
   | { readonly type: 'removePeer'; readonly peer: PeerSelector }
@@ -52,7 +52,7 @@ export function planOrder(order: RegionOrder, view: RegionView, find: FindStore)
   }
 }
 
-/** A removal after which somebody else leads. */
+/** The steps that remove a peer, after which another peer leads. */
 function removalOf(peer: metapb.Peer): OperatorStep[] {
   return [
     { type: 'evictLeader', peer },

@@ -9,7 +9,7 @@ import type { StateReader } from './state-storage.ts';
 import { RegionTable } from './view/region-table.ts';
 import type { RegionView } from './view/region-view.ts';
 
-/** What became of a report. A refused one changed nothing. */
+/** The outcome of a report. A refused report changed nothing. */
 export type ReportOutcome =
   | { readonly type: 'accepted'; readonly report: RegionReport; readonly displaced: readonly number[] }
   | {
@@ -20,16 +20,15 @@ export type ReportOutcome =
     };
 
 /**
- * The regions of the cluster, learned from their leaders' reports. What a report changes about ids, ranges and peers is
- * written behind, all that has gathered meanwhile in one batch: a restart may find an older state, which the next reports
- * make good, but never two regions that overlap.
+ * The regions of the cluster, learned from their leaders' reports. Changes of ids, ranges and peers are written in the background,
+ * in batches: a restart may find an older state, which the next reports make good, but never two regions that overlap.
  */
 export class RegionRegistry {
   readonly #writer: DurableWriter;
   readonly #timers: Timers;
   readonly #strange: StrangeReports;
   readonly #doubtsReports: boolean;
-  /** What decides about regions reads them here. */
+  /** The table from which checkers and schedulers read the regions. */
   readonly table = new RegionTable();
   /** Regions to write, or to delete when undefined. */
   readonly #unwritten = new Map<number, metapb.Region | undefined>();

@@ -45,8 +45,8 @@ export function doubtEpoch(
 }
 
 /**
- * The first of `replaced` of which less than half of the members would have stayed. What was read from disk, and nobody has reported
- * since, may be out of date in any way.
+ * The first of `replaced` of which less than half of the members would have stayed. A region that was read from disk and has not
+ * reported since may be out of date in any way.
  */
 function findStranger(region: metapb.Region, replaced: readonly RegionView[]): RegionView | undefined {
   const stores = new Set(region.peers.map(({ storeId }) => storeId));

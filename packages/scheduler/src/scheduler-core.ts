@@ -41,7 +41,7 @@ const { REPLACE, RUNNING } = schedulerpb.OperatorStatus;
 /** How often leaving stores are looked at that may be empty. */
 const buryEveryMs = 10_000;
 
-/** What a placement driver runs on. The engine is its alone; whoever opened it closes it, after the core. */
+/** Options of `SchedulerCore.open`. The core has exclusive use of the engine; the caller closes the engine after the core. */
 export interface SchedulerCoreOptions {
   readonly engine: StateStorage;
   readonly runtime: Runtime;
@@ -54,7 +54,7 @@ export interface SchedulerCoreOptions {
   readonly stated?: StatedCluster;
 }
 
-/** What became of a region heartbeat. */
+/** The outcome of a region heartbeat. */
 export type HeartbeatResult =
   | { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse }
   | Extract<ReportOutcome, { type: 'refused' }>;
@@ -82,8 +82,8 @@ export interface SchedulerStatus {
 }
 
 /**
- * The placement driver without any network: who is in the cluster, which region is where, ids and timestamps that never
- * repeat, and the changes it asks leaders to make. Whatever it acknowledges is synced to its engine first.
+ * The placement driver, without networking. It tracks stores and regions, allocates unique ids and timestamps, and sends operator
+ * steps to region leaders. Every change is synced to the engine before it is acknowledged.
  *
  * Every method rejects, or throws, `SchedulerError`: `notBootstrapped` where a cluster is needed, `unknown` once a write
  * has failed.
@@ -93,9 +93,9 @@ export class SchedulerCore {
   readonly clusterId: number;
   readonly ids: IdAllocator;
   readonly timestamps: TimestampOracle;
-  /** What decides where replicas and leaders go. */
+  /** Decides where replicas and leaders go. */
   readonly placement: Placement;
-  /** What people change about that. */
+  /** The administrator's controls over placement. */
   readonly control: SchedulingControl;
 
   readonly #writer: DurableWriter;
@@ -368,10 +368,7 @@ export class SchedulerCore {
     throw new SchedulerError('regionNotFound', 'the parts of the split are no longer as they were');
   }
 
-  /**
-   * What leaders are asked for as soon as it is ordered, without a heartbeat of theirs to answer. It may be lost: the
-   * answers to their heartbeats say the same.
-   */
+  /** Operator steps that are pushed to leaders without waiting for a heartbeat. A push may be lost; heartbeat responses repeat it. */
   get orders(): Observable<schedulerpb.RegionHeartbeatResponse> {
     return this.#orders;
   }
@@ -430,7 +427,7 @@ export class SchedulerCore {
     return this.placement.operators.cancelAll(regionId);
   }
 
-  /** Ends an operator unless it has ended; what it has done already stays. @returns how it stands; undefined if unknown. */
+  /** Cancels a running operator without undoing its finished steps. @returns its record, or `undefined` for an unknown operator. */
   cancelOperator(operatorId: number): OperatorRecord | undefined {
     this.#requireCluster();
     const { operators } = this.placement;
@@ -459,7 +456,7 @@ export class SchedulerCore {
   }
 
   /**
-   * Why a region is where it is: what was done to it last, and what the checkers and balance make of it now.
+   * Explains a region's placement: its last operators, and how the checkers and balance schedulers judge it now.
    *
    * @throws {SchedulerError} with code `regionNotFound`.
    */
@@ -588,7 +585,7 @@ export class SchedulerCore {
     });
   }
 
-  /** An operator as people should see it: an order whose time is up has ended for them, whether or not a report comes. */
+  /** Looks up an operator for display. An order past its deadline shows as ended even if no report has come. */
   #inTime(find: () => OperatorRecord | undefined): OperatorRecord | undefined {
     const record = find();
     if (record?.status !== RUNNING || record.operator.kind !== 'admin') return record;
@@ -596,7 +593,7 @@ export class SchedulerCore {
     return find();
   }
 
-  /** Begins a plan that somebody asked for; ids from `firstId` on are its own. */
+  /** Starts a manually requested plan, which may use the ids from `firstId` on. */
   #begin(plan: OperatorPlan, firstId: number): OperatorRecord {
     let nextId = firstId;
     const refusal = this.placement.coordinator.submit(plan, () => nextId++);
@@ -604,7 +601,7 @@ export class SchedulerCore {
     return this.placement.operators.latest(plan.regionId) as OperatorRecord;
   }
 
-  /** Whether a person's order for the region ended a short while ago: what they did is not undone at once. */
+  /** Whether a manual order for the region ended recently. The scheduler does not undo such an order at once. */
   #isHeld(regionId: number): boolean {
     const latest = this.placement.operators.latest(regionId);
     if (latest?.operator.kind !== 'admin' || latest.endedAtMs === undefined) return false;

@@ -14,7 +14,7 @@ import { changeSettings, type PlacementSettings } from './settings/placement-set
 import type { PlacementStore } from './settings/placement-store.ts';
 import type { NamespaceRange, StoreAttributes } from './settings/store-attributes.ts';
 
-/** What the control needs. */
+/** The dependencies of `SchedulingControl`. */
 export interface SchedulingControlOptions {
   readonly placement: Placement;
   readonly kept: PlacementStore;
@@ -27,7 +27,7 @@ export interface SchedulingControlOptions {
   readonly adoptCluster: (cluster: metapb.Cluster) => void;
 }
 
-/** What people change about placement while the cluster runs. All of it is durable before it holds. */
+/** Applies an administrator's changes to placement while the cluster runs. Each change is durable before it takes effect. */
 export class SchedulingControl {
   readonly #options: SchedulingControlOptions;
 
@@ -57,7 +57,7 @@ export class SchedulingControl {
   }
 
   /**
-   * What the cluster would do if settings were changed; nothing is changed. At most `mostPlans` changes are told.
+   * A dry run: returns at most `mostPlans` plans that the changed settings would lead to, and changes nothing.
    *
    * @throws {SchedulerError} as `changeSettings` does.
    */
@@ -99,7 +99,7 @@ export class SchedulingControl {
   }
 
   /**
-   * Stops a scheduler for a while, or lets it go on. What it has begun goes on.
+   * Pauses or resumes a scheduler. Its running operators continue.
    *
    * @throws {SchedulerError} with code `impossible` when there is none of the name.
    */
@@ -117,7 +117,7 @@ export class SchedulingControl {
   }
 
   /**
-   * Changes what people say of a store: labels, weights, namespace.
+   * Changes a store's labels, weights or namespace.
    *
    * @throws {SchedulerError} with code `impossible` when it is unknown, `invalidArgument` for values that will not do.
    */

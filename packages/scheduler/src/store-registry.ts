@@ -39,17 +39,17 @@ interface StoreEntry {
   readonly heardAtMs?: number;
 }
 
-/** What the scheduler remembers of the lineage of a store's directory. */
+/** The scheduler's record of the lineage of a store's data directory. */
 interface KnownLineage {
   readonly latest: number;
-  /** What a restart of the scheduler would find. */
+  /** The number that has been written to disk. */
   readonly written: number;
 }
 
 /** How far the written lineage of a store may lag behind, so that a heartbeat costs no write. */
 const maxLineageLagMs = 60_000;
 
-/** The stores of the cluster: who they are, durably, and how they fare, in memory only. */
+/** The stores of the cluster. Their identities are durable; their statistics are kept only in memory. */
 export class StoreRegistry {
   readonly #writer: DurableWriter;
   readonly #clock: Clock;
@@ -93,7 +93,7 @@ export class StoreRegistry {
   }
 
   /**
-   * Adds a store, or takes in where it is now: an address belongs to whoever showed up there last. Calls must not overlap.
+   * Adds a store or updates its address. An address belongs to the store that registered it last. Calls must not overlap.
    *
    * @throws {SchedulerError} with code `storeTombstone`, or `storeOutdated` when the store has lived on in another directory.
    */

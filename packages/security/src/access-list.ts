@@ -2,7 +2,7 @@ import { describeIdentity, type Identity } from './identity.ts';
 import { readToken } from './login-token.ts';
 import { type Demand, type Grant, type KeyArea, Rights } from './rights.ts';
 
-/** Why somebody may not do something, in words for that one. */
+/** The reason for denying a request, worded for the caller. */
 export interface Refusal {
   readonly reason: string;
   /** The rights are not known here yet: another attempt may do better. */
@@ -11,13 +11,13 @@ export interface Refusal {
 
 /** By what logins are known. */
 export interface Logins {
-  /** What tokens are signed with; empty while nobody can log in. */
+  /** The key that signs tokens. Empty while logins are disabled. */
   readonly key: Uint8Array;
   /** For each user the revision of the accounts since which a login is still good. */
   readonly since: ReadonlyMap<string, number>;
 }
 
-/** Who may do what in the cluster, as this process knows it. Nodes and root may do everything, whatever else is known. */
+/** This process's copy of the cluster's permissions. Nodes and root are always allowed everything. */
 export class AccessList {
   #rights: ReadonlyMap<string, Rights> | undefined;
   #logins: Logins = { key: new Uint8Array(0), since: new Map() };
@@ -28,7 +28,7 @@ export class AccessList {
     this.#logins = logins;
   }
 
-  /** Who has logged in with a token; `undefined` for one that is not good, or not any more. */
+  /** The user of a login token, or `undefined` if the token is invalid or has expired. */
   userOf(token: string, nowMs: number): Identity | undefined {
     const { key, since } = this.#logins;
     const login = readToken(token, key, nowMs);
@@ -50,7 +50,7 @@ export class AccessList {
   }
 }
 
-/** Whether somebody may do only what was granted. */
+/** Whether an identity is restricted to its grants. */
 export function isBound(identity: Identity): identity is Extract<Identity, { type: 'user' }> {
   return identity.type === 'user' && identity.name !== 'root';
 }

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import type { Logger } from '@flotilla/runtime';
 import type { Demand } from './rights.ts';
 
-/** What is written down of who did what. */
+/** The kinds of audited events. */
 export type AuditEvent = 'refusal' | 'login' | 'change of users' | 'order';
 
 /** Digits that tell keys apart, and do not tell what they are. */
 const hashDigits = 16;
 
-/** A line of the log for each thing that somebody may want to know of afterwards. Keys are in it as hashes. */
+/** Writes one log line for each audited event. Keys appear only as hashes. */
 export class Audit {
   readonly #logger: Logger;
 

@@ -14,7 +14,7 @@ import type { Connecting } from './cluster-socket.ts';
 import { tokenHeader } from './login-token.ts';
 import { unnamedServer, wrongNameError } from './server-name.ts';
 
-/** What the connections of clients, stores and schedulers have in common. */
+/** The gRPC channel options shared by clients, stores and schedulers. */
 export const clusterChannelOptions: ClientOptions = Object.freeze({
   // `http_proxy` is the way to the internet; a cluster is reached directly.
   'grpc.enable_http_proxy': 0,

@@ -4,7 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { secureContextOf } from './secure-context.ts';
 import { wrongNameError } from './server-name.ts';
 
-/** What decides how connections are made. */
+/** The part of the runtime that determines how connections are made. */
 export type Connecting = Pick<Runtime, 'certificates'>;
 
 /** A connection to a port of the cluster for protocols that are not gRPC; `connect` is emitted when it can be used. */

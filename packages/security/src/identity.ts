@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 
-/** Who is at the other end of a connection. */
+/** The identity of a connection's peer. */
 export type Identity =
   /** A storage node, a scheduler or a registry of the cluster. */
   { readonly type: 'node' } | { readonly type: 'user'; readonly name: string };
 
-/** What a user's name may be, as files and addresses hold it too. */
+/** Valid user names. They are restricted because they appear in file names and URIs. */
 export const userNamePattern = /^[A-Za-z0-9](?:[A-Za-z0-9._@-]{0,62}[A-Za-z0-9])?$/;
 
 /** The address by which a certificate tells an identity, among its alternative names. */

@@ -3,7 +3,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 /** The header of a call in which a token comes. */
 export const tokenHeader = 'token';
 
-/** What a token says. */
+/** The claims of a login token. */
 export interface Login {
   readonly user: string;
   /** The revision of the accounts at which the user logged in. */
@@ -18,7 +18,7 @@ export function issueToken({ expiryMs, revision, user }: Login, key: Uint8Array)
   return `${text}.${signatureOf(text, key)}`;
 }
 
-/** What a token says; `undefined` for one that nobody has issued, or that has expired. */
+/** Verifies a token and returns its claims, or `undefined` if it is forged or has expired. */
 export function readToken(token: string, key: Uint8Array, nowMs: number): Login | undefined {
   const [name = '', revision = '', expiry = '', signature = ''] = token.split('.');
   const expiryMs = Number(expiry);

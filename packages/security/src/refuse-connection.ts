@@ -6,7 +6,7 @@ const unauthenticated = '16';
 /** A client that asks nothing for so long is not waited for. */
 const patienceMs = 5_000;
 
-/** Answers an HTTP/2 connection with the reason why nothing is served, so that its client can show it to people. */
+/** Answers an HTTP/2 connection with the reason why nothing is served, so that its client can show it to the user. */
 export function refuseHttp2(socket: Socket, reason: string): void {
   const session = performServerHandshake(socket);
   session.setTimeout(patienceMs, () => session.destroy());

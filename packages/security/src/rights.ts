@@ -14,7 +14,7 @@ interface KeyUse extends KeySpan {
   readonly access: 'read' | 'write';
 }
 
-/** What somebody may do. */
+/** A permission granted to a user. */
 export type Grant =
   | KeyUse
   /** To see how the cluster is, but no keys. */
@@ -22,12 +22,12 @@ export type Grant =
   /** Everything. */
   | { readonly type: 'admin' };
 
-/** What somebody wants to do. */
+/** A permission that a request requires. */
 export type Demand =
   | Grant
-  /** What everybody needs who may use any key of an area. */
+  /** Satisfied by a grant on any key of the area. */
   | { readonly type: 'area'; readonly area: KeyArea }
-  /** What everybody needs who may do anything at all. */
+  /** Satisfied by any grant at all. */
   | { readonly type: 'membership' };
 
 /** The span of a single key. */
@@ -42,7 +42,7 @@ export function spanOfRange(start: Uint8Array, end: Uint8Array): KeySpan {
   return { start, end: end.length === 0 ? undefined : end };
 }
 
-/** What was granted to one user. */
+/** All grants of one user. */
 export class Rights {
   readonly #isAdmin: boolean;
   readonly #isMonitor: boolean;

@@ -5,22 +5,22 @@ import type { Certificates, Logger } from '@flotilla/runtime';
 import { type Identity, identityOf } from './identity.ts';
 import { secureContextOptions } from './secure-context.ts';
 
-/** What every TLS connection begins with: a handshake record. */
+/** The first bytes of every TLS connection: a handshake record. */
 export const tlsOpening: Uint8Array = Uint8Array.of(0x16);
 
-/** Who has connected, or why nobody knows. */
+/** The identity of a connected peer, or the reason why it has none. */
 export type ConnectedPeer =
   | { readonly identity: Identity; readonly refusal?: undefined }
   /** In words for the one who is refused. */
   | { readonly identity?: undefined; readonly refusal: string };
 
-/** What connections are accepted with. */
+/** Options for accepting TLS connections. */
 export interface SecureConnectionsOptions {
   readonly certificates: Certificates;
   readonly logger: Logger;
   /** Whether clients that speak nothing but HTTP/2 are served. */
   readonly offersHttp2: boolean;
-  /** Takes a connection once it is encrypted, whoever is at its other end. */
+  /** Receives each connection after the handshake, whether or not the peer was identified. */
   readonly serve: (socket: TLSSocket, peer: ConnectedPeer) => void;
 }
 

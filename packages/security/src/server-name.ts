@@ -1,10 +1,10 @@
 import type { PeerCertificate } from 'node:tls';
 import { checkServerIdentity } from 'node:tls';
 
-/** What a server is asked for whose address is a number: TLS knows names only. */
+/** The server name (SNI) sent to a server that is addressed by IP, since SNI allows only host names. */
 export const unnamedServer = 'flotilla.invalid';
 
-/** Why the certificate of whoever answers at a host is not for that host, with what to do; `undefined` when it is. */
+/** An error with advice if the server's certificate is not valid for `host`; otherwise `undefined`. */
 export function wrongNameError(host: string, certificate: PeerCertificate): Error | undefined {
   if (checkServerIdentity(host, certificate) === undefined) return undefined;
   const names = (certificate.subjectaltname ?? '')

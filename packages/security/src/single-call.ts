@@ -10,7 +10,7 @@ export interface SingleMethod<Request, Response> {
   readonly responseDeserialize: (bytes: Buffer) => Response;
 }
 
-/** What a single call takes. */
+/** Options of a unary call. */
 export interface SingleCallOptions {
   /** Unix time in milliseconds at which it is given up. */
   readonly deadline: number;

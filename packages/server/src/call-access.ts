@@ -2,31 +2,31 @@ import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } fr
 import type { Demand } from '@flotilla/security';
 import { readsKeys, readsRange, writesKeys, writesRaw } from './key-demand.ts';
 
-/** What a call takes of whoever makes it, where it is known who that is. */
+/** The permission that a call requires of an identified caller. */
 export type Access =
-  /** To be a node of the cluster: what nodes say of themselves and of their regions is believed. */
+  /** The caller must be a node, because nodes' reports about themselves and their regions are trusted. */
   | 'node'
   /** No more than a certificate of the cluster. */
   | 'open'
-  /** What each message of the stream takes. */
+  /** Each message of the stream is checked separately. */
   | 'each'
-  /** What the calls of the state machine take that the message is for. */
+  /** The permission depends on the state machine call inside the message. */
   | 'machine'
   /** The same, whatever is asked. */
   | Demand
-  /** What the request tells. */
+  /** The permissions are derived from the request. */
   | ((request: never) => readonly Demand[]);
 
 type AccessOf<Service> = Readonly<Record<keyof Service, Access>>;
 type Method = MethodDefinition<unknown, unknown>;
 
 const admin = { type: 'admin' } as const;
-/** What changes the cluster: it takes an administrator, and is written down. */
+/** A call that changes the cluster requires an administrator and is audited. */
 export const order: Demand = { type: 'admin' };
 const monitor = { type: 'monitor' } as const;
-/** Who may use any key has to find it: the way there leads over regions and stores. */
+/** Any user with a grant may look up regions and stores, because clients need them for routing. */
 const membership = { type: 'membership' } as const;
-/** What a transaction has left behind is dealt with by whoever comes across it, and its primary key may lie anywhere. */
+/** Any client may resolve the abandoned locks that it meets, and their primary key may lie anywhere. */
 const transactions = { type: 'area', area: 'transactions' } as const;
 
 const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {

@@ -9,9 +9,9 @@ import type { GrpcService } from './grpc-service.ts';
 import { decodeRequest } from './grpc-service.ts';
 import { RequestError, statusOf } from './request-error.ts';
 
-/** What a port's calls are guarded by. */
+/** Options of `CallGuard`. */
 export interface CallGuardOptions {
-  /** Who may do what; without it everybody may do everything, as nobody is known. */
+  /** The users' permissions. Without them callers are anonymous, and every call is allowed. */
   readonly access: AccessList | undefined;
   readonly logger: Logger;
   /** Unix time in milliseconds. */
@@ -42,7 +42,7 @@ export class CallGuard {
     socket.once('close', () => this.#callers.delete(name));
   }
 
-  /** Who speaks on a connection; `undefined` where everybody may do everything. */
+  /** The caller on a connection, or `undefined` if permissions are not enforced. */
   callerWith(identity: Identity | undefined): Caller | undefined {
     return this.#access === undefined || identity === undefined
       ? undefined
@@ -97,7 +97,7 @@ export class CallGuard {
     if (admitted !== request) call.request = method.requestSerialize(admitted);
   }
 
-  /** Who makes a call. A login says more than a certificate: whoever has one means to be that user. */
+  /** The identity behind a call. A login token takes precedence over the certificate. */
   #identityOf(call: Call): Identity | undefined {
     const certified = this.#callers.get(call.getPeer());
     const [token] = call.metadata.get(tokenHeader);

@@ -12,7 +12,7 @@ import { type GuardedCall, guardedCalls } from './call-access.ts';
 import { admitMachineCall, admitSubscription, isMachineRefusal } from './machine-admission.ts';
 import { RequestError } from './request-error.ts';
 
-/** Whoever makes calls, and what is done to them before they are carried out. */
+/** An identified caller. Checks each of its requests before the request is carried out. */
 export class Caller {
   readonly #identity: Identity;
   readonly #access: AccessList;
@@ -90,7 +90,7 @@ export function noteCaller(call: object, caller: Caller): void {
   callers.set(call, caller);
 }
 
-/** Who makes a call; `undefined` where everybody may do everything. */
+/** The caller of a call, or `undefined` if permissions are not enforced. */
 export function callerOf(call: object): Caller | undefined {
   return callers.get(call);
 }

@@ -16,18 +16,18 @@ import { required, schedulerCalls } from './scheduler-call.ts';
 
 const { StoreState } = metapb;
 
-/** What the service needs. */
+/** Options of `createOperatorService`. */
 export interface OperatorServiceOptions {
   readonly core: SchedulerCore;
   readonly context: CallContext;
 }
 
-/** The most regions in one answer; whoever wants more asks again from the last one's end. */
+/** The most regions in one answer; a client continues from the end key of the last region. */
 const maxListedRegions = 1024;
 
 /**
- * The service `flotillapb.Operators` over a `SchedulerCore`: orders of people, and what they look at. An order that cannot
- * be carried out as things stand ends with the status `FAILED_PRECONDITION`, with what is in the way.
+ * The service `flotillapb.Operators` over a `SchedulerCore`: manual orders, and lists of operators, regions and stores. An order
+ * that is currently impossible fails with the status `FAILED_PRECONDITION` and the reason.
  */
 export function createOperatorService({ core, context }: OperatorServiceOptions): GrpcService {
   const unary = schedulerCalls(core, context);

@@ -7,7 +7,7 @@ import type { CallContext, GrpcService } from './grpc-service.ts';
 import { GrpcMemberNetwork } from './member-network.ts';
 import { createMemberServices, type KnownMembers } from './scheduler-member-services.ts';
 
-/** What a member that a process hosts runs on; the process has the network. */
+/** Options of a hosted member. The host supplies the network. */
 export type HostedMemberOptions = Omit<SchedulerMemberOptions, 'network'>;
 
 /** How long after a failure a member says again where it is. */
@@ -19,7 +19,7 @@ const announceAgainMs = 500;
  */
 export class SchedulerHost {
   readonly services: readonly GrpcService[];
-  /** Who the members are as others know them; asked while this process runs none. */
+  /** Fetches the member list from other processes. Used while this process runs no member. */
   askElsewhere: () => Promise<KnownMembers | undefined> = async () => undefined;
   readonly #cores = new BehaviorSubject<SchedulerMember['core']>(undefined);
   readonly #closing = new AbortController();
@@ -89,7 +89,7 @@ export class SchedulerHost {
     this.#network?.close();
   }
 
-  /** Has the members know where this one is now, if that has changed since its last start. */
+  /** Tells the other members this member's address if it has changed since the last start. */
   async #announce(member: SchedulerMember, { address, name, runtime }: HostedMemberOptions): Promise<void> {
     const { signal } = this.#closing;
     const isKnown = (own: schedulerpb.Member | undefined): boolean =>

@@ -29,18 +29,18 @@ import { createSchedulingService } from './scheduling-service.ts';
 const { Members, Operators, Scheduling } = flotillapb;
 const { Scheduler } = schedulerpb;
 
-/** What the services of a scheduler that has members need. */
+/** Options for the services of a replicated scheduler. */
 export interface MemberServicesOptions {
   /** This process's member, once it is open; calls that come before are refused as by one that does not lead. */
   readonly member: () => SchedulerMember | undefined;
   /** The scheduler, each time that this process begins to lead, and undefined when it no longer does. */
   readonly cores: Observable<SchedulerCore | undefined>;
   readonly context: CallContext;
-  /** Who the members are as another process knows them; asked while this process runs none. */
+  /** Fetches the member list from another process. Used while this process runs no member. */
   readonly askElsewhere?: () => Promise<KnownMembers | undefined>;
 }
 
-/** What any process can tell of a scheduler's members. */
+/** The scheduler's member list, as any process can report it. */
 export interface KnownMembers {
   /** 0 while it is not known. */
   readonly clusterId: number;

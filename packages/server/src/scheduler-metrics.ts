@@ -3,7 +3,7 @@ import { Counter, Gauge, Registry } from 'prom-client';
 import { registerCallMetrics } from './call-metrics.ts';
 import type { CallObserver } from './grpc-service.ts';
 
-/** What a scheduler shows of itself. */
+/** The metrics of a scheduler. */
 export interface SchedulerMetrics {
   readonly registry: Registry;
   /** Hears of calls; handed to the service. */

@@ -5,7 +5,7 @@ import { type CallContext, type GrpcService, serveUnary, undecoded } from './grp
 import { required, type ServeSchedulerCall, schedulerCalls } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
 
-/** What the scheduler's service needs. */
+/** Options of `createSchedulerService`. */
 export interface SchedulerServiceOptions {
   readonly core: SchedulerCore;
   readonly context: CallContext;
@@ -13,7 +13,7 @@ export interface SchedulerServiceOptions {
   readonly member: { readonly name: string; readonly clientUrls: readonly string[] };
 }
 
-/** The most regions in one answer to a scan; whoever asked for more asks again from the last one's end. */
+/** The most regions in one answer to a scan; a client continues from the end key of the last region. */
 export const maxScannedRegions = 4096;
 
 /**
@@ -44,7 +44,7 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
   };
 }
 
-/** Who is there: the bootstrap, ids and stores. */
+/** The calls for bootstrap, ids and stores. */
 function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {
@@ -80,7 +80,7 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   };
 }
 
-/** What is where: regions, splits and operators. */
+/** The calls for regions, splits and operators. */
 function regionCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {
@@ -119,7 +119,7 @@ function regionCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   };
 }
 
-/** What holds for the whole cluster. */
+/** The calls for cluster-wide settings. */
 function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {

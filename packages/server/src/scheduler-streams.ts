@@ -82,8 +82,8 @@ export class SchedulerStreams {
   }
 
   /**
-   * Hands requests to `handle` one at a time, in order, and reads on once the answer has been taken: whoever does not
-   * read the answers is not read from either. Not an iteration, as that would destroy the call before its status is sent.
+   * Hands requests to `handle` one at a time, in order, and reads on once the answer has been taken: a client that does not read the
+   * answers is not read from either. Not an iteration, as that would destroy the call before its status is sent.
    */
   #exchange<Request, Response>(
     method: MethodDefinition<Request, Response>,

@@ -15,7 +15,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
 import { type CallContext, type GrpcService, undecoded } from './grpc-service.ts';
 import { schedulerCalls } from './scheduler-call.ts';
 
-/** What the service needs. */
+/** Options of the scheduling service. */
 export interface SchedulingServiceOptions {
   readonly core: SchedulerCore;
   readonly context: CallContext;

@@ -1,7 +1,7 @@
 import { ProcessCluster, type ProcessEnd, ProcessUnderTest } from '@flotilla/test-harness';
 import { programs } from './programs.ts';
 
-/** What `status --json` shows, as far as tests look at it. */
+/** The part of the output of `status --json` that tests read. */
 export interface ClusterStatus {
   readonly clusterId: number;
 }

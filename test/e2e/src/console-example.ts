@@ -5,8 +5,8 @@ export interface ConsoleStep {
 }
 
 /**
- * The commands of the console blocks of a Markdown text. A line that begins with `$ ` is a command, what follows up to the next
- * one is its output, standard output and errors together, as a terminal shows them.
+ * The commands of the console blocks of a Markdown text. A line that begins with `$ ` is a command. The lines up to the next
+ * command are its output, standard output and errors together, as a terminal shows them.
  */
 export function consoleSteps(markdown: string): ConsoleStep[] {
   const blocks = [...markdown.matchAll(/```console\n([\s\S]*?)```/g)].map(([, block = '']) => block);

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 
-/** The commands as they are installed: what `npx` would run. */
+/** The entry points of the commands, as `npx` runs them. */
 export const programs = {
   chaos: pathOf('../../chaos/dist/main.js'),
   flotilla: pathOf('../../../tools/ctl/bin/flotilla.js'),

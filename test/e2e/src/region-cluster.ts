@@ -25,7 +25,7 @@ export interface ListedMember {
   readonly isAlive: boolean;
 }
 
-/** What `region hash --all --json` shows. */
+/** The output of `region hash --all --json`. */
 export interface HashReport {
   readonly summary: {
     readonly regions: number;

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const modules = join(root, 'node_modules');
-/** What the programs are made of. */
+/** The workspace folders from which the programs are built. */
 const folders = ['packages', 'apps', 'tools'] as const;
 
 /** The commit that counts as released: clusters of it can be upgraded node by node. */

@@ -44,19 +44,19 @@ export interface ClusterConnection {
   delete(key: Uint8Array, signal?: AbortSignal): Promise<void>;
   /** Pairs of the range in key order, at most `limit` of them, page after page. */
   scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
-  /** What each store says of itself, or why it did not. */
+  /** Each store's status, or the reason why it did not answer. */
   storeReports(signal?: AbortSignal): Promise<readonly StoreReport[]>;
   /** Every region, in key order, as the scheduler knows it. */
   regions(signal?: AbortSignal): Promise<readonly RegionWithLeader[]>;
-  /** What the scheduler offers to people; connected when first asked for. */
+  /** The scheduler's administration client, connected on first use. */
   operators(signal?: AbortSignal): Promise<ClusterOperators>;
   /** Transactions over any keys; connected when first asked for. */
   transactions(): Promise<TransactionClient<Uint8Array>>;
-  /** What one store has of a region's hash. */
+  /** Asks one store for the hash of its replica of a region. */
   regionHash(storeId: number, request: flotillapb.RegionHashRequest, signal?: AbortSignal): Promise<RegionHashReport>;
-  /** Everything in the cluster as of one moment. Has to be closed. */
+  /** Takes a consistent snapshot of the whole cluster. The caller must close it. */
   takeCut(signal?: AbortSignal): Promise<ClusterCut>;
-  /** What is beneath keys, transactions and coordination; connected when first asked for. */
+  /** The raw records that underlie keys, transactions and coordination. Connected on first use. */
   records(): Promise<ClusterRecords>;
   close(): Promise<void>;
 }

@@ -10,7 +10,7 @@ export interface GlobalOptions {
   readonly scheduler: string;
   /** Directory of the certificates by which the cluster knows this user. */
   readonly certs?: string | undefined;
-  /** Who gives the command: known by a certificate of that directory, or by a password. */
+  /** The user who runs the command, authenticated by a certificate in that directory or by a password. */
   readonly user?: string | undefined;
   /** A file with the password of that user. */
   readonly userPasswordFile?: string | undefined;
@@ -26,7 +26,7 @@ export interface GlobalOptions {
   readonly json: boolean;
 }
 
-/** What every command works with. */
+/** The dependencies shared by all commands. */
 export interface CommandContext {
   readonly terminal: Terminal;
   readonly runtime: Runtime;
@@ -61,7 +61,7 @@ export async function withConnection<T>(
 /** The command line or its input asks for something that cannot be; shown without a stack. */
 export class CommandError extends Error {
   readonly exitCode: ExitCode;
-  /** What to try. */
+  /** A suggested remedy. */
   readonly hint: string | undefined;
 
   constructor(message: string, exitCode: ExitCode, options: ErrorOptions & { readonly hint?: string } = {}) {

@@ -1,6 +1,4 @@
-/**
- * What the exit code of `flotilla` means to a script. Numbers from 64 follow sysexits.h; 130 is 128 + SIGINT.
- */
+/** The exit codes of `flotilla`. Numbers from 64 follow sysexits.h; 130 is 128 + SIGINT. */
 export const exitCode = {
   ok: 0,
   /** There is no such key, value or instance. */
@@ -9,7 +7,7 @@ export const exitCode = {
   usage: 64,
   /** A record, key or value is malformed or too large; nothing of it was written. */
   badData: 65,
-  /** The cluster could not be reached, or did not answer in time; what was asked had no effect. */
+  /** The cluster could not be reached, or did not answer in time; the request had no effect. */
   unavailable: 69,
   /** A fault of this program or of a server. */
   internal: 70,

@@ -4,12 +4,12 @@ import { type ExitCode, exitCode } from './exit-code.ts';
 import type { FailureKind } from './load/record-writer.ts';
 import { OutputClosedError, OutputFailedError } from './terminal.ts';
 
-/** What a user is told about a failure, and what a script gets. */
+/** The message and the exit code of a failure. */
 export interface FailureReport {
   /** One line, without "error:". */
   readonly message: string;
   readonly exitCode: ExitCode;
-  /** What to try, where there is something. */
+  /** A suggested remedy, if there is one. */
   readonly hint?: string | undefined;
 }
 
@@ -68,7 +68,7 @@ export function classifyPutFailure(error: unknown): FailureKind {
   return isFinal ? { type: 'refused', reason: describeFailure(error).message } : { type: 'retry' };
 }
 
-/** What happened, and because of what, in one line; a cause that says the same again is left out. */
+/** Joins the messages of an error and its causes into one line, omitting repetitions. */
 function withCauses(error: Error): string {
   let message = error.message;
   for (let { cause } = error; cause instanceof Error; cause = cause.cause) {

@@ -3,7 +3,7 @@ import { transactionalKeyPrefix } from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
 import { escapeTsvField } from './tsv-field.ts';
 
-/** The keys of users in a range of the cluster, for people, shortened; or what else is there. */
+/** Formats a region's range as shortened user keys, or names the other data that the range holds. */
 export function keyRangeText(range: { readonly startKey: Uint8Array; readonly endKey: Uint8Array }): string {
   const users = userKeys.outerRange(range);
   const transactional = transactionalRangeText(range);

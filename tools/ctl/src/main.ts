@@ -17,7 +17,7 @@ const terminal = processTerminal(process);
 const interrupt = new AbortController();
 // Each of hundreds of records that wait for another attempt listens to it.
 setMaxListeners(0, interrupt.signal);
-/** Who gets the signals instead of this program: a command that it runs. */
+/** Forwards signals to a child command while one runs. */
 let signalTaker: ((signal: NodeJS.Signals) => void) | undefined;
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {

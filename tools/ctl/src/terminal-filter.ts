@@ -1,14 +1,14 @@
 import { randomInt } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 
-/** What stands in a terminal for a character that it would have obeyed. */
+/** The character shown in place of a control character. */
 const replacement = '\u{fffd}';
 
-/** What filtering needs; made when a terminal gets its first text, since pipes and files need none of it. */
+/** The filter's state. It is created when a terminal gets its first text, since pipes and files need none of it. */
 interface Marking {
   /** Tells this process's own control sequences from all others: one more parameter, which no stored text can know. */
   readonly mark: string;
-  /** What a terminal would obey. */
+  /** Matches the characters that a terminal would interpret. */
   readonly obeyed: RegExp;
 }
 
@@ -35,7 +35,7 @@ function marking(): Marking {
 export class TerminalFilter {
   readonly #decoder = new StringDecoder('utf8');
 
-  /** What a terminal may get. Bytes may end in the middle of a character, which the next ones complete. */
+  /** Returns text that is safe to print. Bytes may end in the middle of a character, which the next ones complete. */
   clean(chunk: string | Uint8Array): string {
     const text = typeof chunk === 'string' ? `${this.#decoder.end()}${chunk}` : this.#decoder.write(Buffer.from(chunk));
     return text.replace(marking().obeyed, (found: string, parameters?: string, final?: string) => {

@@ -4,8 +4,8 @@ import type { Terminal } from './terminal.ts';
 const levels: readonly LogLevel[] = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'];
 
 /**
- * Tells people what the libraries below a command find worth a warning, one line each. The loggers of servers take longer to load
- * than most commands to run.
+ * Prints the warnings of the libraries that a command uses, one line each. The loggers of servers take longer to load than most
+ * commands to run.
  */
 export function createTerminalLogger(terminal: Terminal, fields: LogFields = {}): Logger {
   const isEnabled = (level: LogLevel): boolean => levels.indexOf(level) >= levels.indexOf('warn');

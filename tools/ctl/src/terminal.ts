@@ -9,9 +9,9 @@ export type TextStyle = Parameters<typeof styleText>[0];
 /** Where a command reads from and writes to: the process's streams, or a test's. */
 export interface Terminal {
   readonly input: AsyncIterable<Uint8Array>;
-  /** Whether standard input is typed by somebody. */
+  /** Whether standard input is a terminal. */
   readonly isInputTty: boolean;
-  /** Whether people read standard output and standard error, rather than pipes or files. */
+  /** Whether standard output and standard error are terminals rather than pipes or files. */
   readonly isOutputTty: boolean;
   readonly isErrorTty: boolean;
   /** Width of the terminal in characters. */
@@ -26,7 +26,7 @@ export interface Terminal {
   style(stream: 'output' | 'error', style: TextStyle, text: string): string;
   /** Asks the person at the terminal for something that is not shown; `undefined` where nobody is there. */
   askSecret(question: string): Promise<string | undefined>;
-  /** What makes a terminal erase something when it is written there. */
+  /** The escape sequence that erases the line or the screen. */
   erase(what: 'line' | 'screen'): string;
 }
 
@@ -43,7 +43,7 @@ export class OutputFailedError extends Error {
   }
 }
 
-/** Whoever read standard output has stopped, as `head` does: no failure, but nothing more to do. */
+/** The reader of standard output has closed it, as `head` does. The command stops without failing. */
 export class OutputClosedError extends Error {
   readonly code = 'outputClosed';
 
@@ -60,8 +60,8 @@ export interface ProcessTerminal extends Terminal {
 }
 
 /**
- * The process's streams as a terminal. What people read on a screen goes through one filter; pipes and files get every byte. Call
- * once: it listens for errors on standard output.
+ * The process's streams as a terminal. Output to a terminal goes through one filter; pipes and files get every byte. Call once: it
+ * listens for errors on standard output.
  */
 export function processTerminal(process: NodeJS.Process): ProcessTerminal {
   const { stdout, stderr, env } = process;

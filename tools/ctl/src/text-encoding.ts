@@ -14,7 +14,7 @@ export function bytesFromText(text: string, encoding: TextEncoding): Uint8Array 
   return loneSurrogate.test(text) ? undefined : Buffer.from(text, 'utf8');
 }
 
-/** What a text of that encoding looks like, for messages about one that does not. */
+/** Describes an encoding, for error messages about invalid text. */
 export function describeEncoding(encoding: TextEncoding): string {
   if (encoding === 'hex') return 'an even number of hexadecimal digits';
   if (encoding === 'base64') return 'padded base64';
@@ -32,7 +32,7 @@ export function utf8FromBytes(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** `bytes` as text. Bytes that are not UTF-8 show the replacement character: for people, not for round trips. */
+/** `bytes` as text. Bytes that are not UTF-8 show the replacement character: for display, not for round trips. */
 export function textFromBytes(bytes: Uint8Array, encoding: TextEncoding): string {
   return asBuffer(bytes).toString(encoding);
 }

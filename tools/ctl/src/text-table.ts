@@ -6,8 +6,8 @@ import type { Terminal } from './terminal.ts';
 const rowsPerPage = 200;
 
 /**
- * A table in lines, for people. Its cost grows with its cells alone. It comes in pages, each with the heading, and all columns keep
- * their widths from the first page to the last.
+ * A text table whose rendering cost is linear in its cells. It comes in pages, each with the heading, and all columns keep their
+ * widths from the first page to the last.
  */
 export class TextTable {
   readonly #names: readonly string[];
@@ -26,7 +26,7 @@ export class TextTable {
     return this.#rows.length;
   }
 
-  /** Adds a row of as many cells as there are names. A cell is one line; what would break it is shown as a space. */
+  /** Adds a row of as many cells as there are names. A cell is one line; a line break is shown as a space. */
   push(...cells: readonly string[]): void {
     const row = this.#names.map((_name, column) => (cells[column] ?? '').replace(/[\t\r\n]+/g, ' '));
     for (const [column, cell] of row.entries()) {
@@ -61,7 +61,7 @@ export class TextTable {
   }
 }
 
-/** What takes one column each: the letters, digits and signs of which most cells are made. */
+/** Characters that are one column wide: the letters, digits and signs of which most cells are made. */
 const plainText = /^[ -~¡-¬®-ÿ–…∞✓]*$/;
 
 /** Columns that a text takes in a terminal. Most texts are plain, and their length is their width: measuring others takes long. */

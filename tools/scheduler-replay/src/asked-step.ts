@@ -13,7 +13,7 @@ export interface AskedStep {
 
 const { AddNode, AddLearnerNode, RemoveNode } = eraftpb.ConfChangeType;
 
-/** What an answer asks a region's leader for; null when that is nothing. */
+/** The step that a heartbeat response requests, or `null`. */
 export function askedStepOf(response: schedulerpb.RegionHeartbeatResponse, region: metapb.Region): AskedStep | null {
   const { changePeer, transferLeader, mergeRegion } = response;
   if (transferLeader?.peer !== undefined) return { type: 'transferLeader', store: transferLeader.peer.storeId };
@@ -34,7 +34,7 @@ export function askedStepOf(response: schedulerpb.RegionHeartbeatResponse, regio
   }
 }
 
-/** Whether a request is the expected one; what the case does not state is free. */
+/** Whether a request is the expected one; fields that the case omits may have any value. */
 export function isAskedFor(expected: AskedStep | null, found: AskedStep | null): boolean {
   if (expected === null || found === null) return expected === found;
   return Object.entries(expected).every(([field, value]) => isAccepted(value, found[field as keyof AskedStep]));

@@ -13,7 +13,7 @@ import {
 import { SchedulerError } from '@flotilla/scheduler-client';
 import type { StatedCluster } from './stated-cluster.ts';
 
-/** What a decider is asked about. */
+/** The region, store or range on which a decider runs. */
 export interface DeciderScope {
   readonly region?: number;
   readonly store?: number;

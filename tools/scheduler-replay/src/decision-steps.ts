@@ -54,7 +54,7 @@ export class DecisionSteps {
     checkSpread(step['expect'] as SpreadExpectation, this.#cluster);
   }
 
-  /** Has the patrol look at some batches, and compares what it brought, in any order. */
+  /** Patrols some batches and compares the resulting operators with the expected ones, in any order. */
   patrol(step: CaseStep): void {
     const plans = this.#cluster.core.placement.coordinator.patrol(Number(step['patrol']));
     const found = plans.map((plan) => this.#judge(plan)[0]);

@@ -2,7 +2,7 @@ import type { OperatorPlan } from '@flotilla/scheduler';
 import { isAccepted, type StatedRegion } from './case-file.ts';
 import { courseOf, type RegionCourse } from './region-course.ts';
 
-/** What an operator does, in the words of a case. */
+/** The effect of an operator, in the terms of the case format. */
 export interface Decision {
   readonly does: string;
   readonly region: number;
@@ -39,7 +39,7 @@ function nameLeaders({ leader: from }: RegionCourse, { leader: to }: RegionCours
   return { ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) };
 }
 
-/** Whether a decision, or its absence, is what a case expects; what it does not state is free. */
+/** Whether a decision, or its absence, is what a case expects; fields that the case omits may have any value. */
 export function isExpected(expected: unknown, found: Decision | 'none' | 'refused'): boolean {
   const wanted = expected as Readonly<Record<string, unknown>> & { readonly anyOf?: readonly unknown[] };
   if (wanted.anyOf !== undefined) return wanted.anyOf.some((each) => isExpected(each, found));

@@ -31,7 +31,7 @@ const statusNames = new Map([
   [RUNNING, 'running'],
 ]);
 
-/** The steps about operators under way: what is submitted, reported and asked for. */
+/** Plays the steps that submit operators, report their progress and check their requests. */
 export class OperatorSteps {
   readonly #cluster: StatedCluster;
   readonly #ids = new Map<string, number>();

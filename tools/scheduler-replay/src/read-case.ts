@@ -1,14 +1,14 @@
-/** What a file holds: a case, or a simulated cluster. */
+/** A parsed file: a case, or a simulated cluster. */
 export interface ReadCase {
   readonly content: Readonly<Record<string, unknown>>;
   readonly type: 'case' | 'simulation';
-  /** What is wrong with the file, where it cannot be played. */
+  /** The reason why the file cannot be played, if any. */
   readonly problem?: string;
   /** An ability that it needs and that the scheduler lacks. */
   readonly missing?: string;
 }
 
-/** What a case may need of a scheduler; it is skipped where it needs something else. */
+/** The supported values of `needs`. A case that needs anything else is skipped. */
 const abilities: readonly unknown[] = [
   'namespaces',
   'joint-consensus',

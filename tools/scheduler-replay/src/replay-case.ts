@@ -9,7 +9,7 @@ import { type ClusterChange, StatedCluster } from './stated-cluster.ts';
 import { viewOf } from './stated-region.ts';
 import { TableSteps } from './table-steps.ts';
 
-/** What a case did not find as it expects, and in which step, from 0; no step where it could not begin. */
+/** A failed expectation and the zero-based index of its step. There is no step if the case could not start. */
 export interface Failure {
   readonly step?: number;
   readonly message: string;
@@ -35,7 +35,7 @@ export async function replayCase(file: CaseFile): Promise<Failure | undefined> {
   return undefined;
 }
 
-/** What the scheduler refuses is told in its words; anything else is a fault, told with its place. */
+/** Returns the message of a scheduler's refusal. Any other error is a bug and is reported with its location. */
 export function messageOf(error: unknown): string {
   const isClear = error instanceof CaseFailure || error instanceof SchedulerError;
   return isClear ? error.message : `${(error as Error).stack}`;

@@ -19,7 +19,7 @@ const formatSchedulers = [
   { type: 'reject-leader' },
 ] as const;
 
-/** What a case changes. */
+/** The content of a `change` step. */
 export interface ClusterChange {
   readonly options?: CaseOptions;
   readonly stores?: readonly StatedStore[];
@@ -129,7 +129,7 @@ export class StatedCluster {
     await this.core.putStore(recordOf(change));
   }
 
-  /** What the case says of a store; what it leaves out has the defaults of the format. */
+  /** A store's figures as the case states them. Omitted figures have the format's defaults. */
   #figuresOf(measured: StoreFigures): StoreFigures {
     const store = this.stores.get(measured.id);
     if (store === undefined) return measured;

@@ -7,7 +7,7 @@ import { restated, viewOf } from './stated-region.ts';
 
 const noKey = new Uint8Array(0);
 
-/** The steps about the table of regions: what is taken in, and what is found in it. */
+/** Plays the steps that report to the region table and query it. */
 export class TableSteps {
   readonly #cluster: StatedCluster;
 

@@ -13,7 +13,7 @@ const { SUCCESS, TIMEOUT, CANCEL, RUNNING } = schedulerpb.OperatorStatus;
 interface Entry {
   readonly operator: RegionOperator;
   readonly createdAtMs: number;
-  /** When it came to the head of its queue; undefined before. */
+  /** The time at which the operator reached the head of its queue; undefined before. */
   startedAtMs: number | undefined;
   finishedSteps: number;
 }
@@ -111,7 +111,7 @@ export class OperatorQueue {
     return this.#ended.recent();
   }
 
-  /** What to ask for; undefined when the operator has ended. */
+  /** Returns the next request; undefined when the operator has ended. */
   #advanceEntry(entry: Entry, report: RegionReport): StepRequest | undefined {
     const { steps } = entry.operator;
     for (let step = steps[entry.finishedSteps]; step !== undefined; step = steps[entry.finishedSteps]) {
@@ -127,7 +127,7 @@ export class OperatorQueue {
     return undefined;
   }
 
-  /** What waits for a region, without what is overdue; undefined when that is nothing. */
+  /** The queued operators of a region that have not timed out, or `undefined` if there are none. */
   #queueOf(regionId: number): Entry[] | undefined {
     const queue = this.#waiting.get(regionId);
     for (let first = queue?.[0]; queue !== undefined && first !== undefined; first = queue[0]) {

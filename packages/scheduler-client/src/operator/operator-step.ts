@@ -38,7 +38,7 @@ export type OperatorStep =
 /** How far a step has come; the reason why it can never finish, when the region has changed so. */
 export type StepProgress = 'running' | 'finished' | { readonly impossible: string };
 
-/** What an answer to a region heartbeat asks for. */
+/** The request carried by a region heartbeat response. */
 export type StepRequest = Partial<
   Pick<
     schedulerpb.RegionHeartbeatResponse,
@@ -77,7 +77,7 @@ export function judgeStep(step: OperatorStep, report: RegionReport): StepProgres
   }
 }
 
-/** What to ask the leader for next; nothing while what was asked for is under way. */
+/** The next request for the leader. There is none while the previous request is being carried out. */
 export function requestOf(step: OperatorStep, report: RegionReport): StepRequest {
   switch (step.type) {
     case 'addPeer':
@@ -110,7 +110,7 @@ export function requestOf(step: OperatorStep, report: RegionReport): StepRequest
   }
 }
 
-/** The step in a few words, for people. */
+/** A short human-readable description of the step. */
 export function describeStep(step: OperatorStep): string {
   switch (step.type) {
     case 'changePeers':

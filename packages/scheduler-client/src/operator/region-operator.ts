@@ -1,7 +1,7 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import { describeStep, type OperatorStep } from './operator-step.ts';
 
-/** What it is for: a person's order, or what the scheduler does by itself to mend replicas, to balance or to merge. */
+/** The origin of an operator: a manual order, or the scheduler's own replica repair, balancing or merging. */
 export type OperatorKind = 'admin' | 'replica' | 'balance' | 'hot-region' | 'merge' | 'leader' | 'region';
 
 /** A change of one region, made of steps that its leaders do one after the other. */
@@ -24,11 +24,11 @@ export interface OperatorRecord {
   /** Monotonic milliseconds. */
   readonly createdAtMs: number;
   readonly endedAtMs: number | undefined;
-  /** Why it ended without being done; empty otherwise. */
+  /** The reason why the operator ended unfinished; otherwise empty. */
   readonly reason: string;
 }
 
-/** The operator in a few words, for people. */
+/** A short human-readable description of the operator. */
 export function describeOperator(operator: RegionOperator): string {
   return operator.steps.map(describeStep).join(', then ');
 }

@@ -1,6 +1,6 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 
-/** What is known about a region besides its leader. */
+/** The reported state of a region, apart from its leader. */
 export interface RegionCondition {
   readonly region: metapb.Region;
   /** Peers that have not caught up with the log since they were added. */
@@ -11,7 +11,7 @@ export interface RegionCondition {
   readonly approximateSize: number;
   /** Keys, roughly; 0 while unknown. */
   readonly approximateKeys: number;
-  /** What was written and read between the last two reports. */
+  /** The read and write traffic between the last two reports. */
   readonly flow: schedulerpb.RegionFlow | undefined;
   /** The leader's term; 0 while unknown. */
   readonly term: number;
@@ -24,7 +24,7 @@ export interface RegionReport extends RegionCondition {
   readonly leader: metapb.Peer;
 }
 
-/** What is known of a region that has not been reported by a leader yet. */
+/** The state of a region that no leader has reported yet. */
 export function unreportedRegion(region: metapb.Region): RegionCondition & { readonly leader: undefined } {
   const figures = { approximateSize: 0, approximateKeys: 0, flow: undefined, term: 0 };
   return { region, leader: undefined, pendingPeers: [], downPeers: [], ...figures };

@@ -4,7 +4,7 @@ import type { SchedulerAnswers, SchedulerCall, ToSchedulerThread } from './messa
 import { withOwnBytes } from './own-bytes.ts';
 import type { SchedulerThreadConfig } from './thread-config.ts';
 
-/** What keeping calls needs. */
+/** Options of `CallTable`. */
 export interface CallTableOptions {
   readonly runtime: Runtime;
   readonly config: Pick<SchedulerThreadConfig, 'maxCalls' | 'callDeadlineMs'>;
@@ -21,7 +21,7 @@ interface PendingCall {
   readonly reject: (error: SchedulerError) => void;
 }
 
-/** Calls that have not ended. Those made while no thread is ready wait for the next one. */
+/** Tracks pending calls. Calls made while no thread is ready wait for the next thread. */
 export class CallTable {
   readonly #options: CallTableOptions;
   readonly #pending = new Map<number, PendingCall>();

@@ -8,7 +8,7 @@ import { withOwnBytes } from './own-bytes.ts';
 import { performCall } from './perform-call.ts';
 import { flattenSchedulerError } from './thread-error.ts';
 
-/** What the handler needs. */
+/** Options of the scheduler thread's message handler. */
 export interface SchedulerThreadHandlerOptions {
   readonly data: SchedulerThreadData;
   readonly runtime: Runtime;
@@ -91,7 +91,7 @@ export class SchedulerThreadHandler {
     }
   }
 
-  /** What arrives together is sent together. */
+  /** Batches the responses that arrive together into one message. */
   #collect(response: schedulerpb.RegionHeartbeatResponse): void {
     if (this.#responses.push(response) > 1) return;
     this.#options.runtime.timers.defer(() => {

@@ -3,7 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { ToSchedulerThread } from './message.ts';
 import { withOwnBytes } from './own-bytes.ts';
 
-/** What sending heartbeats to the thread needs. */
+/** Options for sending heartbeats to the thread in batches. */
 export interface HeartbeatBatchesOptions {
   readonly runtime: Runtime;
   /** Regions whose heartbeats may wait. */

@@ -4,7 +4,7 @@ import type { GrpcSchedulerClientConfig } from '../grpc-client-config.ts';
 import type { BootstrapOutcome, RegionWithLeader } from '../scheduler-client.ts';
 import type { SchedulerErrorCode } from '../scheduler-error.ts';
 
-/** What the thread is given when it starts. */
+/** The startup data of the thread. */
 export interface SchedulerThreadData {
   readonly endpoints: readonly string[];
   readonly config: GrpcSchedulerClientConfig;
@@ -39,7 +39,7 @@ export type SchedulerCall =
   | { readonly type: 'reportSplit'; readonly regions: readonly metapb.Region[] }
   | { readonly type: 'storeHeartbeat'; readonly stats: schedulerpb.StoreStats };
 
-/** What each call is answered with. */
+/** The result type of each call. */
 export interface SchedulerAnswers extends Readonly<Record<SchedulerCall['type'], unknown>> {
   readonly bootstrap: BootstrapOutcome;
   readonly isBootstrapped: boolean;
@@ -64,7 +64,7 @@ export interface PlainSchedulerError {
   readonly message: string;
 }
 
-/** What the client says to its thread. */
+/** A message from the client to its thread. */
 export type ToSchedulerThread =
   | { readonly type: 'call'; readonly id: number; readonly call: SchedulerCall }
   /** Nobody waits for the answer any more. */
@@ -74,7 +74,7 @@ export type ToSchedulerThread =
   /** Close the connection. */
   | { readonly type: 'close' };
 
-/** What the thread says to its client. */
+/** A message from the thread to its client. */
 export type FromSchedulerThread =
   /** Calls and heartbeats are taken from now on. */
   | { readonly type: 'ready'; readonly clusterId: number }

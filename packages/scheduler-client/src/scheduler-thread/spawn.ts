@@ -8,7 +8,7 @@ export interface SchedulerThread {
   end(): Promise<void>;
 }
 
-/** What a thread reports; never from within `spawn`. */
+/** Callbacks for a thread's events. They are never called from within `spawn`. */
 export interface SchedulerThreadEvents {
   onMessage(message: FromSchedulerThread): void;
   /** The thread has thrown or ended; may be told more than once. */

@@ -8,7 +8,7 @@ export function lowestLevel(logger: Logger): LogLevel {
   return levels.find((level) => logger.isEnabled(level)) ?? 'fatal';
 }
 
-/** A logger whose lines are written by whoever owns the thread. */
+/** A logger that forwards its lines to the thread's owner. */
 export function createThreadLogger(
   lowest: LogLevel,
   post: (message: FromSchedulerThread) => void,

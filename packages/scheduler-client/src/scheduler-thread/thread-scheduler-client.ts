@@ -13,7 +13,7 @@ import { reviveSchedulerError } from './thread-error.ts';
 import { lowestLevel } from './thread-logger.ts';
 import { ThreadSupervisor } from './thread-supervisor.ts';
 
-/** What a client on a thread needs. */
+/** Options of `ThreadSchedulerClient.connect`. */
 export interface ThreadSchedulerClientOptions {
   /** Schedulers of one cluster, each `host:port`. */
   readonly endpoints: readonly string[];

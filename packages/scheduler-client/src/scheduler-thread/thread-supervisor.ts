@@ -4,12 +4,12 @@ import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from
 import type { SchedulerThread, SpawnSchedulerThread } from './spawn.ts';
 import type { SchedulerThreadConfig } from './thread-config.ts';
 
-/** What supervising needs. */
+/** Options of the thread supervisor. */
 export interface ThreadSupervisorOptions {
   readonly runtime: Runtime;
   readonly config: SchedulerThreadConfig;
   readonly spawn: SpawnSchedulerThread;
-  /** What the next thread is given. */
+  /** Returns the startup data for the next thread. */
   readonly data: () => SchedulerThreadData;
   /** Takes what the present thread says, but for its pongs. */
   readonly onMessage: (message: FromSchedulerThread) => void;
@@ -58,7 +58,7 @@ export class ThreadSupervisor {
     this.#thread?.post(message);
   }
 
-  /** Has the thread close its connection and end; one that does not in time, or is not ready yet, is ended by force. */
+  /** Asks the thread to close its connection and exit. A thread that is too slow, or not ready yet, is terminated. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#disarm();

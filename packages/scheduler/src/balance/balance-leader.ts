@@ -6,7 +6,7 @@ import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** A store with its score, what is under way included. */
+/** A store and its score, including the influence of running operators. */
 interface Ranked {
   readonly store: StoreFigures;
   readonly score: number;

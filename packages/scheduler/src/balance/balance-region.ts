@@ -7,7 +7,7 @@ import { expectedScore, isolationScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** A way to choose a region of a store: what moves with the least disturbance comes first. */
+/** A way to choose a region of a store: the regions whose move disturbs least come first. */
 type Choice = (storeId: number, view: ClusterView) => Iterable<RegionView>;
 
 const choices: readonly Choice[] = [

@@ -10,7 +10,7 @@ import type { Scheduler } from './scheduler.ts';
 /** Bytes a second from which a minute of a region counts as heavy. */
 export const heavyTraffic = { read: 128 * 1024, write: 16 * 1024 } as const;
 
-/** What of a region's traffic is evened out. */
+/** The kind of traffic that is balanced. */
 export type TrafficKind = keyof typeof heavyTraffic;
 
 /** Whether a store counts the hot regions that it leads, or all that it holds. */

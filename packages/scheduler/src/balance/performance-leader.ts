@@ -5,8 +5,8 @@ import type { Scheduler } from './scheduler.ts';
 const mostRemembered = 10_000;
 
 /**
- * Lets stores lead that perform well: what a clearly slower one leads goes to others, and comes back once the store has recovered.
- * Meanwhile leader balance leaves the store out, so that the two never undo each other's moves.
+ * Moves leaders away from a store that is clearly slower than the others. They come back once the store has recovered. Meanwhile
+ * leader balance leaves the store out, so that the two never undo each other's moves.
  */
 export function performanceLeader(): Scheduler {
   /** Where regions led before they were taken away. */

@@ -7,7 +7,7 @@ import { performanceLeader } from './performance-leader.ts';
 import { scatterRange } from './scatter-range.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** A scheduler as people add it, and as it is kept: its type, and the store or the range that it is for. */
+/** The stored definition of a scheduler: its type, and the store or the range that it is for. */
 export interface SchedulerDefinition {
   readonly type: SchedulerType;
   readonly storeId?: number;
@@ -16,7 +16,7 @@ export interface SchedulerDefinition {
   readonly endKey?: string;
 }
 
-/** What can be added, with what it does. */
+/** The scheduler types that can be added, with their descriptions. */
 export const schedulerTypes = {
   'balance-leader': 'stores lead equally many regions',
   'balance-region': 'stores hold equally much',
@@ -42,13 +42,13 @@ export const defaultSchedulers: readonly SchedulerDefinition[] = [
   { type: 'performance-leader' },
 ];
 
-/** How people call a scheduler: `evict-leader 3`. */
+/** The display name of a scheduler, such as `evict-leader 3`. */
 export function schedulerName({ type, storeId, startKey, endKey }: SchedulerDefinition): string {
   if (type === 'scatter-range') return `${type} ${startKey ?? ''}..${endKey ?? ''}`;
   return storeId === undefined ? type : `${type} ${storeId}`;
 }
 
-/** Whether it keeps a store out of leader balance. */
+/** Whether the scheduler keeps a store out of leader balance. */
 export function isForLeadersOf({ type, storeId }: SchedulerDefinition, store: number): boolean {
   return storeId === store && (type === 'evict-leader' || type === 'grant-leader');
 }

@@ -4,7 +4,7 @@ import type { ClusterView } from '../view/cluster-view.ts';
 
 /** Looks at the whole cluster and brings at most one change at a time. */
 export interface Scheduler {
-  /** As people call it; one for a store has the store in it, as in `evict-leader 3`. */
+  /** The display name. It includes the store if the scheduler has one, as in `evict-leader 3`. */
   readonly name: string;
   run(view: ClusterView, notes: Notes): OperatorPlan | undefined;
 }

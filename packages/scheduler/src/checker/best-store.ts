@@ -5,7 +5,7 @@ import { differingLevel, isolationScore, regionScore } from '../view/score.ts';
 import { barTo } from '../view/store-standing.ts';
 import type { Notes } from './notes.ts';
 
-/** What is wanted of a store for one more replica. */
+/** The requirements on the store for a new replica. */
 export interface PlaceRequest {
   readonly region: RegionView;
   /** The stores of the replicas that stay. */

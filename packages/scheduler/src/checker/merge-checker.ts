@@ -31,7 +31,7 @@ function sizeObjection(region: RegionView, { settings }: ClusterView): string | 
   return region.approximateKeys > settings.maxMergeRegionKeys ? 'has keys enough' : undefined;
 }
 
-/** What keeps a region from being either side of a merge. */
+/** The reason why a region can be neither the source nor the target of a merge, if there is one. */
 function mergeObjection(region: RegionView, view: ClusterView): string | undefined {
   const { id, peers } = region.region;
   if (region.neverMerges === true) return 'has keys that stay in a region of their own';

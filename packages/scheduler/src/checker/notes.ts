@@ -1,4 +1,4 @@
-/** Takes down why a decision came out as it did, for people who ask. The text is made only if somebody reads it. */
+/** Records the reasons for a decision, for `explain`. The text is built only when an explanation was requested. */
 export type Notes = (text: () => string) => void;
 
 /** Notes that nobody reads. */

@@ -13,7 +13,7 @@ import { type Outlook, planAhead } from './plan-ahead.ts';
 import { knowsEnough, longestWaitMs } from './readiness.ts';
 import { ScheduleLoop } from './schedule-loop.ts';
 
-/** What the coordinator works with. */
+/** The dependencies of the coordinator. */
 export interface CoordinatorOptions {
   readonly runtime: Runtime;
   /** The cluster as it is now. */
@@ -105,7 +105,7 @@ export class Coordinator {
     return this.#isReady;
   }
 
-  /** Has the checkers look at the next batches of regions; returns what they want. */
+  /** Runs the checkers on the next batches of regions and returns their plans. */
   patrol(batches: number): OperatorPlan[] {
     const plans: OperatorPlan[] = [];
     for (let batch = 0; batch < batches; batch += 1) {
@@ -118,8 +118,8 @@ export class Coordinator {
   }
 
   /**
-   * Has the checkers look at a region that has just reported, so that nobody waits for the patrol; what they want can then be asked
-   * for in the answer.
+   * Runs the checkers on a region that has just reported, so that the heartbeat response can carry their request without waiting for
+   * the patrol.
    */
   consider(region: RegionView): void {
     if (!this.#isRunning || !this.isReady()) return;
@@ -174,7 +174,7 @@ export class Coordinator {
   }
 
   /**
-   * What a scheduler would do now, and what it considered.
+   * The plan that a scheduler would make now, and the alternatives that it considered.
    *
    * @throws {SchedulerError} with code `invalidArgument` when there is none of the name.
    */
@@ -187,7 +187,7 @@ export class Coordinator {
     return { plan: entry.scheduler.run(this.#options.view(), notes.add), notes: notes.lines };
   }
 
-  /** What would be done with other settings, at most so many changes. */
+  /** The plans that other settings would lead to, at most `mostPlans` of them. */
   planAhead(view: ClusterView, mostPlans: number): Outlook {
     const running = [...this.#schedulers].filter(([name]) => !this.#paused.has(name));
     return planAhead(

@@ -13,7 +13,7 @@ import { barTo } from '../view/store-standing.ts';
 /** One thing that was considered, and what it came to. */
 export interface Consideration {
   readonly by: string;
-  /** What would be done now; undefined: nothing. */
+  /** The action that would be taken now, if any. */
   readonly decision: string | undefined;
   readonly notes: readonly string[];
 }
@@ -23,7 +23,7 @@ export function describePlan({ regionId, steps, source, reason }: OperatorPlan):
   return `region ${regionId}: ${steps.map(describeStep).join(', then ')} (${source}: ${reason})`;
 }
 
-/** What happened to a region last, and why. */
+/** Describes a region's operator: its outcome and its reason. */
 export function describeRecord(record: OperatorRecord, nowMs: number): string {
   const { operator, status, endedAtMs, reason } = record;
   const { source, purpose } = operator as ScheduledOperator;
@@ -35,7 +35,7 @@ export function describeRecord(record: OperatorRecord, nowMs: number): string {
   return `operator ${operator.id}, ${outcome} ${seconds} s ago: ${what} (${source}: ${purpose})`;
 }
 
-/** What the checkers and balance make of one region now. */
+/** Explains how the checkers and the balance schedulers judge a region now. */
 export function considerRegion(region: RegionView, view: ClusterView): Consideration[] {
   const notes = new Map<RegionCheckerName, readonly string[]>();
   const plan = checkRegion(region, view, (name) => {

@@ -6,10 +6,10 @@ import { changesOf, InfluenceLedger } from '../operator/influence-ledger.ts';
 import type { OperatorPlan } from '../operator/operator-plan.ts';
 import type { ClusterView, OperatorsUnderWay } from '../view/cluster-view.ts';
 
-/** What a look ahead found. */
+/** The result of a dry run. */
 export interface Outlook {
   readonly plans: readonly OperatorPlan[];
-  /** Whether it ended at the limit. */
+  /** Whether the dry run stopped at its limit of plans. */
   readonly hasMore: boolean;
 }
 
@@ -60,7 +60,7 @@ class ImaginedOperators implements OperatorsUnderWay {
   }
 }
 
-/** What the checkers and the schedulers would do to a cluster that stays as it is otherwise, one change after the other. */
+/** Simulates the checkers and schedulers, one operator after the other, on a cluster in which nothing else changes. */
 export function planAhead(view: ClusterView, schedulers: readonly Scheduler[], mostPlans: number): Outlook {
   const operators = new ImaginedOperators(view.operators);
   const imagined: ClusterView = { ...view, operators };

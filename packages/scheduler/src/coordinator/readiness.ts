@@ -10,8 +10,8 @@ function isEnough(reported: number, known: number): boolean {
 export const longestWaitMs = 300_000;
 
 /**
- * Whether enough regions have reported since the start to decide about any: who sees half of a cluster takes the other half for
- * lost.
+ * Whether enough regions have reported since the start for scheduling to begin. A scheduler that saw half of a cluster would take
+ * the other half for lost.
  */
 export function knowsEnough({ regions, stores }: Pick<ClusterView, 'regions' | 'stores'>): boolean {
   if (!isEnough(regions.reportedCount, regions.size)) return false;

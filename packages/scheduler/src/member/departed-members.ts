@@ -3,7 +3,10 @@ import type { ProgressStatus } from '@flotilla/raft';
 import { memberAddress } from '@flotilla/scheduler-client';
 import { memberTiming } from './member-raft.ts';
 
-/** How long a member is silent before it counts as gone with its node. One that begins anew at the address answers long before. */
+/**
+ * How long a member is silent before it counts as gone with its node. A member that restarts at the same address answers much
+ * sooner.
+ */
 const departedAfterMs = 15_000;
 
 /**

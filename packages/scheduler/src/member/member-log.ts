@@ -18,7 +18,7 @@ import { decodeJson, encodeJson, encodeNumber, layoutKeys, replicatedLayoutVersi
 import { encodeMember } from './member-record.ts';
 import { replayChanges, stateRange } from './state-changes.ts';
 
-/** What a member keeps for itself, as JSON. */
+/** A member's local, unreplicated record, stored as JSON. */
 export interface OwnRecord {
   readonly memberId: number;
   /**
@@ -42,8 +42,8 @@ const keptEntries = 1000;
 const mostBytes = 32 * 1024 * 1024;
 
 /**
- * A member's log, in the same database as the state that comes of it, with a copy in memory: it is cut often, so that it stays short.
- * Storage work is done by the caller in its order: what is to be appended, and beside it what is to be applied.
+ * A member's raft log, stored in the same database as the applied state and mirrored in memory. It is compacted often to keep it
+ * short. The caller performs the storage work in order, with appends and applies running side by side.
  */
 export class MemberLog implements RaftStorage {
   readonly #engine: Engine;

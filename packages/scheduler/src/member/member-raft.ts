@@ -30,7 +30,7 @@ export const memberTiming = Object.freeze({
   maxClockDriftPercent: 10,
 });
 
-/** What a member's raft works with. */
+/** The dependencies of a member's raft node. */
 export interface MemberRaftOptions {
   readonly engine: Engine;
   readonly log: MemberLog;
@@ -356,8 +356,8 @@ export class MemberRaft {
   }
 
   /**
-   * Reads the state. It may have some of what comes behind the entry that the snapshot names; whoever takes it applies that again, to
-   * the same end.
+   * Reads the state for a snapshot. The state may include entries after the snapshot's index; the receiver applies them again, with
+   * the same result.
    */
   async #makeSnapshot(): Promise<void> {
     if (this.#isMakingSnapshot || this.#isStopped) return;

@@ -26,7 +26,7 @@ export interface MemberNetwork {
   send(address: string, clusterId: number, messages: readonly Message[]): Promise<boolean>;
 }
 
-/** What a new member is told by the leading one. */
+/** The leader's answer to a joining member. */
 export interface Invitation {
   readonly clusterId: number;
   readonly memberId: number;
@@ -34,10 +34,10 @@ export interface Invitation {
   readonly members: readonly schedulerpb.Member[];
 }
 
-/** What a member runs on. The engine is its alone; whoever opened it closes it, after the member. */
+/** Options of a member. The member has exclusive use of the engine; the caller closes the engine after the member. */
 export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engine'> {
   readonly engine: Engine;
-  /** What people call this member. */
+  /** The member's display name. */
   readonly name: string;
   /** Where the other members and clients reach it, as host:port. */
   readonly address: string;
@@ -59,8 +59,9 @@ const aliveMs = 3000;
 const mostMissing = 100;
 
 /**
- * One of the members that replicate a scheduler. Each has the state on disk; the one that leads has a `SchedulerCore` over it, which is
- * opened anew at each change of leader, as after a restart: what it knows from reports alone comes with the next ones.
+ * One of the members that replicate a scheduler. Each has the state on disk; the one that leads has a `SchedulerCore` over it,
+ * which is opened anew at each change of leader, as after a restart: state that comes only from heartbeats is rebuilt from the
+ * next ones.
  */
 export class SchedulerMember {
   readonly #options: SchedulerMemberOptions;
@@ -70,7 +71,7 @@ export class SchedulerMember {
   readonly #cores = new BehaviorSubject<SchedulerCore | undefined>(undefined);
   /** Changes of who the members are, one at a time. */
   readonly #changes = new SerialRunner();
-  /** What the leading member looks after. */
+  /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
   #storage: LeaderStorage | undefined;
   #clusterId = 0;
@@ -168,7 +169,7 @@ export class SchedulerMember {
     return this.#members.all();
   }
 
-  /** What this member knows; the counts are those of the scheduler, which only the leading member has. */
+  /** The member's status. Only the leader has the scheduler's counts. */
   status(): SchedulerStatus & { readonly memberId: number; readonly isLeading: boolean } {
     const own = { memberId: this.#memberId, isLeading: this.core !== undefined };
     if (this.core !== undefined) return { ...this.core.status(), ...own };
@@ -259,7 +260,8 @@ export class SchedulerMember {
   }
 
   /**
-   * Removes a member for good. One that leads hands over first and refuses with `unavailable`: the next leader does it.
+   * Removes a member permanently. If that member is the leader, it transfers leadership and fails with `unavailable`; the retry
+   * reaches the next leader.
    *
    * @throws {SchedulerError} with code `impossible` and what is in the way, or `unavailable`.
    */
@@ -410,7 +412,7 @@ function isAlive({ inactiveTicks, match }: ProgressStatus): boolean {
   return match > 0 && inactiveTicks * memberTiming.tickIntervalMs < aliveMs;
 }
 
-/** What a scheduler that no longer leads had to write cannot be written any more, and need not be. */
+/** Closes the core of a former leader. Its pending writes fail, which is harmless. */
 async function closeQuietly(core: SchedulerCore): Promise<void> {
   await core.close().catch(() => {});
 }

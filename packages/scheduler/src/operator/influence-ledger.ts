@@ -5,7 +5,7 @@ import type { RegionView } from '../view/region-view.ts';
 
 type Sum = { -readonly [Key in keyof Influence]: number };
 
-/** What some steps change, by store. */
+/** The influence of some steps, by store. */
 export type Changes = ReadonlyMap<number, Influence>;
 
 const none: Influence = { leaderCount: 0, leaderSizeMiB: 0, regionCount: 0, regionSizeMiB: 0, arriving: 0 };
@@ -36,7 +36,7 @@ export function placesAfter(steps: readonly OperatorStep[], { region, leader }: 
   return { holding, leading };
 }
 
-/** What steps that are not done yet will change. */
+/** The influence of the unfinished steps. */
 export function changesOf(steps: readonly OperatorStep[], region: RegionView): Changes {
   const changes = new Map<number, Sum>();
   const size = sizeInMiB(region);

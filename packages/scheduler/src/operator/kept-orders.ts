@@ -18,7 +18,7 @@ interface StoredOrder {
   readonly untilMs: number;
 }
 
-/** What people ordered and has not ended, so that a restart or another member that leads goes on with it. */
+/** Persists unfinished manual orders, so that they continue after a restart or a change of leader. */
 export class KeptOrders {
   readonly #writer: DurableWriter;
   readonly #writes = new SerialRunner();

@@ -26,7 +26,7 @@ import {
 } from './running-operator.ts';
 import { StoreLimits } from './store-limits.ts';
 
-/** What the controller needs to know and to have. */
+/** The dependencies of the operator controller. */
 export interface OperatorControllerOptions extends StepContext {
   readonly runtime: Runtime;
   readonly settings: () => PlacementSettings;
@@ -37,7 +37,7 @@ export interface OperatorControllerOptions extends StepContext {
   readonly onEnd?: (operator: ScheduledOperator) => void;
 }
 
-/** What became of a plan: the operator, or why it was refused. */
+/** The outcome of submitting a plan: the operator, or the reason for its refusal. */
 export type SubmitOutcome =
   | { readonly type: 'running'; readonly operator: ScheduledOperator }
   | { readonly type: 'refused'; readonly reason: string };
@@ -187,7 +187,7 @@ export class OperatorController implements OperatorsUnderWay {
     return due;
   }
 
-  /** What to ask a region's leader for now, as it last reported; undefined when there is nothing, or no leader is known. */
+  /** The request to send to a region's last reported leader. `undefined` if there is no request or no known leader. */
   currentRequest(regionId: number): PushedRequest | undefined {
     const running = this.#running.get(regionId);
     const view = this.#options.regionById(regionId);
@@ -241,7 +241,7 @@ export class OperatorController implements OperatorsUnderWay {
     return region.peers.some((peer) => peer.id === id) ? undefined : storeId;
   }
 
-  /** What a region has under way. */
+  /** The running operator of a region. */
   runningOn(regionId: number): ScheduledOperator | undefined {
     return this.#running.get(regionId)?.operator;
   }
@@ -311,7 +311,7 @@ export class OperatorController implements OperatorsUnderWay {
     return running;
   }
 
-  /** What was given up unheard has gone well after all if the region's next report shows it done. */
+  /** Marks an operator that expired without a report as successful if the region's next report shows it done. */
   #judgeLate(report: RegionReport): void {
     const running = this.#unjudged.get(report.region.id);
     if (running === undefined) return;
@@ -339,7 +339,7 @@ export class OperatorController implements OperatorsUnderWay {
     return step === undefined ? {} : requestFor(step, report, this.#options);
   }
 
-  /** Ends an operator, and with it the other half of a merge; what waits in the region comes next. */
+  /** Ends an operator, and with it the other half of a merge; the region's next queued operator starts. */
   #end(running: RunningOperator, status: schedulerpb.OperatorStatus, reason: string, startsNext = true): void {
     const { regionId } = running.operator;
     if (this.#running.get(regionId) !== running) return;

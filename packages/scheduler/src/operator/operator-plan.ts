@@ -12,7 +12,7 @@ export type Priority = 'low' | 'normal' | 'high';
 /** A change of one region that a checker, a scheduler or a person wants; nothing has been asked for yet. */
 export interface OperatorPlan {
   readonly regionId: number;
-  /** Who wants it, such as `balance-leader`. */
+  /** The checker or scheduler that made the plan, such as `balance-leader`. */
   readonly source: string;
   /** Why, in a few words that go on from the source. */
   readonly reason: string;
@@ -26,7 +26,7 @@ export interface OperatorPlan {
   readonly companion?: OperatorPlan;
 }
 
-/** Who wants a plan, and why. */
+/** The source of a plan, and its reason. */
 export type Motive = Pick<OperatorPlan, 'source' | 'reason'> & {
   readonly kind?: OperatorKind;
   readonly priority?: Priority;
@@ -66,8 +66,8 @@ export function planRemoval(
 
 /**
  * Replicas go from store to store, one after the other: each new one has the data before the old one goes. The leader's goes last,
- * and leadership passes just before. `leaderStoreId`, if given, leads afterwards; else whoever is least loaded, where it has to
- * change. Undefined when nobody could lead.
+ * and leadership passes just before. `leaderStoreId`, if given, leads afterwards; otherwise the least loaded store does, if the
+ * leader has to change. Undefined when no store could lead.
  */
 export function planMoves(
   view: RegionView,

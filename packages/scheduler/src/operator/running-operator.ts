@@ -17,7 +17,7 @@ import type { Priority } from './operator-plan.ts';
 /** An operator with what the controller decides by. */
 export interface ScheduledOperator extends RegionOperator {
   readonly source: string;
-  /** Why it is wanted. */
+  /** The reason for the operator. */
   readonly purpose: string;
   readonly kinds: readonly OperatorKind[];
   readonly priority: Priority;
@@ -25,7 +25,7 @@ export interface ScheduledOperator extends RegionOperator {
   readonly epoch: metapb.RegionEpoch | undefined;
 }
 
-/** What the controller knows of an operator under way. */
+/** The controller's state of a running operator. */
 export interface RunningOperator {
   readonly operator: ScheduledOperator;
   /** Monotonic milliseconds. */
@@ -33,13 +33,13 @@ export interface RunningOperator {
   finishedSteps: number;
   /** When the region's leader was last asked for the present step. */
   askedAtMs: number;
-  /** What its unfinished steps will change. */
+  /** The influence of the unfinished steps. */
   changes: Changes;
   /** The other half of a merge. */
   companion: RunningOperator | undefined;
 }
 
-/** What the stores allow. */
+/** The store conditions that decide whether a step is possible. */
 export interface StepContext {
   isStoreDown(storeId: number): boolean;
   /** Whether leadership may go to the store. */
@@ -71,7 +71,7 @@ export function hopelessness(step: OperatorStep, report: RegionReport, context: 
   return isAddition && !isThere && context.isStoreDown(storeId) ? `store ${storeId} is down` : undefined;
 }
 
-/** Whether somebody else has changed the region's members since the operator was planned. */
+/** Whether the region's membership was changed from outside the operator since it was planned. */
 export function isOvertaken({ steps, epoch }: ScheduledOperator, { region }: RegionReport): boolean {
   if (epoch === undefined) return false;
   let own = 0;
@@ -83,7 +83,7 @@ export function isOvertaken({ steps, epoch }: ScheduledOperator, { region }: Reg
   return epochOf(region).confVer - epoch.confVer > own;
 }
 
-/** What to ask the leader for; an heir that is still to be chosen is one that may lead. */
+/** The request for the leader. If the step leaves the successor open, a peer that may lead is chosen. */
 export function requestFor(step: OperatorStep, report: RegionReport, context: StepContext): StepRequest {
   if (step.type !== 'evictLeader') return requestOf(step, report);
   const willing = report.region.peers.filter(({ storeId }) => context.mayLead(storeId));
@@ -92,7 +92,7 @@ export function requestFor(step: OperatorStep, report: RegionReport, context: St
   return request.transferLeader === undefined ? requestOf(step, report) : request;
 }
 
-/** How the operator stands, for people. */
+/** The operator's progress, for display. */
 export function recordOf({ operator, finishedSteps, startedAtMs }: RunningOperator): Omit<OperatorRecord, 'status'> {
   return { operator, finishedSteps, createdAtMs: startedAtMs, endedAtMs: undefined, reason: '' };
 }

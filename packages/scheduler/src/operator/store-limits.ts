@@ -1,6 +1,6 @@
 import type { Clock } from '@flotilla/runtime';
 
-/** What is left for one store. */
+/** The token bucket of one store. */
 interface Bucket {
   readonly tokens: number;
   readonly atMs: number;
@@ -10,8 +10,8 @@ interface Bucket {
 const enough = 1 - 1e-9;
 
 /**
- * How many replicas each store may still get: a bucket that fills at a steady rate and holds a second's worth, one at least. What
- * was taken is never given back, as the work may have begun.
+ * How many replicas each store may still get: a bucket that fills at a steady rate and holds a second's worth, one at least.
+ * Tokens are never given back, as the work may have begun.
  */
 export class StoreLimits {
   readonly #clock: Clock;

@@ -1,7 +1,7 @@
 import type { SchedulerConfig } from '../config.ts';
 import { defaultPlacementSettings, type PlacementSettings } from './placement-settings.ts';
 
-/** The settings of a scheduler before people change any: the defaults, but for what its configuration says. */
+/** The initial settings of a scheduler: the defaults, overridden by its configuration. */
 export function configuredSettings(config: SchedulerConfig): PlacementSettings {
   return Object.freeze({
     ...defaultPlacementSettings,

@@ -1,10 +1,10 @@
 import { SchedulerError } from '@flotilla/scheduler-client';
 
-/** What a setting may be, and what it is for. */
+/** The validation rule and the description of a setting. */
 interface Rule<Value> {
   readonly default: Value;
   readonly description: string;
-  /** What is expected instead of a value that will not do; undefined when it will. */
+  /** Describes the expected value if `value` is invalid; otherwise returns `undefined`. */
   readonly violation: (value: unknown) => string | undefined;
 }
 
@@ -104,7 +104,7 @@ export function isSettingName(name: string): name is SettingName {
 }
 
 /**
- * Reads a setting as people write it: `true`, `12`, `zone,rack`, `role=backup`.
+ * Parses a setting from the command line: `true`, `12`, `zone,rack`, `role=backup`.
  *
  * @throws {SchedulerError} with code `invalidArgument` when there is no such setting. The value is checked by `changeSettings`.
  */

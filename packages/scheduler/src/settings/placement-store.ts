@@ -19,9 +19,8 @@ export interface KeptScheduler extends SchedulerDefinition {
 }
 
 /**
- * What people have set about placement, durably: settings, schedulers, and what they said of stores. Each change is one synced
- * batch, after which the state in memory follows; so whoever replays the batches in their order has the same. Changes must not
- * overlap.
+ * Persists settings, schedulers and store attributes. Each change is one synced batch, and memory is updated after it, so
+ * replaying the batches in order gives the same state. Changes must not overlap.
  */
 export class PlacementStore {
   readonly #writer: DurableWriter;
@@ -91,7 +90,7 @@ export class PlacementStore {
   }
 
   /**
-   * Changes settings. What `alsoWrite` adds goes into the same batch.
+   * Changes settings. The writes of `alsoWrite` go into the same batch.
    *
    * @throws {SchedulerError} with code `invalidArgument` that names everything wrong with them.
    */

@@ -1,10 +1,10 @@
 import { SchedulerError } from '@flotilla/scheduler-client';
 
-/** What people say of a store; the rest is measured. */
+/** The attributes of a store that an administrator sets. All its other figures are measured. */
 export interface StoreAttributes {
   /** Where the store is and what it is for, such as `zone: north`. Letter case does not matter. */
   readonly labels: Readonly<Record<string, string>>;
-  /** What it should lead, as a multiple of what a store of weight 1 leads; 0.001 to 1000. */
+  /** The store's share of leaders relative to a store of weight 1, from 0.001 to 1000. */
   readonly leaderWeight: number;
   readonly regionWeight: number;
   /** Only regions of the same namespace have replicas on it. */

@@ -10,7 +10,7 @@ export interface StoreFigures {
   readonly state: metapb.StoreState;
   /** Seconds since its last heartbeat. */
   readonly silentSec: number;
-  /** Whether it has been silent for longer than a heartbeat may be late. */
+  /** Whether the store has been silent for longer than a heartbeat may be late. */
   readonly isDisconnected: boolean;
   /** It says of itself that it is busy. */
   readonly isBusy: boolean;
@@ -31,11 +31,11 @@ export interface StoreFigures {
   /** In lower case, keys and values. */
   readonly labels: ReadonlyMap<string, string>;
   readonly namespace: string;
-  /** Whether it can merge regions. */
+  /** Whether the store can merge regions. */
   readonly canMerge: boolean;
 }
 
-/** What operators under way will still change in a store. */
+/** The changes that running operators have yet to make to a store. */
 export interface Influence {
   readonly leaderCount: number;
   readonly leaderSizeMiB: number;
@@ -45,14 +45,14 @@ export interface Influence {
   readonly arriving: number;
 }
 
-/** What an operator is counted as; limits are by kind. */
+/** The kind of an operator. Each kind has its own limit. */
 export type OperatorKind = 'leader' | 'region' | 'replica' | 'balance' | 'hot-region' | 'merge' | 'admin';
 
-/** What decisions need to know of the operators under way. */
+/** The view that checkers and schedulers have of the running operators. */
 export interface OperatorsUnderWay {
   has(regionId: number): boolean;
   count(kind: OperatorKind): number;
-  /** What is still to be done to a region. */
+  /** The unfinished steps of a region's operator. */
   unfinishedSteps(regionId: number): readonly OperatorStep[];
   influenceOn(storeId: number): Influence;
   /** Whether a store has got all the replicas that it may get for now. */

@@ -15,7 +15,7 @@ interface Heat {
   hits: number;
   wasWeak: boolean;
   traffic: RegionTraffic;
-  /** What has gathered since the last full minute. */
+  /** The traffic accumulated since the last full minute. */
   bytesRead: number;
   bytesWritten: number;
   coveredMs: number;

@@ -3,7 +3,7 @@ import type { Random } from '@flotilla/runtime';
 import { countedBytes } from './region-size.ts';
 import type { RegionView } from './region-view.ts';
 
-/** What a store holds, by the reports of the regions' leaders. */
+/** A store's region counts and sizes, according to the reports of the regions' leaders. */
 export interface StoreHoldings {
   readonly regionCount: number;
   readonly leaderCount: number;
@@ -15,13 +15,13 @@ export interface StoreHoldings {
   readonly leaderBytes: number;
 }
 
-/** What a store is to a region. */
+/** A store's role in a region. */
 type Role = 'leads' | 'follows';
 
 /** Regions of one store that one call of `sample` looks at. */
 const mostSampled = 2048;
 
-/** What a store holds while nothing is known of it. */
+/** The holdings of a store without known regions. */
 const nothing: StoreHoldings = {
   regionCount: 0,
   leaderCount: 0,
@@ -122,7 +122,7 @@ export class RegionTable {
     return old;
   }
 
-  /** What a store holds. */
+  /** A store's region counts and sizes. */
   holdingsOf(storeId: number): StoreHoldings {
     return this.#stores.get(storeId) ?? nothing;
   }

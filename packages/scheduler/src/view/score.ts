@@ -2,7 +2,7 @@ import type { ClusterView, Influence, StoreFigures } from './cluster-view.ts';
 import { bytesPerMiB, sizeInMiB } from './region-size.ts';
 import type { RegionView } from './region-view.ts';
 
-/** What balance weighs: leaders, or replicas. */
+/** The resource that is balanced: leaders, or replicas. */
 export type Load = 'leader' | 'region';
 
 /** No store weighs less, whatever it is set to: its score stays finite. */

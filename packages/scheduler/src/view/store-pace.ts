@@ -1,7 +1,7 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 
-/** What a store is slow by: the mean time of its synced writes, and that of commands in its mailbox. */
+/** The latencies by which a store is judged: the mean time of its synced writes, and that of commands in its mailbox. */
 const stages = ['sync', 'propose'] as const;
 
 /** A store is slow when it takes so many times as long as the others, twice in a row, and fast again below the second figure. */

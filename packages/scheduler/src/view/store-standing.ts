@@ -7,16 +7,16 @@ export type Duty = 'giveLeader' | 'takeLeader' | 'givePeer' | 'takePeer';
 /** Why a store may not do something. */
 export interface Bar {
   readonly reason: string;
-  /** Whether it stays so: who waits for the store to be free again waits for nothing. */
+  /** Whether the condition is lasting, so that waiting for the store is pointless. */
   readonly isLasting: boolean;
 }
 
 const { Offline, Tombstone } = metapb.StoreState;
 
-/** What the standing of a store depends on beside its own figures. */
+/** The inputs to a store's standing other than its own figures. */
 export type StandingContext = Pick<ClusterView, 'settings' | 'operators' | 'isPaused' | 'isSlow'>;
 
-/** What a store can be, and which duties that bars. */
+/** The conditions that a store can be in, and the duties that each one bars. */
 const conditions: readonly (readonly [
   reason: string,
   isLasting: boolean,
@@ -42,7 +42,7 @@ const conditions: readonly (readonly [
   ],
 ];
 
-/** What bars a store from a duty; something lasting before something that passes, and undefined when nothing does. */
+/** The condition that bars a store from a duty, if any. Lasting conditions take precedence over temporary ones. */
 export function barTo(duty: Duty, store: StoreFigures, view: StandingContext): Bar | undefined {
   for (const [reason, isLasting, bars, holds] of conditions) {
     if (bars.includes(duty) && holds(store, view)) return { reason, isLasting };

@@ -49,7 +49,7 @@ export class LargeCluster {
     await rm(this.#directory, { recursive: true, force: true });
   }
 
-  /** What the leader of a region sends, as it comes from the wire; `report` counts the rounds. */
+  /** The encoded heartbeat of the region at `index`. */
   heartbeat(index: number): Uint8Array {
     const { stores, regions } = this.#size;
     const id = 1000 + index * 4;

@@ -1,7 +1,7 @@
 import { UsageError } from '../cluster/options.ts';
 import { type ClusterSize, keyOf, LargeCluster } from './large-cluster.ts';
 
-/** What a large cluster costs its scheduler. */
+/** The scheduler's memory and CPU cost for a large cluster. */
 export interface SchedulerFigures {
   /** Heap and buffers, in MiB, with every region known and the garbage collected. */
   readonly memoryMiB: number;

@@ -15,7 +15,7 @@ Examples:
   flotilla role grant watchers monitor
   flotilla user grant alice shop`;
 
-/** Adds `user …`, `role …` and `auth …`: who may do what in a cluster. Users and roles are those of etcd's clients too. */
+/** Adds `user …`, `role …` and `auth …`, which manage a cluster's permissions. Users and roles are those of etcd's clients too. */
 export function addAccountCommands(program: Command, run: Run): void {
   addUsers(program, run);
   addRoles(program, run);

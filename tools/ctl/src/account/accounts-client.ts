@@ -14,7 +14,7 @@ const grpcCode = {
   unauthenticated: 16,
 };
 
-/** What a refusal means to a script. */
+/** The exit code for each gRPC status. */
 const exitCodes: ReadonlyMap<number, ExitCode> = new Map([
   [grpcCode.invalidArgument, exitCode.badData],
   [grpcCode.permissionDenied, exitCode.notPermitted],
@@ -23,7 +23,7 @@ const exitCodes: ReadonlyMap<number, ExitCode> = new Map([
   [grpcCode.unauthenticated, exitCode.notPermitted],
 ]);
 
-/** What to try, by what etcd calls the failure. */
+/** Hints, by etcd's error message. */
 const hints: ReadonlyMap<string, string> = new Map([
   [
     'root user does not exist',

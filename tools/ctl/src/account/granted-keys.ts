@@ -52,7 +52,7 @@ function behindPrefix(prefix: Uint8Array): Uint8Array {
   return end.length === 0 ? endOfKeys : end;
 }
 
-/** Granted keys for people. */
+/** Formats a granted key range for display. */
 export function keysText({ key, rangeEnd }: GrantedKeys): string {
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const isFirst = key.length === 0 || (key.length === 1 && key[0] === 0);

@@ -11,7 +11,8 @@ const { Auth } = etcdserverpb;
 const unimplemented = 12;
 
 /**
- * The runtime with whom the options name: by the certificate of that user, or by a password and somebody else's certificate.
+ * Returns the runtime authenticated as the user in the options: by that user's certificate, or by a password and another
+ * certificate.
  *
  * @throws {CertificateError}; {CommandError} when the login fails.
  */

@@ -1,6 +1,6 @@
 import type { KeyArguments } from './granted-keys.ts';
 
-/** What a role may do, as the command line names it. */
+/** The names of rights on the command line. */
 export const rights = ['read', 'write', 'monitor', 'admin'] as const;
 /** Where the keys lie that may be read or written. */
 export const areas = ['raw', 'transactions', 'coordination'] as const;

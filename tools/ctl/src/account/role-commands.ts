@@ -141,7 +141,7 @@ function permTypeOf(wanted: ReadonlySet<KeyRight>): authpb.PermissionType {
   return wanted.has('write') ? PermissionType.WRITE : PermissionType.READ;
 }
 
-/** What a role may do, a line each. */
+/** A role's rights, one for each line of output. */
 function rightsOf(known: Known): { readonly right: string; readonly area?: string; readonly keys?: string }[] {
   const without = known.grants.flatMap(({ area }) => {
     if (area === GrantArea.ADMIN) return { right: 'admin' };

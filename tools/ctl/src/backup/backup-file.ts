@@ -57,7 +57,7 @@ export class BackupWriter {
 /** A file that was found to be a backup. */
 export interface BackupFile {
   readonly header: flotillapb.BackupHeader;
-  /** Of the whole file. */
+  /** The size of the whole file. */
   readonly bytes: number;
   /**
    * Its pages, in the order in which they were written, and after each how many bytes have been read. Ends only if the file is whole
@@ -155,7 +155,7 @@ async function readAt(file: FileHandle, position: number, length: number): Promi
   return buffer.subarray(0, filled);
 }
 
-/** Of the block's length and content, going on from the checksum of the block before. */
+/** The checksum of a block's length and content, chained from the checksum of the previous block. */
 function checksumOf(frame: Buffer, payload: Uint8Array, before: number): number {
   return crc32(payload, crc32(frame.subarray(0, 4), before));
 }

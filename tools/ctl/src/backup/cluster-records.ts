@@ -10,7 +10,7 @@ import { coordinationpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 
-/** What a state machine made of records that a restore sent it; `absent` in a cluster without coordination. */
+/** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
 export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
 
 /** Where the keys of the coordination machine begin. */
@@ -100,7 +100,7 @@ export class ClusterRecords {
   }
 }
 
-/** Whether a record may be in a cluster that nothing was written to. What the machine has, the machine judges. */
+/** Whether a record may be in a cluster that nothing was written to. The state machine checks its own records. */
 function isOfNewCluster(key: Uint8Array): boolean {
   return isMachineRecord(key) || [markKey, safePointKey].some((own) => Buffer.compare(own, key) === 0);
 }

@@ -6,7 +6,7 @@ import { exitCode } from '../exit-code.ts';
 import { CertificateDirectory } from './certificate-directory.ts';
 import { createAuthority, issueCertificate } from './issue-certificate.ts';
 
-/** What every command that makes a certificate takes. */
+/** Arguments shared by all commands that issue a certificate. */
 interface ValidityArguments {
   /** For how long the certificate is valid. */
   readonly days: number;
@@ -23,7 +23,7 @@ export interface NodeCertificateArguments extends ValidityArguments {
 }
 
 const dayMs = 86_400_000;
-/** Clocks of machines differ: what was made now is valid for somebody who is late. */
+/** Certificates are backdated by this much, so that machines with slow clocks accept them. */
 const clockSlackMs = 3_600_000;
 /** By these, a node is reached from its own machine. */
 const ownHosts = ['localhost', '127.0.0.1', '::1'];

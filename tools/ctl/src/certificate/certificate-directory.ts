@@ -42,7 +42,7 @@ export class CertificateDirectory {
     await this.#put(`${name}.crt`, certificate, 0o644);
   }
 
-  /** Writes the authority's certificate alone: what each machine needs of it. */
+  /** Writes the CA certificate without its key. Other machines need nothing else of the CA. */
   async writeTrust(certificate: string): Promise<void> {
     await this.#put('ca.crt', certificate, 0o644);
   }

@@ -22,7 +22,7 @@ export interface CertificateWithKey {
   readonly key: string;
 }
 
-/** What a certificate says. */
+/** The contents of a certificate to be issued. */
 export interface CertificateWish {
   readonly identity: Identity;
   /** Names and addresses by which a server is reached; none for a client. */
@@ -48,7 +48,7 @@ export async function createAuthority(notBefore: Date, notAfter: Date): Promise<
   return { certificate: certificate.toString('pem'), key: await keyText(keys.privateKey) };
 }
 
-/** Makes a certificate that the authority has signed. The name is for people: who somebody is stands in the alternative names. */
+/** Issues a certificate signed by the CA. The common name is only for display; the identity is in the alternative names. */
 export async function issueCertificate(
   authority: CertificateWithKey,
   wish: CertificateWish,

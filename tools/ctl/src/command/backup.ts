@@ -14,7 +14,7 @@ export interface BackupArguments {
   readonly file: string;
 }
 
-/** What was written so far. */
+/** The progress of a backup. */
 interface Written {
   pairs: number;
   bytes: number;
@@ -91,7 +91,7 @@ function sampleOf({ bytes, pairs }: Written, { approximateBytes }: ClusterCut, a
   return { records: pairs, skipped: 0, waiting: 0, bytes, totalBytes, atMs };
 }
 
-/** Bytes as people read them. */
+/** Formats a byte count for display. */
 export function sizeText(bytes: number): string {
   const units = ['bytes', 'KiB', 'MiB', 'GiB'];
   const unit = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));

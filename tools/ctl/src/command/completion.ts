@@ -16,7 +16,7 @@ export const completion: Command<CompletionArguments> = async ({ terminal }, { s
   return exitCode.ok;
 };
 
-/** What may follow a command. */
+/** The subcommands and options that may follow a command. */
 interface Place {
   /** The commands so far: `flotilla region list`. */
   readonly path: string;

@@ -53,7 +53,7 @@ export const restore: Command<RestoreArguments> = async (context, { check, file:
   }
 };
 
-/** What a backup has, known once all of it was read and found whole. */
+/** A summary of a backup, available once the whole file has been verified. */
 interface Contents {
   readonly pairs: number;
   readonly hasMachine: boolean;

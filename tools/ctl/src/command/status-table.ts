@@ -5,7 +5,7 @@ import { TextTable } from '../text-table.ts';
 import type { ClusterOverview, PeerStatus, RegionOverview, StoreOverview } from './cluster-overview.ts';
 import { renderStoreLoad } from './store-load.ts';
 
-/** The overview as tables for people, page after page: a cluster may have many thousand regions. */
+/** Renders the overview as tables, page after page: a cluster may have many thousand regions. */
 export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Generator<string> {
   const style: Style = (format, text) => terminal.style('output', format, text);
   const stores = new TextTable(terminal, ['store', 'address', 'state', 'regions', 'leaders']);

@@ -9,7 +9,7 @@ export interface ConfigKeyArguments {
   readonly key: string;
 }
 
-/** What writes take. */
+/** Arguments of the commands that write configuration. */
 export interface ConfigWriteArguments extends ConfigKeyArguments {
   readonly ifVersion?: bigint | undefined;
   readonly author?: string | undefined;
@@ -77,7 +77,7 @@ export const configRollback: Command<ConfigWriteArguments & { readonly version: 
     return tellVersion(context, await coordinator.configCenter().rollback(args.key, args.version, options));
   });
 
-/** `config diff KEY FROM TO`: what changed between two versions. */
+/** `config diff KEY FROM TO` prints the differences between two versions. */
 export const configDiff: Command<ConfigKeyArguments & { readonly from: bigint; readonly to: bigint }> = (
   context,
   { key, from, to },

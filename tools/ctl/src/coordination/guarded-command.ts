@@ -12,7 +12,9 @@ export interface GuardedCommand {
   readonly environment: Readonly<Record<string, string>>;
   /** Aborts when it may run no longer. */
   readonly lost: AbortSignal;
-  /** Whether it may still run, by the clock: right even before `lost` could abort, as after a stop. */
+  /**
+   * Whether the lock is still held according to the clock. Correct even before `lost` aborts, such as after the process was stopped.
+   */
   readonly isHeld: () => boolean;
   /** How long it may take to end once it was asked to. */
   readonly killAfterMs: number;

@@ -121,7 +121,7 @@ export const cancel: Command<CancelArguments> = (context, args) =>
     return exitCode.ok;
   });
 
-/** What to change of an instance. */
+/** The changes to an instance. */
 export interface SetArguments extends CancelArguments {
   readonly status?: 'ready' | 'waiting' | 'own' | undefined;
   readonly lasting?: boolean | undefined;
@@ -196,7 +196,7 @@ function cellOf(value: unknown): string {
     .join(' ');
 }
 
-/** What others have registered is text, and moves no cursor. */
+/** Formats registered data as plain text that cannot control the terminal. */
 function plain(value: unknown): string {
   return String(value).replace(/\p{Cc}/gu, ' ');
 }

@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/runtime';
 import type { InputPosition } from './line-reader.ts';
 
-/** What became of a line: its record is acknowledged, it was malformed and skipped, or it held nothing. */
+/** The outcome of a line: its record is acknowledged, it was malformed and skipped, or it held nothing. */
 export type LineFate = 'written' | 'skipped' | 'blank';
 
 /** One line that has been begun. */

@@ -100,7 +100,7 @@ class JsonCutter {
   }
 }
 
-/** Reads the records of one document from its start. What breaks the rules of JSON ends the reading as a malformed record. */
+/** Reads the records of one document from its start. A JSON syntax error ends the reading as a malformed record. */
 export async function* readJsonDocument(
   chunks: AsyncIterable<Uint8Array>,
   shape: RecordShape,

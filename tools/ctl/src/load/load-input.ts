@@ -7,9 +7,9 @@ const [open, read, close, stat] = [promisify(openFile), promisify(readFile), pro
 
 /** An input of `load`: a file, or something that can be read only once. It is opened once, and closed by its owner. */
 export interface LoadInput {
-  /** What messages call it; the path of a file. */
+  /** The input's name in messages. For a file this is its path. */
   readonly name: string;
-  /** Whether it can be read from the middle, and again. */
+  /** Whether the input can be read again from an offset. */
   readonly isResumable: boolean;
   /** Size when the load began; `undefined` when it is not known. */
   readonly totalBytes: number | undefined;

@@ -2,7 +2,7 @@ import { AcknowledgedPrefix, type LineTicket, type PrefixState } from './acknowl
 import type { InputRecord } from './input-record.ts';
 import { Slots } from './slots.ts';
 
-/** What became of one record: acknowledged, refused for good, or not acknowledged before its writer gave up. */
+/** The outcome of writing one record: acknowledged, refused for good, or not acknowledged before its writer gave up. */
 export type WriteOutcome =
   | { readonly type: 'written' }
   | { readonly type: 'refused'; readonly reason: string }
@@ -15,7 +15,7 @@ export type LoadEnd =
   | { readonly type: 'malformed'; readonly line: number; readonly reason: string }
   | { readonly type: 'gaveUp'; readonly line: number; readonly cause: unknown };
 
-/** What a load works on and with. */
+/** The input, dependencies and limits of a load. */
 export interface LoadPlan {
   readonly records: AsyncIterator<InputRecord>;
   /** Where the records begin, and what was dealt with before. */
@@ -31,7 +31,7 @@ export interface LoadPlan {
   /** Goes on past lines that are no records. */
   readonly skipBad: boolean;
   readonly onSkipped: (line: number, reason: string) => void;
-  /** Ends the load early: nothing more is begun, what is being written is waited for. */
+  /** Ends the load early: no further write starts, and pending writes are awaited. */
   readonly interrupt: AbortSignal;
 }
 
@@ -146,7 +146,7 @@ export class Loader {
     this.#plan.onSkipped(ticket.line, reason);
   }
 
-  /** The first reason stays: what follows from it is not what stopped the load. */
+  /** Stops the load. Only the first reason is kept, since later failures follow from it. */
   #stop(end: LoadEnd): void {
     this.#end ??= end;
   }

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import type { TextInput } from './text-input.ts';
 
 /**
- * SHA-256 over the first bytes of an input. It tells whether what a checkpoint says was loaded is still what the input
- * begins with; what comes after may change, so that a bad line can be mended before the load is resumed.
+ * SHA-256 over the first bytes of an input. It verifies that the part before a checkpoint is unchanged. The rest may change, so
+ * that a bad line can be corrected before the load is resumed.
  */
 export class PrefixFingerprint {
   readonly #hash = createHash('sha256');

@@ -1,4 +1,4 @@
-/** What a load has done so far, as shown to people. */
+/** The progress of a load, for display. */
 export interface ProgressSample {
   readonly records: number;
   readonly skipped: number;

@@ -5,11 +5,11 @@ import type { Timers } from '@flotilla/runtime';
 export interface PutBatcherConfig {
   /** The most records of one batch. */
   readonly maxRecords: number;
-  /** The most batches under way; what comes meanwhile is gathered. */
+  /** The maximum number of batches in flight. Further puts are queued. */
   readonly maxBatches: number;
 }
 
-/** The figures that `load` uses: what a store takes in one request, and enough of them to keep its disk busy. */
+/** The limits that `load` uses: batches as large as a store accepts, and enough of them to keep its disk busy. */
 export const defaultPutBatcherConfig: PutBatcherConfig = { maxRecords: 1_024, maxBatches: 4 };
 
 interface WaitingPut extends Pair {
@@ -18,9 +18,8 @@ interface WaitingPut extends Pair {
 }
 
 /**
- * Gathers single puts into batches: what is put before the event loop turns goes together, and so does what is put while as
- * many batches as may be are under way. Its queue is as long as its callers have puts under way, which is theirs to bound;
- * they keep puts of one key apart as well.
+ * Gathers single puts into batches. Puts of one event loop turn share a batch, as do puts that arrive while the maximum number of
+ * batches is in flight. Callers must bound their pending puts, and must not have two puts of one key pending.
  */
 export class PutBatcher {
   readonly #putMany: (pairs: readonly Pair[]) => Promise<unknown>;

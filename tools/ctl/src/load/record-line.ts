@@ -23,7 +23,7 @@ export interface RecordLimits {
   readonly maxValueBytes: number;
 }
 
-/** What a line holds: a record, nothing (a blank line), or why it is no record. */
+/** A parsed line: a record, nothing (a blank line), or why it is no record. */
 export type RecordLine =
   | { readonly type: 'record'; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly type: 'blank' }
@@ -40,7 +40,7 @@ export function parseRecordLine(
   return withinLimits(format === 'ndjson' ? parseJsonRecord(line, shape) : parseTsv(line, shape), limits);
 }
 
-/** What was parsed, unless a cluster would not take it. */
+/** Returns the parsed line, or a refusal if its key or value exceeds the cluster's limits. */
 export function withinLimits(parsed: RecordLine, { maxKeyBytes, maxValueBytes }: RecordLimits): RecordLine {
   if (parsed.type !== 'record') return parsed;
   const { key, value } = parsed;
@@ -149,8 +149,8 @@ const doubt =
   'a field stands in quotes, as a spreadsheet writes one with a comma, and as text that has quotes; --quotes remove or --quotes keep tells which';
 
 /**
- * Whether nobody can know if the quotes around a field belong to it. Spreadsheets quote fields with commas and quotes in them, and double
- * those quotes; a text of JSON has its quotes for itself, and a backslash before those within. What is neither keeps its quotes.
+ * Whether the quotes around a field are ambiguous. Spreadsheets quote fields that contain commas or quotes, and double the inner
+ * quotes. A JSON string owns its quotes and escapes inner ones with a backslash. A field of neither form keeps its quotes.
  */
 function isDoubtful(field: Uint8Array): boolean {
   const quote = 0x22;

@@ -18,7 +18,7 @@ import type { TextInput } from './text-input.ts';
 /** The formats that `load` reads: NDJSON, one document of JSON, TSV and CSV. */
 export type LoadFormat = LineFormat | 'json' | 'csv';
 
-/** What the user says of an input; the rest is told from it. */
+/** The user's options for an input. Omitted ones are detected from its content. */
 export interface SourceOptions extends RecordShape, TableOptions {
   readonly format?: LoadFormat | undefined;
 }
@@ -132,7 +132,7 @@ async function* readRecordLines(
   }
 }
 
-/** The records behind `start`. What is not read line by line is read from its beginning, where it says what it is. */
+/** The records after `start`. A format that is not line-based is parsed from its beginning, which defines its structure. */
 async function* after(
   start: InputPosition,
   records: AsyncIterable<InputRecord>,

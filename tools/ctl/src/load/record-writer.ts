@@ -20,7 +20,7 @@ export const defaultRecordWriterConfig: RecordWriterConfig = {
 /** One attempt to put a record; rejects when it was refused, failed, or its outcome is unknown. */
 export type PutAttempt = (key: Uint8Array, value: Uint8Array) => Promise<void>;
 
-/** What a failed attempt means: the record can never be written, or it is worth trying again. */
+/** The kind of a failed write: the record can never be written, or it is worth trying again. */
 export type FailureKind = { readonly type: 'refused'; readonly reason: string } | { readonly type: 'retry' };
 
 /**

@@ -8,8 +8,8 @@ import type { TextInput } from './text-input.ts';
 export const freshStart: PrefixState = { line: 0, offset: 0, records: 0, skipped: 0 };
 
 /**
- * Where to go on with a file in the cluster `clusterId`; `fingerprint` is brought that far. What is found is
- * told through `note`, because a user must know why a load does not begin where they expect.
+ * Finds the offset at which to resume a file in the cluster `clusterId`, and advances `fingerprint` to it. Reports the result
+ * through `note`, because a user must know why a load does not begin where they expect.
  */
 export async function findResumePoint(
   input: TextInput,

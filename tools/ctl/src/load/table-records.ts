@@ -4,7 +4,7 @@ import type { InputRecord } from './input-record.ts';
 import { fromTexts, malformed, type RecordLine, type RecordShape } from './record-line.ts';
 import type { TableShape } from './table-shape.ts';
 
-/** What a guarded text begins with in a spreadsheet, which would otherwise take it for a formula. */
+/** The prefix that keeps a spreadsheet from taking a text for a formula. */
 export const formulaGuard = "'";
 
 /** The encoding of a row whose texts are guarded. */

@@ -13,13 +13,13 @@ export interface TableShape {
   readonly key: number;
   readonly value: number;
   readonly encoding: number | undefined;
-  /** Whether a space follows each separator, as people type it; it belongs to no cell then. */
+  /** Whether a space follows each separator, as in hand-typed files; it belongs to no cell then. */
   readonly isSpaced: boolean;
   /** The heading, which may stand in the middle again where files were put together. */
   readonly heading: readonly string[] | undefined;
 }
 
-/** What the user says of a table. */
+/** The user's options for reading a table. */
 export interface TableOptions {
   /** Names of columns, or without a heading their numbers from 1 on. */
   readonly key?: string | undefined;

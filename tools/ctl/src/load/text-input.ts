@@ -15,7 +15,7 @@ export interface TextInput {
 }
 
 /**
- * Reads an input as people save it: UTF-8 or UTF-16 by its mark, or what `charset` names. UTF-8 is handed on byte for byte.
+ * Decodes an input as UTF-8 or UTF-16 according to its byte order mark, or as `charset`. UTF-8 is handed on byte for byte.
  *
  * @throws {CommandError} when the input looks like another encoding than it says, or `charset` is unknown.
  */

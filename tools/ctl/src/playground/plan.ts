@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
-/** What a playground is made of. */
+/** Options of a playground. */
 export interface PlaygroundOptions {
   readonly dataDir: string;
   /** Where the command line looks for the scheduler; node n listens at `basePort + 10 n` and serves HTTP one above. */

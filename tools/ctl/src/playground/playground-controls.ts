@@ -3,7 +3,7 @@ import type { SupervisedProcess } from './supervised-process.ts';
 
 type State = PlaygroundNode['state'];
 
-/** What can be done to a node in each state, and what it is in then. */
+/** The actions allowed in each state of a node, and the states that they lead to. */
 const moves: Readonly<Record<PlaygroundOrder['action'], { readonly from: readonly State[]; readonly to: State }>> = {
   kill: { from: ['running', 'paused', 'cut off'], to: 'killed' },
   start: { from: ['killed'], to: 'running' },
@@ -25,7 +25,7 @@ const deeds: Readonly<Record<PlaygroundOrder['action'], (node: SupervisedProcess
   rejoin: () => {},
 };
 
-/** Does to the nodes of a playground what people order in the console of one of them. */
+/** Carries out the actions on playground nodes that a user orders in a node's console. */
 export class PlaygroundControls {
   readonly #nodes: readonly SupervisedProcess[];
   readonly #states = new Map<SupervisedProcess, State>();

@@ -1,8 +1,8 @@
 import { createServer } from 'node:net';
 
 /**
- * The ports of the loopback interface among `ports` that something listens on. Whoever is there would otherwise be taken
- * for one of our processes: its `/readyz` answers just as well.
+ * The ports of the loopback interface among `ports` that something listens on. Another program on such a port would otherwise be
+ * taken for one of our processes: its `/readyz` answers just as well.
  */
 export async function findTakenPorts(ports: readonly number[]): Promise<number[]> {
   const taken: number[] = [];

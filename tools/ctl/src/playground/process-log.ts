@@ -14,7 +14,7 @@ export class ProcessLog {
     mkdirSync(dirname(path), { recursive: true });
   }
 
-  /** The last lines of this run, for people who have to know why a process does not start. */
+  /** The last log lines of this run, shown when the process fails to start. */
   get latest(): string {
     return this.#latest.join('');
   }

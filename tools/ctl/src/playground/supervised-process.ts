@@ -7,22 +7,22 @@ import type { ProcessPlan } from './plan.ts';
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** Whether it had answered as ready at any time. */
+  /** Whether the process ever reported that it was ready. */
   readonly wasReady: boolean;
 }
 
-/** What the supervisor needs from its owner. */
+/** Options for supervising a child process. */
 export interface SupervisionOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Writes complete lines of the child's output. */
   readonly write: (text: string) => void;
   readonly prefix: string;
-  /** Says what happened to the child, for people. */
+  /** Tells the user what happened to the child. */
   readonly note: (text: string) => void;
   /** The process was started again after it had died. */
   readonly onRestarted: () => void;
-  /** What the process says to its supervisor. */
+  /** Receives the child's IPC messages. */
   readonly onMessage: (message: unknown) => void;
   /** The process refused to start: trying again would end the same way. */
   readonly onRefused: (exit: ProcessExit) => void;

@@ -4,7 +4,7 @@ import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
 
-/** Regions as a table for people, page after page. */
+/** Renders regions as a table, page by page. */
 export function* renderRegions(regions: readonly flotillapb.RegionInfo[], terminal: Terminal): Generator<string> {
   const names = ['region', 'keys', 'epoch', 'leader', 'replicas on', 'size', 'keys ~', 'operator'];
   const table = new TextTable(terminal, names);

@@ -2,7 +2,7 @@ import { flotillapb, type metapb } from '@flotilla/protocol';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 
-/** What one replica has. */
+/** The hash of one replica. */
 export interface ReplicaHash {
   readonly peer: metapb.Peer;
   /** Undefined when there is none; `problem` tells why. */
@@ -10,7 +10,7 @@ export interface ReplicaHash {
   readonly problem: string;
 }
 
-/** What the replicas of one region have at one entry of its log. */
+/** The hashes of a region's replicas at one log index. */
 export interface RegionHashes {
   readonly regionId: number;
   /** The entry; 0 when no leader computed a hash. */
@@ -23,8 +23,8 @@ const pollIntervalMs = 100;
 const { Computed, Matched, Mismatched, Failed } = flotillapb.RegionHashState;
 
 /**
- * Has every replica of a region compute its hash at one entry of the log, and compares them. A leader that moved, a region
- * that changed meanwhile and a check that was overtaken by another are begun again until the time is over.
+ * Asks every replica of a region for its hash at one log index, and compares the hashes. Retries until the timeout if the leader
+ * moves, the region changes, or another check overtakes this one.
  */
 export async function compareReplicas(
   context: CommandContext,
@@ -54,7 +54,7 @@ type Begun =
   | { readonly type: 'computed'; readonly hash: flotillapb.RegionHash }
   | { readonly type: 'refused'; readonly reason: string };
 
-/** Asks whoever leads; a store that does not knows, or another one does. */
+/** Starts the check on the leader, following leader hints or trying the other stores. */
 async function beginCheck(
   connection: ClusterConnection,
   regionId: number,

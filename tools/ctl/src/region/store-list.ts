@@ -57,7 +57,7 @@ function renderStores(stores: readonly flotillapb.StoreInfo[], terminal: Termina
   return table.toString();
 }
 
-/** What a store does not get for now, and why. */
+/** Describes why a store currently receives no leaders or replicas. */
 function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.StoreInfo): string {
   if (leaders !== '' && leaders === replicas) return `leaders, replicas: ${leaders}`;
   return [leaders && `leaders: ${leaders}`, replicas && `replicas: ${replicas}`].filter(Boolean).join('; ');

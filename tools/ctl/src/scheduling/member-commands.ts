@@ -58,7 +58,7 @@ function memberJson(info: flotillapb.MemberInfo): unknown {
   };
 }
 
-/** One that does not vote yet becomes a follower when that makes the scheduler safer: with two more voters, or one. */
+/** The role shown for a member. A learner becomes a follower when that makes the scheduler safer: with two more voters, or one. */
 function roleOf({ isLeader, isVoter }: flotillapb.MemberInfo): string {
   if (isLeader) return 'leader';
   return isVoter ? 'follower' : 'learner';

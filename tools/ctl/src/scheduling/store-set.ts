@@ -1,7 +1,7 @@
 import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
-/** What is said of a store; what is left out stays. */
+/** Changes to a store's attributes. Omitted fields keep their values. */
 export interface StoreSetArguments {
   readonly store: number;
   /** Each as `key=value`. */

@@ -7,7 +7,7 @@ export type TransactionOperation =
   /** Without a value: the key is expected to be absent. */
   | { readonly type: 'expect'; readonly key: Uint8Array; readonly value: Uint8Array | undefined };
 
-/** What a line is: an operation, nothing, or why it is neither. */
+/** A parsed line: an operation, nothing, or why it is neither. */
 export type ParsedLine =
   | { readonly type: 'operation'; readonly operation: TransactionOperation }
   | { readonly type: 'empty' }

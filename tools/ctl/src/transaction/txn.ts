@@ -14,13 +14,13 @@ export interface TxnArguments extends EncodingOptions {
   readonly file?: string | undefined;
 }
 
-/** What was read: the value, or nothing where there is none. */
+/** The result of a `get`: the value, if the key has one. */
 interface Found {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
 }
 
-/** All operations are in memory at once; what is longer belongs to `load`. */
+/** The input limit, since all operations are held in memory. Larger inputs should use `load`. */
 const maxInputBytes = 128 * 1024 * 1024;
 
 /** `txn [FILE]`: reads operations, one a line, and applies all of them at once or none. */

@@ -47,7 +47,7 @@ function isDue(
   return times === undefined || (tick - first) / (everyTicks ?? 1) < times;
 }
 
-/** What events do, and to which regions. */
+/** Resolves the regions that events act on. */
 class EventTargets {
   readonly hot = new Set<number>();
   readonly #file: SimulationFile;

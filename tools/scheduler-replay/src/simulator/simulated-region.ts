@@ -6,7 +6,7 @@ const { AddLearnerNode, RemoveNode } = eraftpb.ConfChangeType;
 /** How fast a new peer gets its data, in bytes a tick. */
 const bytesPerTick = 100_000_000;
 
-/** What a region's leader is doing for the scheduler. */
+/** An operator step that a region's leader is carrying out. */
 interface Task {
   readonly finish: () => void;
   leftTicks: number;
