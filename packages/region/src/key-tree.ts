@@ -15,7 +15,7 @@ export class KeyTree<Value> {
   readonly #maxNodeKeys: number;
   #root: TreeNode<Value> = { isLeaf: true, keys: new KeyRun([]), items: [] };
 
-  constructor(maxNodeKeys = 128) {
+  constructor(maxNodeKeys = 256) {
     this.#maxNodeKeys = maxNodeKeys;
   }
 

@@ -1,7 +1,6 @@
 import type { metapb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import { compareKeys } from './key-range.ts';
-import { compareFrom } from './key-run.ts';
 import { KeyTree } from './key-tree.ts';
 
 /** A region, together with any data that the owner of the tree keeps about it. */
@@ -15,7 +14,8 @@ export interface RegionEntry {
  * Invariant: no two entries overlap, and each id occurs once.
  */
 export class RegionTree<Entry extends RegionEntry> {
-  readonly #byStartKey = new KeyTree<Entry>();
+  /** Each gap after a region has a key of its own, with the value `undefined`, so that `find` never has to read an end key. */
+  readonly #byStartKey = new KeyTree<Entry | undefined>();
   readonly #byId = new Map<number, Entry>();
 
   /** Regions held. */
@@ -29,24 +29,19 @@ export class RegionTree<Entry extends RegionEntry> {
 
   /** The region whose range holds `key`. */
   find(key: Uint8Array): Entry | undefined {
-    const entry = this.#byStartKey.floor(key);
-    return entry !== undefined && isBefore(key, entry.region.endKey) ? entry : undefined;
+    return this.#byStartKey.floor(key);
   }
 
   /** The bytes that a neighbour already keeps for a border of a region. */
   borderAt(key: Uint8Array): Uint8Array | undefined {
-    const region = this.#byStartKey.floor(key)?.region;
+    const region = (this.find(key) ?? this.#byStartKey.lower(key))?.region;
     return [region?.startKey, region?.endKey].find((border) => border !== undefined && compareKeys(border, key) === 0);
   }
 
   /** The region that ends where the region of `key` begins. */
   findPrevious(key: Uint8Array): Entry | undefined {
     const current = this.find(key);
-    if (current === undefined) return undefined;
-    const previous = this.#byStartKey.lower(current.region.startKey);
-    return previous !== undefined && compareKeys(previous.region.endKey, current.region.startKey) === 0
-      ? previous
-      : undefined;
+    return current === undefined ? undefined : this.#byStartKey.lower(current.region.startKey);
   }
 
   /** Entries whose range shares a key with [startKey, endKey), in key order. */
@@ -60,6 +55,7 @@ export class RegionTree<Entry extends RegionEntry> {
     const first = this.find(startKey)?.region.startKey ?? startKey;
     for (const entry of this.#byStartKey.valuesFrom(first)) {
       if (found.length >= limit) break;
+      if (entry === undefined) continue;
       if (!isBefore(entry.region.startKey, endKey)) break;
       found.push(entry);
     }
@@ -80,7 +76,9 @@ export class RegionTree<Entry extends RegionEntry> {
     const earlier = this.#byId.get(region.id);
     if (earlier !== undefined && !displaced.includes(earlier)) displaced.push(earlier);
     for (const old of displaced) this.delete(old.region.id);
+    const leavesGap = region.endKey.length > 0 && this.find(region.endKey) === undefined;
     this.#byStartKey.set(region.startKey, entry);
+    if (leavesGap) this.#byStartKey.set(region.endKey, undefined);
     this.#byId.set(region.id, entry);
     return displaced;
   }
@@ -103,17 +101,21 @@ export class RegionTree<Entry extends RegionEntry> {
     const entry = this.#byId.get(regionId);
     if (entry === undefined) return undefined;
     this.#byId.delete(regionId);
-    this.#byStartKey.delete(entry.region.startKey);
+    // The range becomes a gap, joined with the gaps on either side.
+    const { endKey, startKey } = entry.region;
+    if (endKey.length > 0 && this.find(endKey) === undefined) this.#byStartKey.delete(endKey);
+    if (this.#byStartKey.lower(startKey) === undefined) this.#byStartKey.delete(startKey);
+    else this.#byStartKey.set(startKey, undefined);
     return entry;
   }
 
   /** Every entry in key order. */
-  entries(): IterableIterator<Entry> {
-    return this.#byStartKey.valuesFrom(new Uint8Array(0));
+  *entries(): IterableIterator<Entry> {
+    for (const entry of this.#byStartKey.valuesFrom(new Uint8Array(0))) if (entry !== undefined) yield entry;
   }
 }
 
 /** Whether a key lies before the end of a range; an empty end is the end of the key space. */
 function isBefore(key: Uint8Array, end: Uint8Array): boolean {
-  return end.length === 0 || compareFrom(0, key, end) < 0;
+  return end.length === 0 || compareKeys(key, end) < 0;
 }

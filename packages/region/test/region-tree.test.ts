@@ -59,7 +59,13 @@ test('the tree agrees with a plain list under any changes', () => {
         const ordered = inOrder(list);
         expect([...tree.entries()]).toEqual(ordered);
         expect(tree.size).toBe(list.length);
-        expect(tree.find(at)).toBe(list.find((other) => holds(other, at)));
+        const holder = list.find((other) => holds(other, at));
+        expect(tree.find(at)).toBe(holder);
+        const endingAt = (border: Uint8Array) =>
+          list.find(({ region }) => border.length > 0 && compareKeys(region.endKey, border) === 0);
+        expect(tree.findPrevious(at)).toBe(holder && endingAt(holder.region.startKey));
+        const beginning = list.find(({ region }) => compareKeys(region.startKey, at) === 0);
+        expect(tree.borderAt(at)).toBe(beginning?.region.startKey ?? endingAt(at)?.region.endKey);
         const { startKey, endKey } = probe.region;
         const within = ordered.filter(({ region }) => overlap(region, probe.region));
         expect(tree.overlapping(startKey, endKey)).toEqual(within);
