@@ -36,6 +36,7 @@ import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
 import { NodeError, toNodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
+import { StoreAddresses } from './store-addresses.ts';
 
 /** A store that serves. */
 export interface ServingStore {
@@ -80,10 +81,11 @@ export interface StoreParts {
  */
 export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const { config, runtime, cleanup, directory, databases, scheduler, signal } = parts;
+  const addresses = new StoreAddresses(scheduler, runtime);
+  cleanup.push('the addresses of stores', () => addresses.close());
   const transport = new GrpcTransport({
     clusterId: scheduler.clusterId,
-    // A store at whose address another one has shown up has none.
-    resolve: async (storeId, lookup) => (await scheduler.getStore(storeId, lookup))?.address || undefined,
+    resolve: (storeId, lookup) => addresses.resolve(storeId, lookup),
     config: defaultTransportConfig,
     runtime,
   });
@@ -115,6 +117,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
     throw toNodeError(`cannot open the store in ${directory.path}`, error, directory.identity);
   }
   cleanup.push('the store', () => store.close());
+  void addresses.follow(config.storeHeartbeatIntervalMs);
   const description = metapb.Store.create({ id: store.storeId, address });
   registerStoreMetrics(parts.registry, store);
   const transactions = openTransactionStore({ store, schedulerClient: scheduler, runtime });
