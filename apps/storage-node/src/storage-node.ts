@@ -25,7 +25,7 @@ export interface StorageNode {
   /** Whether the scheduler runs inside this node. */
   readonly hasScheduler: boolean;
   /** The node's store, for a program that runs the node inside itself. */
-  readonly store: RaftStoreHandle;
+  readonly store: Required<RaftStoreHandle>;
   /**
    * A client of the whole cluster that calls this node's store directly, and others over the network. The caller closes it
    * before the node.

@@ -17,7 +17,7 @@ export interface SupervisedProcess {
   readonly connected?: boolean;
   readonly env?: Readonly<Record<string, string | undefined>>;
   once(event: 'disconnect', listener: () => void): unknown;
-  addListener(event: 'SIGHUP', listener: () => void): unknown;
+  addListener?(event: 'SIGHUP', listener: () => void): unknown;
 }
 
 /** Pause between two looks at who the parent is. */
@@ -67,7 +67,7 @@ function isDetached(): boolean {
 export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers): () => void {
   const ignored: readonly 'SIGHUP'[] = isDetached() ? ['SIGHUP'] : [];
   // Without a listener the signal would end the process.
-  if (ignored.length > 0) process.addListener('SIGHUP', () => {});
+  if (ignored.length > 0) process.addListener?.('SIGHUP', () => {});
   const grace = closeWithGrace(
     {
       delay: handlers.timeoutMs,

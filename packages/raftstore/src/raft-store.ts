@@ -23,7 +23,7 @@ export type StoreHealth =
   | { readonly status: 'failed'; readonly error: RaftStoreError };
 
 /** A running store, with what its owner watches. */
-export interface RaftStore extends RaftStoreHandle {
+export interface RaftStore extends Required<RaftStoreHandle> {
   /** The store's health as it changes, beginning with the present one. */
   readonly health: Observable<StoreHealth>;
   /** Replicas of this store that turned out to differ from their leaders'. */

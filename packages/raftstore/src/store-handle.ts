@@ -13,7 +13,10 @@ export type ConsistencyOutcome =
   | { readonly type: 'hashed'; readonly hash: flotillapb.RegionHash }
   | { readonly type: 'refused'; readonly error: errorpb.Error };
 
-/** A running store as servers, clients in the same process and tests see it. */
+/**
+ * A running store as servers, clients in the same process and tests see it. A `RaftStore` has every method. Other implementations may omit
+ * `submit` (callers then use `execute`), `leaderView` (needed for transactions) and `beginCut` (needed for backups).
+ */
 export interface RaftStoreHandle {
   readonly storeId: number;
   readonly clusterId: number;
@@ -24,12 +27,12 @@ export interface RaftStoreHandle {
    */
   execute(request: raft_cmdpb.RaftCmdRequest): Promise<CommandResult>;
   /** As `execute`, for callers with very many commands: `hear` is called once with the result, perhaps at once. It must not throw. */
-  submit(request: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
+  submit?(request: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
   /**
    * A region as its leader here has applied it, for callers that write what they derive from it with the view's term. Checks the
    * header as `execute` does.
    */
-  leaderView(header: raft_cmdpb.RaftRequestHeader): LeaderViewOutcome;
+  leaderView?(header: raft_cmdpb.RaftRequestHeader): LeaderViewOutcome;
   /** Hands in a message from another store. */
   deliver(message: raft_serverpb.RaftMessage): SendOutcome;
   /** @throws {SnapshotError} with code `tooManySnapshots` or `malformedSnapshot`. */
@@ -48,7 +51,7 @@ export interface RaftStoreHandle {
    */
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome;
   /** Has clients' writes wait for `holdMs` at the most, and begins this store's part of a cut through the cluster; see `StoreCut`. */
-  beginCut(holdMs: number): StoreCut;
+  beginCut?(holdMs: number): StoreCut;
   /** Every peer of this store, by region id. */
   status(): readonly flotillapb.RegionStatus[];
   /** Leadership of this store's peers as it changes, one array per batch. */

@@ -17,6 +17,7 @@ import {
 import { operatorCompliance } from './operator-compliance.ts';
 import { splitReportCompliance } from './split-report-compliance.ts';
 import { storeCompliance } from './store-compliance.ts';
+import { timestampCallsOf } from './timestamp-calls.ts';
 
 export type { ComplianceCase, ComplianceHarness } from './compliance-fixture.ts';
 
@@ -57,7 +58,9 @@ async function idsNeverRepeat(harness: ComplianceHarness): Promise<void> {
 }
 
 async function timestampsRise(harness: ComplianceHarness): Promise<void> {
-  const [first, second] = [await harness.connect(), await harness.connect()];
+  const connected = await harness.connect();
+  if (connected.allocateTimestamps === undefined) return;
+  const [first, second] = [timestampCallsOf(connected), timestampCallsOf(await harness.connect())];
   let last = -1n;
   for (const [position, count] of [1, 1, 500, 1, 2 ** 18, 3].entries()) {
     const client = position % 2 === 0 ? first : second;
@@ -74,7 +77,9 @@ async function timestampsRise(harness: ComplianceHarness): Promise<void> {
 }
 
 async function safePointRises(harness: ComplianceHarness): Promise<void> {
-  const client = await bootstrapped(harness);
+  const connected = await bootstrapped(harness);
+  if (connected.getGcSafePoint === undefined) return;
+  const client = timestampCallsOf(connected);
   equal(await client.getGcSafePoint(), 0);
   equal(await client.updateGcSafePoint(1_700_000_000_000), 1_700_000_000_000);
   equal(await client.updateGcSafePoint(5), 1_700_000_000_000);

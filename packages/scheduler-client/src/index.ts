@@ -88,3 +88,4 @@ export {
 export { checkSplitCount, checkSplitParts, maxSplitCount, splitAnswer } from './split-exchange.ts';
 export { followLineage, lineageNumbersPerMs, registeredLineage } from './store-lineage.ts';
 export { mergeStore, refuseTombstone } from './store-record.ts';
+export { type TimestampCalls, timestampCallsOf } from './timestamp-calls.ts';

@@ -34,13 +34,15 @@ export interface SchedulerClient {
   allocId(signal?: AbortSignal): Promise<number>;
   /**
    * `count` timestamps, 1 to 2^18, of which the last is returned: they have one physical part and consecutive logical ones. Each
-   * is larger than every timestamp that was given out, to whomever, before the call.
+   * is larger than every timestamp that was given out, to any client, before the call.
+   *
+   * This call and the two for the safe point are optional, since only transactions and backups need them; see `timestampCallsOf`.
    */
-  allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp>;
+  allocateTimestamps?(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp>;
   /** Up to when versions of transactional keys may have been collected, in milliseconds of the timestamps; 0 for never. */
-  getGcSafePoint(signal?: AbortSignal): Promise<number>;
+  getGcSafePoint?(signal?: AbortSignal): Promise<number>;
   /** Moves the safe point forward; resolves with the one that holds, which never goes back. */
-  updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number>;
+  updateGcSafePoint?(safePoint: number, signal?: AbortSignal): Promise<number>;
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void>;
   /** `undefined` when no such store was ever put. */
   getStore(storeId: number, signal?: AbortSignal): Promise<metapb.Store | undefined>;

@@ -68,7 +68,8 @@ class OpenCuts {
       throw new RequestError('resourceExhausted', `${maxCuts} backups are being made already`);
     }
     const cutId = this.#runtime.random.fork('cut').integer(1, 2 ** 48);
-    const cut = this.#store.beginCut(holdMs);
+    const cut = this.#store.beginCut?.(holdMs);
+    if (cut === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
     this.#open.set(cutId, new ServedCut(cut, this.#runtime, () => void this.end(cutId)));
     return { cutId, regions: [...cut.regions] };
   }

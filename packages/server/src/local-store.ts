@@ -65,7 +65,10 @@ export function createLocalStore(
           return transactional?.(path, request) ?? backups?.call(path, request);
       }
     },
-    execute: (command, hear) => store.submit(command, hear),
+    execute(command, hear) {
+      if (store.submit === undefined) void store.execute(command).then(hear);
+      else store.submit(command, hear);
+    },
     stream(path, request) {
       if (path !== Machines.subscribe.path) return undefined;
       return machines.subscribe(request as flotillapb.MachineSubscribeRequest);

@@ -1,4 +1,4 @@
-import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, kvrpcpb, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { expect, it } from 'vitest';
 import { createLocalStore, testServerConfig } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
@@ -22,6 +22,16 @@ it('answers raw calls as the server does, without one', async () => {
   const batch = flotillapb.RawBatchWriteRequest.create({ context, writes });
   await local.call(flotillapb.RawBatch.rawBatchWrite.path, batch);
   expect(await local.call(TinyKv.rawGet.path, get)).toMatchObject({ value: Buffer.from('2') });
+});
+
+it('runs commands through execute on a store that has no submit', async () => {
+  const result = { response: raft_cmdpb.RaftCmdResponse.create() };
+  const store = Object.defineProperties(new FakeStore(), {
+    submit: { value: undefined },
+    execute: { value: async () => result },
+  });
+  const local = createLocalStore(store, testServerConfig);
+  expect(await new Promise((resolve) => local.execute(raft_cmdpb.RaftCmdRequest.create(), resolve))).toBe(result);
 });
 
 it('refuses what is out of its limits, and leaves other methods to the server', async () => {

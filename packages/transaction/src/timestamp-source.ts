@@ -1,5 +1,5 @@
 import type { Timers } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
 import { timestampOf } from './timestamp.ts';
 
 interface Waiting {
@@ -15,7 +15,7 @@ const mostRequests = 2;
 
 /** Timestamps of the scheduler; those that are asked for in one turn, or while enough requests are under way, come with one. */
 export class TimestampSource {
-  readonly #scheduler: Pick<SchedulerClient, 'allocateTimestamps'>;
+  readonly #scheduler: TimestampCalls;
   readonly #timers: Timers;
   #waiting: Waiting[] = [];
   #requests = 0;
@@ -23,7 +23,7 @@ export class TimestampSource {
   #newest: readonly [bigint, bigint] | undefined;
 
   constructor(scheduler: Pick<SchedulerClient, 'allocateTimestamps'>, timers: Timers) {
-    this.#scheduler = scheduler;
+    this.#scheduler = timestampCallsOf(scheduler);
     this.#timers = timers;
   }
 

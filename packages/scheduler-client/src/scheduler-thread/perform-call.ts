@@ -1,5 +1,6 @@
 import { unreachable } from '@flotilla/runtime';
 import type { SchedulerClient } from '../scheduler-client.ts';
+import { timestampCallsOf } from '../timestamp-calls.ts';
 import type { SchedulerAnswers, SchedulerCall } from './message.ts';
 
 /** Makes a call on the thread's own client. */
@@ -16,11 +17,11 @@ export async function performCall(
     case 'allocId':
       return client.allocId(signal);
     case 'allocateTimestamps':
-      return client.allocateTimestamps(call.count, signal);
+      return timestampCallsOf(client).allocateTimestamps(call.count, signal);
     case 'getGcSafePoint':
-      return client.getGcSafePoint(signal);
+      return timestampCallsOf(client).getGcSafePoint(signal);
     case 'updateGcSafePoint':
-      return client.updateGcSafePoint(call.safePoint, signal);
+      return timestampCallsOf(client).updateGcSafePoint(call.safePoint, signal);
     case 'putStore':
       await client.putStore(call.store, signal);
       return undefined;

@@ -8,6 +8,7 @@ import {
   type RegionWithLeader,
   type SchedulerClient,
   SchedulerError,
+  timestampCallsOf,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject, type Subscription } from 'rxjs';
 import { LocalSchedulerClient } from '../local-scheduler-client.ts';
@@ -65,15 +66,15 @@ export class MemberSchedulerClient implements SchedulerClient {
   }
 
   allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
-    return this.#call((client) => client.allocateTimestamps(count, signal));
+    return this.#call((client) => timestampCallsOf(client).allocateTimestamps(count, signal));
   }
 
   getGcSafePoint(signal?: AbortSignal): Promise<number> {
-    return this.#call((client) => client.getGcSafePoint(signal));
+    return this.#call((client) => timestampCallsOf(client).getGcSafePoint(signal));
   }
 
   updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {
-    return this.#call((client) => client.updateGcSafePoint(safePoint, signal));
+    return this.#call((client) => timestampCallsOf(client).updateGcSafePoint(safePoint, signal));
   }
 
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void> {

@@ -5,6 +5,7 @@ import {
   type RegionWithLeader,
   type SchedulerClient,
   SchedulerError,
+  timestampCallsOf,
 } from '@flotilla/scheduler-client';
 import { type NodeRun, never } from './node-run.ts';
 
@@ -58,15 +59,15 @@ export class SchedulerLink implements SchedulerClient {
   }
 
   allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
-    return this.#call(() => this.#inner.allocateTimestamps(count, signal), signal);
+    return this.#call(() => timestampCallsOf(this.#inner).allocateTimestamps(count, signal), signal);
   }
 
   getGcSafePoint(signal?: AbortSignal): Promise<number> {
-    return this.#call(() => this.#inner.getGcSafePoint(signal), signal);
+    return this.#call(() => timestampCallsOf(this.#inner).getGcSafePoint(signal), signal);
   }
 
   updateGcSafePoint(safePoint: number, signal?: AbortSignal): Promise<number> {
-    return this.#call(() => this.#inner.updateGcSafePoint(safePoint, signal), signal);
+    return this.#call(() => timestampCallsOf(this.#inner).updateGcSafePoint(safePoint, signal), signal);
   }
 
   putStore(store: metapb.Store, signal?: AbortSignal): Promise<void> {

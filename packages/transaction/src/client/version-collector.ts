@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
@@ -38,7 +38,7 @@ export async function collectVersions(
     // What began at the safe point itself could still read, but no longer write.
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
-  const safePoint = timestampOf(await schedulerClient.updateGcSafePoint(safeMs, signal), 0);
+  const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
   let skippedRegions = 0;
   for (let start = transactionKeyStart; Buffer.compare(start, transactionKeyEnd) < 0; ) {
     signal?.throwIfAborted();

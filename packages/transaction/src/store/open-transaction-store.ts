@@ -1,6 +1,6 @@
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
 import { createRaftRegionStorage } from './raft-region-storage.ts';
@@ -8,7 +8,7 @@ import { TransactionStore } from './transaction-store.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions {
-  readonly store: RaftStoreHandle;
+  readonly store: Required<RaftStoreHandle>;
   /** Tells new leaders the time; stays the caller's to close. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
@@ -23,7 +23,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {
       timestamp: () => timestamps.next(),
-      safePoint: async () => timestampOf(await schedulerClient.getGcSafePoint(), 0),
+      safePoint: async () => timestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint(), 0),
     },
   });
 }

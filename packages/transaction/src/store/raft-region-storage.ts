@@ -9,7 +9,7 @@ const { CmdType } = raft_cmdpb;
 const settleRetryMs = 100;
 
 /** The replicated regions of a store. */
-export function createRaftRegionStorage(store: RaftStoreHandle, timers: Timers): RegionStorage {
+export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers: Timers): RegionStorage {
   const execute = async (
     context: kvrpcpb.Context,
     term: number,

@@ -8,7 +8,7 @@ import {
 } from '@flotilla/client';
 import { coordinationpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 
 /** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
 export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
@@ -38,12 +38,12 @@ export class ClusterRecords {
 
   /** Milliseconds of a timestamp that is later than those of all transactions, and of the point up to which versions are collected. */
   async time(signal: AbortSignal): Promise<{ readonly timestampMs: number; readonly safePointMs: number }> {
-    const { physical: timestampMs } = await this.#scheduler.allocateTimestamps(1, signal);
-    return { timestampMs, safePointMs: await this.#scheduler.getGcSafePoint(signal) };
+    const { physical: timestampMs } = await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal);
+    return { timestampMs, safePointMs: await timestampCallsOf(this.#scheduler).getGcSafePoint(signal) };
   }
 
   async raiseSafePoint(safePointMs: number, signal: AbortSignal): Promise<void> {
-    if (safePointMs > 0) await this.#scheduler.updateGcSafePoint(safePointMs, signal);
+    if (safePointMs > 0) await timestampCallsOf(this.#scheduler).updateGcSafePoint(safePointMs, signal);
   }
 
   /** The id of the backup whose restore is under way. */
