@@ -69,10 +69,15 @@ export const storageNodeSchema = z.object({
  *   `hibernateAfterMs`, `…HeartbeatIntervalMs`: as in the raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
-export type StorageNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
+export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
+
+type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
+
+/** Options that a program may omit even when it writes the configuration out in full. */
+type Defaulted = 'versionLifetimeMs';
 
 /** One node on this machine, with its scheduler inside, reachable from this machine only. */
-export const defaultStorageNodeConfig: StorageNodeConfig = Object.freeze({
+export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   dataDir: './data',
   listen: '127.0.0.1:7410',
   http: '127.0.0.1:7411',

@@ -16,7 +16,7 @@ import {
 import { createTransactionClient } from '@flotilla/transaction';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
-import type { StorageNodeConfig } from './config.ts';
+import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
 import { NodeConsole, overhear } from './node-console.ts';
@@ -156,7 +156,7 @@ function storageNode(
   const clientParts = { schedulerClient: link.client, runtime, localStore };
   const collector = createTransactionClient(clientParts);
   context.cleanup.push('the transaction client', () => collector.close());
-  const { versionLifetimeMs } = context.config;
+  const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
   let closing: Promise<void> | undefined;
   return {

@@ -4,18 +4,18 @@ import type { OptionRow } from './option.ts';
 import { isWildcard } from './option-schema.ts';
 import type { OptionViolation } from './options-config-error.ts';
 
-/** How a program is kept from those who may not use it. */
+/** The options that protect a program from unauthorized access. */
 export interface Protection {
   /** Directory of its certificates; with them all connections are encrypted, and callers have to show who they are. */
   readonly certs?: string | undefined;
   /** Whether the program may be reached from other machines without certificates. */
-  readonly insecure: boolean;
+  readonly insecure?: boolean | undefined;
 }
 
 /** The schema of the `Protection` options, to be included in a program's schema. */
 export const protectionSchema = {
   certs: z.string({ error: 'expected a path' }).min(1, { error: 'expected a path' }).optional(),
-  insecure: z.boolean({ error: 'expected true or false' }),
+  insecure: z.boolean({ error: 'expected true or false' }).optional(),
 };
 
 /** The options of `Protection`, for a program's help. */

@@ -23,8 +23,8 @@ export interface ServerConfig {
   /** Subscriptions to state machines that may be open at once; each takes a few kilobytes, and no stream of its own. */
   readonly maxSubscriptions: number;
   /** How often a silent client is probed, and how long the answer may take before its calls, watches and streams are ended. */
-  readonly keepaliveTimeMs: number;
-  readonly keepaliveTimeoutMs: number;
+  readonly keepaliveTimeMs?: number;
+  readonly keepaliveTimeoutMs?: number;
   /** How long a shutdown waits for calls under way before it cuts them off. */
   readonly shutdownTimeoutMs: number;
   /** A snapshot stream that sends nothing for this long is given up. */
@@ -32,7 +32,7 @@ export interface ServerConfig {
 }
 
 /** The limits that clients are promised. */
-export const defaultServerConfig: ServerConfig = Object.freeze({
+export const defaultServerConfig: Required<ServerConfig> = Object.freeze({
   maxKeyBytes: 8 * 1024 + 16,
   maxValueBytes: 6 * 1024 * 1024,
   maxRequestBytes: 8 * 1024 * 1024,

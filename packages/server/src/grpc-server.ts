@@ -4,7 +4,7 @@ import { AccessList, type Identity } from '@flotilla/security';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { CallGuard } from './call-guard.ts';
 import { createCallProtocol } from './call-protocol.ts';
-import type { ServerConfig } from './config.ts';
+import { defaultServerConfig, type ServerConfig } from './config.ts';
 import type { GrpcService } from './grpc-service.ts';
 import { Http2Openings, http2Preface } from './http2-opening.ts';
 import { type ListenAddress, parseListenAddress } from './listen-address.ts';
@@ -72,8 +72,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     'grpc.max_receive_message_length': config.maxMessageBytes,
     'grpc.max_send_message_length': -1,
     'grpc.max_concurrent_streams': config.maxConcurrentStreams,
-    'grpc.keepalive_time_ms': config.keepaliveTimeMs,
-    'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs,
+    'grpc.keepalive_time_ms': config.keepaliveTimeMs ?? defaultServerConfig.keepaliveTimeMs,
+    'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs ?? defaultServerConfig.keepaliveTimeoutMs,
   });
   const access = runtime.certificates === undefined ? undefined : (options.access ?? new AccessList());
   const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });

@@ -1,7 +1,6 @@
 import type { AttemptOutcome, StoreChannels, StoreStream } from '@flotilla/client';
 import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { Timers } from '@flotilla/runtime';
-import { timestampCallsOf } from '@flotilla/scheduler-client';
 import type { TransactionClientOptions } from '@flotilla/transaction';
 
 /** A point of a commit: the keys that are prewritten, or committed, by then. */
@@ -100,7 +99,7 @@ export class StageGate implements StoreChannels {
         if (stage === 'prewritten' && isPrewritten) this.#isReached = true;
         if (this.#isReached && (stage === 'prewritten' || mode !== 'pause')) await this.#resumed;
       }
-      return timestampCallsOf(scheduler).allocateTimestamps(...args);
+      return scheduler.allocateTimestamps!(...args);
     };
     return new Proxy(scheduler, {
       get(target, name) {
