@@ -21,7 +21,7 @@ export interface CallGuardOptions {
 type Call = ServerUnaryCall<unknown, unknown> | ServerDuplexStream<unknown, unknown>;
 type Handler = (call: Call, callback?: sendUnaryData<unknown>) => void;
 
-/** Knows whose the connections of a port are, keeps calls from those who may not make them, and writes down what administrators order. */
+/** Tracks the identity of each connection of a port, refuses unauthorized calls, and audits administrative orders. */
 export class CallGuard {
   readonly #access: AccessList | undefined;
   readonly #audit: Audit;
@@ -85,7 +85,11 @@ export class CallGuard {
 
   #admit(call: Call, path: string, method: MethodDefinition<unknown, unknown> | undefined): void {
     const caller = this.callerWith(this.#identityOf(call));
-    if (caller === undefined) throw new RequestError('permissionDenied', 'nobody knows who you are');
+    if (caller === undefined)
+      throw new RequestError(
+        'permissionDenied',
+        'the connection has no identity: connect with a certificate of the cluster',
+      );
     noteCaller(call, caller);
     // Requests of nodes and of root need no look, and those of a stream are looked at one by one.
     if (!caller.isBound || method === undefined || !('request' in call)) {
@@ -104,7 +108,7 @@ export class CallGuard {
     if (token === undefined || this.#access === undefined) return certified;
     const user = this.#access.userOf(String(token), this.#nowMs());
     if (user !== undefined) return user;
-    this.#audit.note('refusal', describeIdentity(certified), { reason: 'the login is not good' });
+    this.#audit.note('refusal', describeIdentity(certified), { reason: 'the login token is invalid or has expired' });
     throw new RequestError('permissionDenied', 'your login has ended: log in again');
   }
 
@@ -119,8 +123,10 @@ export class CallGuard {
   }
 }
 
-/** Keys as their hashes; of the other fields those that say something. */
-function withoutKeys(_name: string, value: unknown): unknown {
-  if (value instanceof Uint8Array) return value.length === 0 ? undefined : hashOfKey(value);
+/** A JSON replacer that hashes keys and omits empty fields. */
+function withoutKeys(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  // `value` has already been through `toJSON`, which turns a Buffer into a list of its bytes.
+  const field = this[name];
+  if (field instanceof Uint8Array) return field.length === 0 ? undefined : hashOfKey(field);
   return value === 0 || value === '' || (Array.isArray(value) && value.length === 0) ? undefined : value;
 }

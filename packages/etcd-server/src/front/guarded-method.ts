@@ -1,3 +1,4 @@
+import { etcdserverpb } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, type Identity, isBound } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
@@ -18,10 +19,12 @@ export function guardMethods(methods: readonly ServedMethod[], options: MethodGu
   const audit = new Audit(options.logger);
   return methods.map((served) => {
     const { path } = served.method;
-    const guarded = async <T>(call: Call, answer: () => Promise<T>): Promise<T> => {
+    const guarded = async <T>(call: Call, answer: () => Promise<T>, request?: unknown): Promise<T> => {
       try {
         if (call.identity !== undefined && isBound(call.identity)) await check(path, call, call.identity, options);
-        return await answer();
+        const result = await answer();
+        if (isOrder(path, request)) audit.note('order', nameOf(call), { call: path });
+        return result;
       } catch (error) {
         const isRefusal = error instanceof EtcdError && refusals.includes(error.code);
         if (isRefusal) audit.note('refusal', nameOf(call), { call: path, reason: error.message });
@@ -29,9 +32,22 @@ export function guardMethods(methods: readonly ServedMethod[], options: MethodGu
       }
     };
     return served.type === 'unary'
-      ? { ...served, answer: (request, call) => guarded(call, () => served.answer(request, call)) }
+      ? { ...served, answer: (request, call) => guarded(call, () => served.answer(request, call), request) }
       : { ...served, serve: (stream) => guarded(stream, () => served.serve(stream)) };
   });
+}
+
+const { Cluster, KV, Maintenance } = etcdserverpb;
+const orders: ReadonlySet<string> = new Set(
+  [KV.compact, Cluster.memberRemove, Maintenance.defragment, Maintenance.moveLeader, Maintenance.snapshot].map(
+    ({ path }) => path,
+  ),
+);
+
+/** Whether a call is an administrative order. Changes of users are audited by their own service. */
+function isOrder(path: string, request: unknown): boolean {
+  // Action 0 only lists the alarms.
+  return path === Maintenance.alarm.path ? (request as etcdserverpb.AlarmRequest).action !== 0 : orders.has(path);
 }
 
 const refusals: readonly number[] = [grpcCode.permissionDenied, grpcCode.unauthenticated];

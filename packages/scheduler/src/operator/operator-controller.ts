@@ -2,7 +2,7 @@ import { schedulerpb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import {
-  describeOperator,
+  describeStep,
   OperatorHistory,
   type OperatorRecord,
   type OperatorStep,
@@ -164,7 +164,7 @@ export class OperatorController implements OperatorsUnderWay {
   /** Ends the operators of regions that are no more, as the regions were merged or split away. */
   forgetRegion(regionId: number): void {
     this.#unjudged.delete(regionId);
-    this.cancelAll(regionId, 'the region is no more');
+    this.cancelAll(regionId, 'the region no longer exists');
   }
 
   /** The requests that are due again, between the reports. */
@@ -306,7 +306,10 @@ export class OperatorController implements OperatorsUnderWay {
     const region = this.#options.regionById(operator.regionId);
     if (region !== undefined) this.#recount(running, region);
     const { regionId, source, id: operatorId, purpose: reason } = operator;
-    const what = describeOperator(operator);
+    // Split keys are users' keys, which stay out of the log.
+    const what = operator.steps
+      .map((step) => (step.type === 'splitRegion' ? 'split' : describeStep(step)))
+      .join(', then ');
     this.#options.runtime.logger.info('an operator begins', { regionId, operatorId, source, what, reason });
     return running;
   }
