@@ -3,6 +3,7 @@ import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
+import { refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 import type { StoreChannels } from './store-channels.ts';
@@ -115,6 +116,8 @@ class CutTaker {
     const asked = there.map(async ({ id }) => {
       const outcome = await this.#ask(id, Backups.endCut, { cutId: 0 }, config.attemptTimeoutMs);
       if (outcome.type !== 'refused') return outcome.type === 'answered' ? [id] : [];
+      const refusal = refusedError('backup', outcome);
+      if (refusal.code === 'denied') throw refusal;
       const text = `store ${id} is of a version that cannot be backed up; upgrade it first`;
       throw new RejectedError(text, { cause: outcome.cause });
     });

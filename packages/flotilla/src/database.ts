@@ -201,7 +201,7 @@ export class Database implements AsyncDisposable {
   #scan(range: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>> {
     const { prefix, limit } = range;
     if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
-      throw new TypeError('prefix stands alone, without start and end');
+      throw new TypeError('prefix cannot be combined with start or end');
     }
     const start = bytesOf(prefix ?? range.start ?? '');
     const end = prefix === undefined ? bytesOf(range.end ?? '') : prefixEnd(start);

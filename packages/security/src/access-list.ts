@@ -66,7 +66,7 @@ function wordsOf(demand: Demand): string {
     case 'admin':
       return 'administer the cluster';
     case 'monitor':
-      return 'see how the cluster is';
+      return 'monitor the cluster';
     case 'membership':
       return 'do anything here';
     case 'area':

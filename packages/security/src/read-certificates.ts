@@ -70,7 +70,7 @@ function parse(pem: Buffer, path: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (cause) {
-    throw new CertificateError(`${path} is no certificate in PEM form`, { cause });
+    throw new CertificateError(`${path} is not a certificate in PEM form`, { cause });
   }
 }
 
@@ -78,7 +78,7 @@ function parseKey(pem: Buffer, path: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (cause) {
-    throw new CertificateError(`${path} is no private key in PEM form`, { cause });
+    throw new CertificateError(`${path} is not a private key in PEM form`, { cause });
   }
 }
 

@@ -17,7 +17,7 @@ interface KeyUse extends KeySpan {
 /** A permission granted to a user. */
 export type Grant =
   | KeyUse
-  /** To see how the cluster is, but no keys. */
+  /** To monitor the cluster, but no keys. */
   | { readonly type: 'monitor' }
   /** Everything. */
   | { readonly type: 'admin' };

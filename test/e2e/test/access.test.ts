@@ -6,7 +6,7 @@ import * as protocol from '@flotilla/protocol';
 import { type CodedMethod, commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { openFramedConnection } from '@flotilla/scheduler-client';
-import { type CertificateFiles, withCertificates } from '@flotilla/security';
+import { type CertificateFiles, hashOfKey, withCertificates } from '@flotilla/security';
 import { openClient } from '@flotilla/security/grpc';
 import { findFreePorts, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import type { Client, ServiceError } from '@grpc/grpc-js';
@@ -198,6 +198,17 @@ test('a user may do what was granted, and nothing beside it', async () => {
   }
 });
 
+test('a backup or a load without the right is refused as that, also with --skip-bad', async () => {
+  const records = join(directory, 'records.tsv');
+  await writeFile(records, 'ship\tAurora\n');
+  for (const args of [
+    ['backup', join(directory, 'backup')],
+    ['load', records, '--skip-bad'],
+  ]) {
+    expect(await asAlice(...args)).toMatchObject({ code: 77, errors: expect.stringContaining('alice may not') });
+  }
+});
+
 test('rights to keys of transactions and of coordination are apart', async () => {
   await output('role', 'grant', 'shop', 'read', 'transactions', '--prefix', 'orders/');
   await output('role', 'grant', 'shop', 'write', 'transactions', '--prefix', 'orders/');
@@ -232,6 +243,17 @@ test('refusals, changes of users and orders are in the log, a line each, and key
   expect(of('change of users').some((line) => /"who":"user root".*"name":"alice"/.test(line))).toBe(true);
   expect(of('order')).toMatchObject([expect.stringMatching(/ChangeSettings.*regionScheduleLimit/)]);
   expect(lines.join('')).not.toMatch(/orders\/|ship/);
+});
+
+const log = (): string => `${node.output}${node.errors}`;
+
+test('the key of an ordered split is in the log as a hash alone', async () => {
+  const regionId = /"id":(\d+)/.exec(await output('region', 'show', '--key', 'treasure', '--json'))?.[1];
+  expect(await flotilla('region', 'split', String(regionId), 'treasure', '--wait')).toMatchObject({ code: 0 });
+  await waitUntil('the operator is logged', async () => log().includes('an operator begins'));
+  expect(log()).toContain(hashOfKey(Buffer.from('rtreasure')));
+  expect(log()).not.toContain('treasure');
+  expect(log()).not.toContain(Buffer.from('treasure').join(','));
 });
 
 test('somebody without a certificate of their own logs in with a password', async () => {
@@ -271,6 +293,8 @@ test.skipIf(spawnSync('etcdctl', ['version']).status !== 0)(
   'etcdctl uses the same certificates, users and roles',
   async () => {
     expect(etcdctl('root', 'put', 'k/a', '1')).toMatchObject({ code: 0 });
+    expect(etcdctl('root', 'defrag')).toMatchObject({ code: 0 });
+    await waitUntil('the order is audited', async () => /"user root".*Defragment.*audit: order/.test(log()));
     expect(etcdctl('root', 'member', 'list').text).toContain(`https://${address()}`);
     expect(etcdctl('stranger', 'get', 'k/a').text).toContain('permission denied');
     expect(etcdctl('root', 'user', 'list').text).toMatch(/^alice$/m);

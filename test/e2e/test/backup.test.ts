@@ -46,7 +46,7 @@ test(
     const partial = await source.run(['restore', '--check', join(source.directory, remains ?? '')]);
     expect({ code: partial.code, errors: partial.errors }).toEqual({
       code: 65,
-      errors: expect.stringMatching(/is not whole|is no backup/),
+      errors: expect.stringMatching(/is not whole|is not a backup/),
     });
 
     const { code, errors } = await source.run(['backup', file]);

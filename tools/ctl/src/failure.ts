@@ -64,7 +64,8 @@ function isDenied(error: Error): boolean {
 /** Whether a put that failed is worth repeating. Only what the cluster refuses for good is not. */
 export function classifyPutFailure(error: unknown): FailureKind {
   const code = error instanceof Error ? codeOf(error) : undefined;
-  const isFinal = code === 'invalidArgument' || code === 'rejected' || code === 'denied';
+  if (code === 'denied') return { type: 'denied' };
+  const isFinal = code === 'invalidArgument' || code === 'rejected';
   return isFinal ? { type: 'refused', reason: describeFailure(error).message } : { type: 'retry' };
 }
 

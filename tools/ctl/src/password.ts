@@ -12,7 +12,7 @@ export async function readPassword(
   if (file !== undefined) return firstLine(file);
   const password = await terminal.askSecret(`Password of ${who}: `);
   if (password !== undefined) return password;
-  throw new CommandError(`there is nobody to ask for the password of ${who}`, exitCode.usage, {
+  throw new CommandError(`there is no terminal on which to ask for the password of ${who}`, exitCode.usage, {
     hint: `${option} reads it from a file`,
   });
 }

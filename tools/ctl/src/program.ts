@@ -119,7 +119,7 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
   return program;
 }
 
-const dashHint = 'A key or value that begins with - stands behind --: flotilla put -- mood -fine-\n';
+const dashHint = 'A key or value that begins with - must follow --: flotilla put -- mood -fine-\n';
 
 const exitCodesHelp = `
 Exit codes: 0 done · 1 key not found · 64 wrong usage · 65 malformed or oversized data · 69 cluster unavailable ·
@@ -186,7 +186,7 @@ function addLoad(program: Command, run: Run): void {
     .option('--value <name>', 'column or field that holds the values')
     .option('--header', 'the first line of a table names its columns')
     .option('--no-header', 'the first line of a table is a record')
-    .option('--separator <character>', 'what stands between the columns of a table')
+    .option('--separator <character>', 'the column separator of a table')
     .addOption(
       new Option('--quotes <what>', 'quotes around fields of TSV belong to them, or do not').choices([
         'keep',

@@ -45,7 +45,7 @@ function giveFrom({ store, score }: Ranked, takers: readonly Ranked[], view: Clu
   if (!takers.some((taker) => isWorthIt('leader', undefined, store, taker.store, view))) {
     notes(
       () =>
-        `store ${store.id} (score ${score.toFixed(1)}) is not so much fuller than any other that a change is worth it`,
+        `store ${store.id} (score ${score.toFixed(1)}) gives no leader: its score exceeds no other by more than the tolerance (setting tolerantSizeRatio)`,
     );
     return undefined;
   }
@@ -67,7 +67,7 @@ function takeInto({ store, score }: Ranked, givers: readonly Ranked[], view: Clu
   if (!givers.some((giver) => isWorthIt('leader', undefined, giver.store, store, view))) {
     notes(
       () =>
-        `store ${store.id} (score ${score.toFixed(1)}) is not so much emptier than any other that a change is worth it`,
+        `store ${store.id} (score ${score.toFixed(1)}) takes no leader: no score exceeds its own by more than the tolerance`,
     );
     return undefined;
   }
@@ -77,7 +77,7 @@ function takeInto({ store, score }: Ranked, givers: readonly Ranked[], view: Clu
     if (giver === undefined || heir === undefined || !isFitFollower(region, heir) || !isMovable(region, view)) continue;
     if (isWorthIt('leader', region, giver, store, view)) return plan(region, giver, store);
   }
-  notes(() => `store ${store.id} follows in no region whose leader has so many more`);
+  notes(() => `store ${store.id} has no follower in a region that a clearly fuller store leads`);
   return undefined;
 }
 

@@ -50,7 +50,7 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
   if (targets.length === 0) {
     notes(
       () =>
-        `store ${source.id} (${Math.round(source.regionSizeMiB)} MiB in ${source.regionCount} regions) is not so much fuller than another that a move is worth it`,
+        `store ${source.id} (${Math.round(source.regionSizeMiB)} MiB in ${source.regionCount} regions) gives no replica: its score exceeds no other by more than the tolerance (setting tolerantSizeRatio)`,
     );
     return undefined;
   }
@@ -60,7 +60,7 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
       if (plan !== undefined) return plan;
     }
   }
-  notes(() => `store ${source.id} has no region that could go to an emptier store without standing worse there`);
+  notes(() => `store ${source.id} has no region that could go to an emptier store and stay as well isolated`);
   return undefined;
 }
 

@@ -76,7 +76,7 @@ function planMerge(region: RegionView, target: RegionView, view: ClusterView, no
   const wanted = there.filter((storeId) => !here.includes(storeId));
   const leaving = here.filter((storeId) => !there.includes(storeId));
   const moves = leaving.map((from, position): Move => ({ from, to: wanted[position] as number }));
-  const reason = `it is small, and so is no burden to region ${target.region.id}`;
+  const reason = `it is small enough to merge into region ${target.region.id}`;
   const motive = { source: 'merge-checker', reason, kind: 'merge' } as const;
   const preparation = planMoves(region, moves, motive, view);
   if (preparation === undefined) {

@@ -65,7 +65,7 @@ function considerLeader(region: RegionView, view: ClusterView): Consideration {
     const scores = `score ${score('leader', store, view)}, against ${score('leader', source, view)} of store ${source.id}`;
     const isWorth = isWorthIt('leader', region, source, store, view);
     return [
-      `store ${storeId} ${isWorth ? 'could take the lead' : 'is not so much emptier that a change is worth it'}: ${scores}`,
+      `store ${storeId} ${isWorth ? 'could take the lead' : 'is not emptier by more than the tolerance (setting tolerantSizeRatio)'}: ${scores}`,
     ];
   });
   return { by, decision: undefined, notes };
@@ -85,7 +85,9 @@ function considerMoves(region: RegionView, view: ClusterView): Consideration {
     const worthy = fitting.filter((source) => isWorthIt('region', region, source, store, view));
     if (fitting.length === 0) notes.push(`store ${store.id} would be a worse location for each of its replicas`);
     else if (worthy.length === 0)
-      notes.push(`store ${store.id} is not so much emptier that a move is worth it: ${scoresOf(store, fitting, view)}`);
+      notes.push(
+        `store ${store.id} is not emptier by more than the tolerance (setting tolerantSizeRatio): ${scoresOf(store, fitting, view)}`,
+      );
     else
       notes.push(
         `store ${store.id} could take the replica of store ${worthy[0]?.id}: ${scoresOf(store, worthy, view)}`,

@@ -35,7 +35,7 @@ const conditions: readonly (readonly [
   ['has too many lagging replicas', false, ['takePeer'], hasTooManyPendingPeers],
   ['has as many replicas on their way as it may', false, ['takePeer'], hasTooManyArriving],
   [
-    'has got its replicas of this minute',
+    'has used up its store limit (setting storeLimitPerMin)',
     false,
     ['givePeer', 'takePeer'],
     ({ id }, view) => view.operators.isLimitSpent(id),

@@ -5,7 +5,7 @@ import type { PasswordArguments, UserAddArguments } from './user-commands.ts';
 
 const roleHelp = `
 Rights: read or write keys, which are raw (put, get, scan), of transactions, or of coordination (locks, services, configuration, and all
-keys of etcd's clients); monitor: see how the cluster is; admin: do everything.
+keys of etcd's clients); monitor: monitor the cluster; admin: do everything.
 
 Examples:
   flotilla role add shop
@@ -22,7 +22,7 @@ export function addAccountCommands(program: Command, run: Run): void {
   const auth = program.command('auth').description('have users log in with passwords');
   const changes = [
     ['enable', 'let users log in, and let etcd’s clients in only then', 'enableAccounts'],
-    ['disable', 'nobody can log in, nor has to', 'disableAccounts'],
+    ['disable', 'turn password logins off', 'disableAccounts'],
     ['status', 'whether users log in', 'accountsStatus'],
   ] as const;
   for (const [name, description, command] of changes) {

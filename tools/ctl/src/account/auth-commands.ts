@@ -11,7 +11,11 @@ export const enableAccounts: Command<None> = async (context) => {
   const accounts = await AccountsClient.connect(context);
   if (context.options.certs !== undefined) await ensureRoot(accounts);
   await accounts.call(Auth.authEnable, {});
-  return tell(context, { enabled: true }, 'users log in with their passwords; who has a certificate need not');
+  return tell(
+    context,
+    { enabled: true },
+    'users log in with their passwords; a user with a certificate needs no password',
+  );
 };
 
 /** `auth disable`. */

@@ -156,7 +156,7 @@ function rightsOf(known: Known): { readonly right: string; readonly area?: strin
 }
 
 function describeRight({ area, right, role: _, ...options }: RightArguments): string {
-  if (right === 'monitor') return 'see how the cluster is';
+  if (right === 'monitor') return 'monitor the cluster';
   if (right === 'admin') return 'do everything';
   return `${right} ${keysText(grantedKeysOf(options))} of ${area ?? 'raw'}`;
 }

@@ -103,7 +103,7 @@ async function* pagesOf(path: string, file: FileHandle) {
 async function* blocksOf(path: string, file: FileHandle) {
   const hash = createHash('sha256');
   const start = await readAt(file, 0, firstLine.length);
-  if (!start.equals(firstLine)) throw new CommandError(`${path} is no backup of Flotilla`, exitCode.badData);
+  if (!start.equals(firstLine)) throw new CommandError(`${path} is not a backup of Flotilla`, exitCode.badData);
   hash.update(start);
   let checksum = 0;
   for (let offset = firstLine.length; ; ) {

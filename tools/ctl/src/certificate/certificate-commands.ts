@@ -67,13 +67,13 @@ export const createNodeCertificate: Command<NodeCertificateArguments> = async (c
       `${join(target.path, 'node.crt')} is there, for ${hosts.join(', ') || 'this machine'}`,
       exitCode.usage,
       {
-        hint: '--renew puts another in its place; --to DIR makes the files of another machine, ready to be copied there',
+        hint: '--renew replaces the certificate; --to DIR makes the files of another machine, ready to be copied there',
       },
     );
   }
   const hosts = host ?? (former === undefined ? [] : hostsOf(former));
-  if (hosts.length === 0)
-    throw new CommandError('--host says by which names and addresses the node is reached', exitCode.usage);
+  if (hosts.length === 0 && former === undefined)
+    throw new CommandError('--host is required: the names and addresses by which the node is reached', exitCode.usage);
   const authority = await home.readAuthority();
   if (target !== home) await target.writeTrust(authority.certificate);
   await issue(context, home, { type: 'node' }, days, [...new Set([...hosts, ...ownHosts])], target);
@@ -103,7 +103,7 @@ export const createClientCertificate: Command<ClientCertificateArguments> = asyn
   const target = to === undefined ? home : new CertificateDirectory(to);
   const path = join(target.path, `${user}.crt`);
   if (renew !== true && (await target.read(user)) !== undefined) {
-    const hint = '--renew puts another in its place';
+    const hint = '--renew replaces the certificate';
     throw new CommandError(`${path} is there`, exitCode.usage, { hint });
   }
   const authority = await home.readAuthority();

@@ -22,7 +22,7 @@ export class CertificateDirectory {
       new X509Certificate(text);
       return text;
     } catch (cause) {
-      throw new CommandError(`${file} is no certificate in PEM form`, exitCode.badData, { cause });
+      throw new CommandError(`${file} is not a certificate in PEM form`, exitCode.badData, { cause });
     }
   }
 

@@ -182,7 +182,8 @@ async function report(
     say(`stopped: ${upTo}`);
   } else if (end.type === 'malformed') {
     say(`${terminal.style('error', 'red', 'error:')} ${input.name}, line ${end.line}: ${end.reason}`);
-    say(`${upTo}${load.isResumable ? ' once the line is mended' : ''}, or use --skip-bad to go on past such lines`);
+    const mend = line > 0 && load.isResumable ? ' once the line is mended' : '; mend the line';
+    say(`${upTo}${mend}, or use --skip-bad to go on past such lines`);
   } else {
     const { message } = describeFailure(end.cause);
     say(`${terminal.style('error', 'red', 'error:')} ${input.name}, line ${end.line}: gave up: ${message}`);
@@ -194,5 +195,6 @@ async function report(
 function exitCodeOf(end: LoadEnd): ExitCode {
   if (end.type === 'complete') return exitCode.ok;
   if (end.type === 'interrupted') return exitCode.interrupted;
-  return end.type === 'malformed' ? exitCode.badData : exitCode.unavailable;
+  if (end.type === 'malformed') return exitCode.badData;
+  return classifyPutFailure(end.cause).type === 'denied' ? exitCode.notPermitted : exitCode.unavailable;
 }

@@ -55,9 +55,9 @@ Example:
 function addElect(program: Command, run: Run): void {
   program
     .command('elect')
-    .description('stand for an office and hold it until Ctrl-C, or with --listen tell who holds it')
-    .argument('<name>', 'the office')
-    .argument('[value]', 'what is told of the holder')
+    .description('campaign in an election and stay leader until Ctrl-C, or with --listen print the leader')
+    .argument('<name>', 'name of the election')
+    .argument('[value]', 'the value that the leader announces')
     .option('--listen', 'print the value of each holder, until Ctrl-C')
     .addOption(ttlOption())
     .action(

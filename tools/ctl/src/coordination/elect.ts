@@ -15,7 +15,7 @@ export interface ElectArguments {
 /** `elect NAME VALUE`: stands for an office and holds it until Ctrl-C; with `--listen` it tells who holds it. */
 export const elect: Command<ElectArguments> = async (context, args) => {
   if ((args.listen === true) === (args.value !== undefined)) {
-    throw new CommandError('either a VALUE to stand with, or --listen', exitCode.usage);
+    throw new CommandError('give either a VALUE to campaign with, or --listen', exitCode.usage);
   }
   return withCoordinator(context, (coordinator) =>
     args.value === undefined ? listen(context, coordinator, args.name) : stand(context, coordinator, args, args.value),
@@ -38,7 +38,7 @@ async function stand(
     await leadership.resign();
     signal.throwIfAborted();
   }
-  terminal.writeError(`${terminal.style('error', 'red', 'error:')} the office was lost\n`);
+  terminal.writeError(`${terminal.style('error', 'red', 'error:')} the leadership was lost\n`);
   return exitCode.lockLost;
 }
 

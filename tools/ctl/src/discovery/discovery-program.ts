@@ -13,7 +13,7 @@ import type {
 export function addDiscoveryCommands(program: Command, run: Run): void {
   const discovery = program
     .command('discovery')
-    .description('look at the registry that stays available, and change what is in it')
+    .description('show and change the contents of the highly available service registry')
     .addOption(
       new Option('--registry <addresses>', 'nodes of the registry, by commas')
         .env('FLOTILLA_REGISTRY')

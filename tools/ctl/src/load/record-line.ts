@@ -127,9 +127,15 @@ const tab = 0x09;
 
 function parseTsv(line: Uint8Array, { encoding, quotes }: RecordShape): RecordLine {
   const separator = line.indexOf(tab);
-  if (separator === -1) return malformed('expected two columns separated by a tab, got one');
+  if (separator === -1) {
+    const other = [',', ';'].find((sign) => line.includes(sign.charCodeAt(0)));
+    const hint = other === undefined ? '' : ` (--separator '${other}' chooses another separator)`;
+    return malformed(`expected two columns separated by a tab, got one${hint}`);
+  }
   if (line.indexOf(tab, separator + 1) !== -1) {
-    return malformed('expected two columns separated by a tab, got more (write a tab inside a value as \\t)');
+    return malformed(
+      'expected two columns separated by a tab, got more (--key and --value choose columns; write a tab inside a value as \\t)',
+    );
   }
   const key = line.subarray(0, separator);
   const value = line.subarray(separator + 1);

@@ -49,7 +49,7 @@ export function detectFormat(path: string, firstBytes: Uint8Array): LoadFormat {
     .toString('latin1')
     .replace(/^\xef\xbb\xbf/, '')
     .trimStart();
-  if (/\.(ndjson|jsonl)$/i.test(path)) return 'ndjson';
+  if (/\.(ndjson|jsonl)$/i.test(path)) return /^\[\s*\{/.test(text) ? 'json' : 'ndjson';
   if (/\.csv$/i.test(path)) return 'csv';
   if (/\.(tsv|tab)$/i.test(path)) return 'tsv';
   if (text.startsWith('[')) return 'json';

@@ -20,8 +20,11 @@ export const defaultRecordWriterConfig: RecordWriterConfig = {
 /** One attempt to put a record; rejects when it was refused, failed, or its outcome is unknown. */
 export type PutAttempt = (key: Uint8Array, value: Uint8Array) => Promise<void>;
 
-/** The kind of a failed write: the record can never be written, or it is worth trying again. */
-export type FailureKind = { readonly type: 'refused'; readonly reason: string } | { readonly type: 'retry' };
+/** The kind of a failed write: the record can never be written, the user lacks the right, or it is worth trying again. */
+export type FailureKind =
+  | { readonly type: 'refused'; readonly reason: string }
+  | { readonly type: 'denied' }
+  | { readonly type: 'retry' };
 
 /**
  * Puts records until they are acknowledged. A put of the same key and value may be repeated at will, which is why an
@@ -68,6 +71,7 @@ export class RecordWriter {
       } catch (cause) {
         const kind = this.#classify(cause);
         if (kind.type === 'refused') return kind;
+        if (kind.type === 'denied') return { type: 'gaveUp', cause };
         const silentMs = this.#clock.monotonicMs() - this.#lastSuccessMs;
         if (this.#interrupt.aborted || silentMs >= this.#config.patienceMs) return { type: 'gaveUp', cause };
         if (!(await this.#pause(pauseMs))) return { type: 'gaveUp', cause };

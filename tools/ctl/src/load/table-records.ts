@@ -69,11 +69,11 @@ function rowContent(cells: readonly string[], table: TableShape, shape: RecordSh
   if (table.heading !== undefined && row.length === table.heading.length) {
     const isHeading = row.every((cell, column) => cell === table.heading?.[column]);
     if (isHeading && isMarked) return { type: 'blank' };
-    if (isHeading) return malformed('the heading stands here again');
+    if (isHeading) return malformed('the heading is repeated here');
   }
   const extra = row.slice(table.width).some((cell) => cell !== '');
   if (extra || row.length < table.width) {
-    const why = extra ? '; a field that holds the separator stands in quotes' : '';
+    const why = extra ? '; a field that holds the separator must be quoted' : '';
     return malformed(`${row.length} fields where ${table.width} are expected${why}`);
   }
   const texts = [row[table.key] ?? '', row[table.value] ?? ''] as const;

@@ -136,7 +136,7 @@ function refusal(
   const seen = cells.map((cell) => JSON.stringify(cell.slice(0, 40))).join(', ');
   if (header === false) {
     return new CommandError(`${name} has no two columns; its first line reads ${seen}`, exitCode.badData, {
-      hint: '--separator tells what stands between columns, --key and --value their numbers',
+      hint: '--separator names the column separator, --key and --value their numbers',
     });
   }
   const wanted = `${JSON.stringify(key ?? 'key')} and ${JSON.stringify(value ?? 'value')}`;

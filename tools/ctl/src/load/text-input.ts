@@ -21,6 +21,7 @@ export interface TextInput {
  */
 export async function openText(input: LoadInput, charset: string | undefined): Promise<TextInput> {
   const head = Buffer.from(await input.head());
+  if (charset === undefined) refuseContainer(head, input.name);
   const encoding = charset === undefined ? encodingOf(head, input.name) : knownEncoding(charset);
   const { name, isResumable, totalBytes } = input;
   if (encoding === 'utf-8') return { name, isResumable, totalBytes, head, read: (offset) => input.read(offset) };
@@ -35,6 +36,19 @@ export async function openText(input: LoadInput, charset: string | undefined): P
 }
 
 const { badData } = exitCode;
+
+/** Binary formats in which tables often arrive: their first bytes in hex, their names, and the way to get text out of them. */
+const containers = [
+  ['1f8b08', 'compressed with gzip', 'gunzip -c FILE | flotilla load -'],
+  ['504b0304', 'a zip archive or a workbook (.xlsx, .ods)', 'unpack it, or save the sheet as CSV'],
+  ['d0cf11e0', 'an Office document, such as a workbook (.xls)', 'save the sheet as CSV'],
+] as const;
+
+function refuseContainer(head: Buffer, name: string): void {
+  for (const [magic, kind, hint] of containers) {
+    if (head.toString('hex', 0, 4).startsWith(magic)) throw new CommandError(`${name} is ${kind}`, badData, { hint });
+  }
+}
 
 /** The encoding that the first bytes tell. Source: the byte order marks of Unicode. */
 function encodingOf(head: Buffer, name: string): 'utf-8' | 'utf-16le' | 'utf-16be' {

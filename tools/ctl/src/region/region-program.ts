@@ -56,19 +56,21 @@ export function addStoreCommands(program: Command, run: Run): void {
     .action((storeId: number, options: StoreListArguments, command: Command) =>
       run(command, async () => (await import('./store-list.ts')).storeList, { store: storeId, watch: options.watch }),
     );
-  const changes = [
-    ['remove', 'take a store out for good, lost or not: its replicas are made up elsewhere first', 'removeStore'],
-    ['restore', 'keep a store that is leaving', 'restoreStore'],
-  ] as const;
-  for (const [name, description, runnable] of changes) {
-    store
-      .command(name)
-      .description(description)
-      .addArgument(storeArgument('store', 'number of the store'))
-      .action((storeId: number, _options: object, command: Command) =>
-        run(command, async () => (await import('./store-change.ts'))[runnable], { store: storeId }),
-      );
-  }
+  store
+    .command('remove')
+    .description('remove a store permanently, running or lost, once its replicas are rebuilt on other stores')
+    .addArgument(storeArgument('store', 'number of the store'))
+    .option('--wait', 'report the progress until the store is removed; Ctrl-C ends only the waiting')
+    .action((storeId: number, { wait }: { readonly wait?: boolean }, command: Command) =>
+      run(command, async () => (await import('./store-change.ts')).removeStore, { store: storeId, wait }),
+    );
+  store
+    .command('restore')
+    .description('keep a store that is leaving')
+    .addArgument(storeArgument('store', 'number of the store'))
+    .action((storeId: number, _options: object, command: Command) =>
+      run(command, async () => (await import('./store-change.ts')).restoreStore, { store: storeId }),
+    );
 }
 
 const regionHelp = `

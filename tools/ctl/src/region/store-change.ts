@@ -1,38 +1,72 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
-import { exitCode } from '../exit-code.ts';
+import type { ClusterOperators } from '../cluster-connection.ts';
+import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
 
 /** Which store to change. */
 export interface StoreChangeArguments {
   readonly store: number;
+  /** Follows a removal until the store is empty and gone. */
+  readonly wait?: boolean | undefined;
+}
+
+/** How far the removal of a store has come. */
+interface Progress {
+  readonly state: metapb.StoreState;
+  readonly replicasLeft: number;
 }
 
 const { RemoveStore, RestoreStore } = flotillapb.StoreStateChange;
+const { Offline, Tombstone, Up } = metapb.StoreState;
+const pollIntervalMs = 500;
 
-/** `store remove`: takes a store out of the cluster for good, whether it is still there or lost. */
-export const removeStore: Command<StoreChangeArguments> = (context, { store }) => change(context, store, RemoveStore);
+/** `store remove`: drains a store, running or lost, and removes it permanently. Run again, it reports the progress. */
+export const removeStore: Command<StoreChangeArguments> = (context, { store, wait }) =>
+  withConnection(context, async (connection) => {
+    const operators = await connection.operators(context.interrupt);
+    const { state } = await operators.changeStoreState(store, RemoveStore, context.interrupt);
+    if (wait === true) return report(context, store, await waitForRemoval(context, operators, store));
+    return report(context, store, { ...(await progressOf(context, operators, store)), state });
+  });
 
 /** `store restore`: keeps a store that is leaving. */
-export const restoreStore: Command<StoreChangeArguments> = (context, { store }) => change(context, store, RestoreStore);
-
-function change(context: CommandContext, storeId: number, storeChange: flotillapb.StoreStateChange) {
-  return withConnection(context, async (connection) => {
+export const restoreStore: Command<StoreChangeArguments> = (context, { store }) =>
+  withConnection(context, async (connection) => {
     const operators = await connection.operators(context.interrupt);
-    const { state } = await operators.changeStoreState(storeId, storeChange, context.interrupt);
-    const [name, text] = outcomes[state];
-    const { options, terminal } = context;
-    await terminal.write(
-      options.json ? `${JSON.stringify({ id: storeId, state: name })}\n` : `store ${storeId} ${text}\n`,
-    );
-    return exitCode.ok;
+    const { state } = await operators.changeStoreState(store, RestoreStore, context.interrupt);
+    return report(context, store, { state, replicasLeft: 0 });
   });
+
+async function progressOf({ interrupt }: CommandContext, operators: ClusterOperators, id: number): Promise<Progress> {
+  const info = (await operators.listStores(interrupt)).find(({ store }) => store?.id === id);
+  return { state: info?.store?.state ?? Tombstone, replicasLeft: info?.regionCount ?? 0 };
 }
 
-const outcomes: Readonly<Record<metapb.StoreState, readonly [string, string]>> = {
-  [metapb.StoreState.Up]: ['up', 'stays in the cluster'],
-  [metapb.StoreState.Offline]: [
-    'leaving',
-    'is leaving: its replicas are made up on other stores, and then it is removed; see flotilla store list',
-  ],
-  [metapb.StoreState.Tombstone]: ['removed', 'is removed for good'],
-};
+/** Reports each change on standard error. An interrupt ends the waiting, not the removal. */
+async function waitForRemoval(context: CommandContext, operators: ClusterOperators, id: number): Promise<Progress> {
+  let reported: number | undefined;
+  for (;;) {
+    const progress = await progressOf(context, operators, id);
+    if (progress.state === Tombstone) return progress;
+    if (progress.state === Up) {
+      throw new CommandError(`store ${id} was restored and stays in the cluster`, exitCode.notDone);
+    }
+    if (progress.replicasLeft !== reported) context.terminal.writeError(`store ${id} ${leavingText(progress)}\n`);
+    reported = progress.replicasLeft;
+    await context.runtime.timers.sleep(pollIntervalMs, context.interrupt);
+  }
+}
+
+function leavingText({ replicasLeft }: Progress): string {
+  return `is leaving: ${replicasLeft} ${replicasLeft === 1 ? 'replica' : 'replicas'} left to move`;
+}
+
+async function report({ options, terminal }: CommandContext, id: number, progress: Progress): Promise<ExitCode> {
+  const { text, ...fields } = {
+    [Up]: { state: 'up', text: 'stays in the cluster' },
+    [Offline]: { ...progress, state: 'leaving', text: `${leavingText(progress)}; --wait follows the progress` },
+    [Tombstone]: { state: 'removed', text: 'is removed for good' },
+  }[progress.state];
+  await terminal.write(options.json ? `${JSON.stringify({ id, ...fields })}\n` : `store ${id} ${text}\n`);
+  return exitCode.ok;
+}

@@ -132,7 +132,7 @@ function addOperators(program: Command, run: Run): void {
   const operator = program.command('operator').description('show and end changes of regions that are under way');
   operator
     .command('list')
-    .description('what is under way, and with --all what ended last')
+    .description('list running operators, and with --all those that ended recently')
     .option('--all', 'also the operators that have ended')
     .action((options: { readonly all?: boolean }, command: Command) =>
       run(command, async () => (await import('./operator-commands.ts')).operatorList, { all: options.all }),

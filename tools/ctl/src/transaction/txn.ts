@@ -134,6 +134,6 @@ async function readText(input: AsyncIterable<Uint8Array>, file: string): Promise
   }
   const text = utf8FromBytes(Buffer.concat(chunks));
   if (text === undefined)
-    throw new CommandError('the input is no UTF-8; --hex and --base64 write any bytes', exitCode.badData);
+    throw new CommandError('the input is not valid UTF-8; --hex and --base64 write any bytes', exitCode.badData);
   return text;
 }

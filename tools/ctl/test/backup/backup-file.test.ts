@@ -58,7 +58,7 @@ describe('a backup', () => {
       rotten[position] = (rotten[position] as number) ^ 0x10;
       expect([position, await readKeys(rotten)]).toEqual([
         position,
-        expect.stringMatching(/^it is (damaged|not whole|no backup)/),
+        expect.stringMatching(/^it is (damaged|not whole|not a backup)/),
       ]);
     }
   });
@@ -77,6 +77,6 @@ describe('a backup', () => {
     const third = second + lengthAt(second);
     const parts = [bytes.subarray(0, first), bytes.subarray(second, third), bytes.subarray(first, second)];
     expect(await readKeys(Buffer.concat([...parts, bytes.subarray(third)]))).toMatch(/a checksum is wrong/);
-    expect(await readKeys(Buffer.from('a,b\n'))).toBe('it is no backup of Flotilla');
+    expect(await readKeys(Buffer.from('a,b\n'))).toBe('it is not a backup of Flotilla');
   });
 });

@@ -62,6 +62,12 @@ describe('flotilla cert', () => {
     expect(bench.terminal.errors).toContain('node.crt is there, for db1');
   });
 
+  test('renews a certificate that is for loopback alone', async () => {
+    await cert('certs', 'init');
+    await cert('certs', 'node', '--host', 'localhost');
+    expect(await cert('certs', 'node', '--renew')).toBe(exitCode.ok);
+  });
+
   test('adds an authority without making the former certificates worthless', async () => {
     await cert('certs', 'init');
     await cert('certs', 'node', '--host', 'db1');
@@ -119,6 +125,6 @@ describe('a set of certificates that cannot be used is refused with what to do',
     await cp(inside('certs', 'root.key'), inside('certs', 'node.key'));
     await expect(read('certs', 'node')).rejects.toThrow(/is not the certificate of node/);
     await writeFile(inside('certs', 'node.crt'), 'x');
-    await expect(read('certs', 'node')).rejects.toThrow(/no certificate in PEM form/);
+    await expect(read('certs', 'node')).rejects.toThrow(/not a certificate in PEM form/);
   });
 });

@@ -35,6 +35,23 @@ test('loads NDJSON and leaves no checkpoint', async () => {
   expect(await readdir(directory)).toEqual(['records.ndjson']);
 });
 
+test.each([
+  ['1f8b0800', 'gunzip -c'],
+  ['504b0304', 'save the sheet as CSV'],
+  ['d0cf11e0', 'save the sheet as CSV'],
+])('loads nothing of a binary file that begins with %s, even with --skip-bad', async (magic, advice) => {
+  await writeFile(file, Buffer.concat([Buffer.from(magic, 'hex'), Buffer.from(`\n${records(1)}`)]));
+  expect(await bench.run('load', file, '--skip-bad')).toBe(65);
+  expect(bench.hint).toContain(advice);
+  expect(keysWritten()).toEqual([]);
+});
+
+test('loads a JSON array that was saved under the name of NDJSON', async () => {
+  await writeFile(file, `[\n${records(1)}]`);
+  expect(await bench.run('load', file)).toBe(0);
+  expect(keysWritten()).toEqual(['k1']);
+});
+
 test('loads TSV from standard input, told by its first line', async () => {
   bench.terminal.type('\na\t1\nb', '\t2\n');
   expect(await bench.run('load', '-')).toBe(0);

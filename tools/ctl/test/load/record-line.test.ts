@@ -41,8 +41,12 @@ test.each([
   ['a\tb', 'a=b'],
   ['a\t', 'a='],
   ['a\\tb\tc\\n\\\\', 'a\tb=c\n\\'],
+  ['a;b', "malformed: expected two columns separated by a tab, got one (--separator ';' chooses another separator)"],
   ['a', 'malformed: expected two columns separated by a tab, got one'],
-  ['a\tb\tc', 'malformed: expected two columns separated by a tab, got more (write a tab inside a value as \\t)'],
+  [
+    'a\tb\tc',
+    'malformed: expected two columns separated by a tab, got more (--key and --value choose columns; write a tab inside a value as \\t)',
+  ],
   ['a\t\\x', 'malformed: a backslash must be followed by t, n, r or another backslash'],
   ['a\tb\\', 'malformed: a backslash must be followed by t, n, r or another backslash'],
   ['\tb', 'malformed: key is empty'],

@@ -261,14 +261,29 @@ test('stores are shown with their liveness and their disks', async () => {
 });
 
 test('a store is taken out of the cluster, or kept after all', async () => {
-  operators().stores = [flotillapb.StoreInfo.create({ store: metapb.Store.create({ id: 4 }), liveness: 'down' })];
+  operators().stores = [flotillapb.StoreInfo.create({ store: metapb.Store.create({ id: 4 }), regionCount: 7 })];
   expect(await bench.run('store', 'remove', '4')).toBe(0);
-  expect(bench.terminal.output).toMatch(/^store 4 is leaving: /);
+  expect(bench.terminal.output).toMatch(/^store 4 is leaving: 7 replicas left/);
   bench.clear();
   expect(await bench.run('store', 'restore', '4', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output)).toEqual({ id: 4, state: 'up' });
   expect(await bench.run('store', 'remove', '9')).not.toBe(0);
   expect(bench.terminal.errors).toContain('there is no store 9');
+});
+
+test.each([
+  [metapb.StoreState.Tombstone, 0, 'store 4 is removed for good\n'],
+  [metapb.StoreState.Up, 73, ''],
+])('store remove --wait follows a store until its state is %i', async (last, code, output) => {
+  const states = [metapb.StoreState.Offline, last].map((state) => {
+    return flotillapb.StoreInfo.create({ store: metapb.Store.create({ id: 4, state }), regionCount: 1 });
+  });
+  bench.onPause = () => {};
+  operators().stores = states;
+  operators().listStores = async () => states.splice(0, 1);
+  expect(await bench.run('store', 'remove', '4', '--wait')).toBe(code);
+  expect(bench.terminal.errors).toContain('store 4 is leaving: 1 replica left to move');
+  expect(bench.terminal.output).toBe(output);
 });
 
 test('a learner is told apart', async () => {
