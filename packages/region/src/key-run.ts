@@ -1,8 +1,11 @@
 /** Length of an abbreviated key: six bytes fit a number exactly. */
 const abbreviatedBytes = 6;
 
+/** A search begins with even steps of this many keys. The processor fetches those in parallel, which it cannot do in a binary search. */
+const stride = 32;
+
 /**
- * A short sorted list of keys, laid out for a binary search with few cache misses.
+ * A sorted list of keys, laid out for a search with few cache misses.
  *
  * Each key is an object somewhere on the heap, so comparing with it costs a trip to memory. The list therefore keeps the prefix that
  * its keys share, and the next six bytes of each key as a number in one contiguous array. A search reads a whole key only where those
@@ -37,6 +40,8 @@ export class KeyRun {
     const isExact = Number.isFinite(wanted) && key.length - this.#prefix.length <= abbreviatedBytes;
     let low = 0;
     let high = abbreviations.length;
+    while (low + stride < high && (abbreviations[low + stride] as number) < wanted) low += stride;
+    if (low + stride < high && (abbreviations[low + stride] as number) > wanted) high = low + stride;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const found = abbreviations[middle] as number;
@@ -51,9 +56,11 @@ export class KeyRun {
   /** Inserts `key` at `index`, which must be its place in the order. */
   insert(index: number, key: Uint8Array): void {
     this.#keys.splice(index, 0, key);
-    const abbreviation = this.#abbreviate(key);
-    if (Number.isFinite(abbreviation)) this.#abbreviations.splice(index, 0, abbreviation);
-    else this.#abbreviateAll();
+    this.#abbreviations.splice(index, 0, this.#abbreviate(key));
+    const outliers = this.#maxOutliers;
+    const isPrefixShared =
+      Number.isFinite(this.#abbreviations[outliers]) && Number.isFinite(this.#abbreviations.at(-1 - outliers));
+    if (!isPrefixShared) this.#abbreviateAll();
   }
 
   /** Replaces the key at `index` by one that has the same place in the order. */
@@ -86,9 +93,13 @@ export class KeyRun {
     return abbreviate(key, prefix.length);
   }
 
+  /** Keys at either end that may lack the prefix, so that the empty start key of the first region does not cost all others theirs. */
+  get #maxOutliers(): number {
+    return this.#keys.length >>> 5;
+  }
+
   #abbreviateAll(): void {
-    // A few outliers, such as the empty start key of the first region, must not cost all other keys their prefix.
-    const outliers = this.#keys.length >>> 4;
+    const outliers = this.#maxOutliers;
     const first = this.#keys[outliers] ?? new Uint8Array(0);
     const last = this.#keys.at(-1 - outliers) ?? first;
     let shared = 0;

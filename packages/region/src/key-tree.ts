@@ -15,7 +15,7 @@ export class KeyTree<Value> {
   readonly #maxNodeKeys: number;
   #root: TreeNode<Value> = { isLeaf: true, keys: new KeyRun([]), items: [] };
 
-  constructor(maxNodeKeys = 256) {
+  constructor(maxNodeKeys = 1024) {
     this.#maxNodeKeys = maxNodeKeys;
   }
 

@@ -39,7 +39,7 @@ test('a tree of several levels agrees with a sorted list while it grows, and shr
 });
 
 test('keys outside the prefix that most keys of a node share are told apart', () => {
-  const common = Array.from({ length: 100 }, (_, index) => `ruser:${1000 + index}`);
+  const common = Array.from({ length: 2_000 }, (_, index) => `ruser:${1000 + index}`);
   const keys = ['', 'm', 'n', 'rus', ...common, 's', 't'];
   const tree = new KeyTree<string>();
   for (const key of keys) tree.set(Buffer.from(key), key);
