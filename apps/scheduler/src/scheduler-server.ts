@@ -157,7 +157,7 @@ function contextOf({ observe }: SchedulerMetrics, { clock, logger }: Runtime) {
   return { logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe };
 }
 
-/** Keeps what users may do as the cluster has it. Without certificates nobody is known, and everybody may do everything. */
+/** Keeps the access list in step with the cluster. Without certificates callers are anonymous, and every call is allowed. */
 function followUsers(member: SchedulerMember, access: AccessList, runtime: Runtime): { close(): Promise<void> } {
   const schedulerClient = new MemberSchedulerClient(member, runtime);
   const client = createMachineClient({ key: machineRange.start, schedulerClient, runtime });

@@ -27,7 +27,7 @@ export interface DataDirectory {
   readonly logPath: string;
   /** Where the raft logs were up to format 2. */
   readonly formerLogPath: string;
-  /** Whether what is there is still to be taken over, or of no use any more. */
+  /** Whether the former log still has to be migrated, or is obsolete. */
   readonly formerLogState: 'counts' | 'obsolete';
   readonly snapshotPath: string;
   readonly schedulerPath: string;

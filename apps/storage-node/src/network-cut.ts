@@ -2,8 +2,8 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 
 /**
- * Cuts this process off from all others, as a broken cable would, but for those who ask one of its ports. Node tells of each connection
- * when it is made; while the cable is broken each is ended at once.
+ * Cuts this process off from all others, as a broken cable would, except for clients of one of its ports. Node tells of each
+ * connection when it is made; while the cable is broken each is ended at once.
  */
 export class NetworkCut {
   readonly #sparedPort: number;

@@ -29,7 +29,7 @@ export class PlaygroundLink {
     parent.on('message', (message) => this.#hear(message as PlaygroundNews | PlaygroundAnswer));
   }
 
-  /** Whether the node is to reach nobody now. */
+  /** Whether the node is currently disconnected from all others. */
   get isCutOff(): boolean {
     return this.#network.isCut;
   }

@@ -2,7 +2,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { isDialable } from '@flotilla/runtime';
 import type { DataDirectory } from './data-directory.ts';
 
-/** Where members of the scheduler were reached when this node last asked; empty for a node that has joined nobody. */
+/** Where members of the scheduler were reached when this node last asked; empty for a node that has not joined a cluster. */
 export async function readMembers({ membersPath }: DataDirectory): Promise<string[]> {
   try {
     return (await readFile(membersPath, 'utf8')).split('\n').filter(isDialable);

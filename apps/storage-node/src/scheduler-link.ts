@@ -108,7 +108,7 @@ async function runMember(options: SchedulerLinkOptions, invitation?: Invitation)
   }
 }
 
-/** A member with what ends it. */
+/** An open member and the function that closes it. */
 export interface OpenMember {
   readonly member: SchedulerMember;
   close(): Promise<void>;

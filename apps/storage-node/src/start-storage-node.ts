@@ -180,7 +180,7 @@ function storageNode(
   };
 }
 
-/** Leadership first, so that the cluster need not wait for an election; then no new calls; then what they stood on. */
+/** Transfers leadership first, so that the cluster need not wait for an election. Then closes the servers, then their dependencies. */
 async function stop(
   { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
   store: ServingStore['store'],

@@ -41,7 +41,7 @@ import { StoreAddresses } from './store-addresses.ts';
 /** A store that serves. */
 export interface ServingStore {
   readonly store: RaftStore;
-  /** Its transactions, for all who ask it. */
+  /** The store's transaction layer, shared by all callers. */
   readonly transactions: TransactionStore;
   /** The store as it is known to the scheduler. */
   readonly description: metapb.Store;
@@ -188,7 +188,7 @@ async function serve(
   cleanup.push('the gRPC server', () => grpc.close());
 }
 
-/** Keeps what users may do as the cluster has it. Without certificates nobody is known, and everybody may do everything. */
+/** Keeps the access list in step with the cluster. Without certificates callers are anonymous, and every call is allowed. */
 function followUsers({ access, cleanup, config, runtime, scheduler }: StoreParts, store: RaftStore): void {
   if (config.coordination === 'off') {
     // There is no place for users: nodes and root are alone.

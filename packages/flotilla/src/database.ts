@@ -59,11 +59,11 @@ export interface ByteView {
 /** The components behind a `Database`. */
 export interface DatabaseParts {
   readonly client: RawClient;
-  /** Makes what coordinates over the same data; called when it is first asked for. */
+  /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when it is first asked for. */
   readonly transact: () => TransactionClient<string>;
-  /** Closes what lies below client and coordinator. */
+  /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
 
@@ -122,8 +122,8 @@ export class Database implements AsyncDisposable {
   }
 
   /**
-   * Runs `body`, and commits what it writes: all of it or nothing. When others were first with a key, it is run again on what they have
-   * written. Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text.
+   * Runs `body`, and commits what it writes: all of it or nothing. After a write conflict, `body` runs again on the newer data.
+   * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text.
    */
   transaction<Result>(
     body: (tx: TransactionBody<string>) => Promise<Result>,

@@ -16,7 +16,7 @@ export interface ProgramDescription<Config extends object> {
   /** The text at the end of `--help`. */
   readonly helpAfter: string;
   /**
-   * Completes what was given with the defaults.
+   * Completes the given options with the defaults.
    *
    * @throws {OptionsConfigError} with every violation at once.
    */

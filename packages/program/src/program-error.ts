@@ -12,7 +12,10 @@ export abstract class ProgramError<Code extends string, ExitCode extends number>
   abstract get exitCode(): ExitCode;
 }
 
-/** The meanings of every program's errors, by the stable codes of what it is built on; `fileFailure` is the system's own. */
+/**
+ * Maps the error codes of the underlying libraries to the meanings common to all programs. `fileFailure` stands for file system
+ * errors.
+ */
 export const commonMeanings = {
   engineLocked: 'directoryInUse',
   engineIo: 'directoryNotWritable',

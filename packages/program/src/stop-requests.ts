@@ -20,7 +20,7 @@ export interface SupervisedProcess {
   addListener?(event: 'SIGHUP', listener: () => void): unknown;
 }
 
-/** Pause between two looks at who the parent is. */
+/** The interval at which the parent process id is checked. */
 const parentPollMs = 300;
 
 /** The callbacks for a shutdown request. */
@@ -44,8 +44,8 @@ export interface StopHandlers {
 const faultSignals = ['SIGILL', 'SIGTRAP', 'SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGSEGV', 'SIGQUIT', 'SIGUSR2'] as const;
 
 /**
- * Whether standard output and error both go to files, or nowhere, as `nohup` and daemons have it: then nobody's terminal is this
- * process's. That `nohup` had SIGHUP ignored cannot be seen, as Node resets all signals when it starts.
+ * Whether standard output and error both go to files, or nowhere, as `nohup` and daemons have it: the process then has no
+ * terminal. That `nohup` had SIGHUP ignored cannot be seen, as Node resets all signals when it starts.
  */
 function isDetached(): boolean {
   return [1, 2].every((descriptor) => {

@@ -83,7 +83,7 @@ export class RegionTree<Entry extends RegionEntry> {
     return displaced;
   }
 
-  /** Changes what is known about a region whose id and range stay as they are. */
+  /** Replaces the entry of a region whose id and range are unchanged. */
   update(entry: Entry): void {
     const earlier = this.#byId.get(entry.region.id);
     assert(

@@ -166,7 +166,7 @@ export class MockScheduler {
   }
 
   /**
-   * Takes in a region's report and answers with what is to be done next.
+   * Processes a region's heartbeat and answers with the next operator step.
    *
    * @throws {SchedulerError} with code `notBootstrapped`.
    * @throws {InvariantError} when the report cannot follow from what was reported before.
@@ -233,7 +233,7 @@ export class MockScheduler {
     this.order(regionId, { type: 'splitRegion', keys: [], version });
   }
 
-  /** Orders steps that are done one after the other, behind what is ordered for the region already. */
+  /** Queues steps to run in order, after the region's existing operators. */
   order(regionId: number, ...steps: readonly OperatorStep[]): void {
     this.#lastOperatorId += 1;
     const timeoutMs = Number.POSITIVE_INFINITY;

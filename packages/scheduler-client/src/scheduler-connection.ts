@@ -97,7 +97,10 @@ export class SchedulerConnection {
     this.#current = leader ?? (this.#endpoints[next] as string);
   }
 
-  /** Takes in who the members are, and uses the one that leads. One alone is known already, perhaps by a better address than its own. */
+  /**
+   * Records the member list and switches to the leader. A sole member is known already, perhaps by a better address than it
+   * advertises.
+   */
   learn(members: readonly schedulerpb.Member[], leader?: schedulerpb.Member): void {
     this.#learnedAtMs = this.#runtime.clock.monotonicMs();
     const addresses = memberAddresses(members);
@@ -173,7 +176,7 @@ export class SchedulerConnection {
     );
   }
 
-  /** Ends what is under way with `closed`. */
+  /** Fails the pending calls with `closed`. */
   close(): void {
     if (this.isClosed) return;
     this.#closing.abort();
@@ -202,7 +205,7 @@ export class SchedulerConnection {
     }
   }
 
-  /** Asks who the members are, now and then, beside what the connection is used for. */
+  /** Refreshes the member list periodically in the background. */
   #learnInTime(clusterId: number | undefined): void {
     const nowMs = this.#runtime.clock.monotonicMs();
     if (clusterId === undefined || nowMs - this.#learnedAtMs < learnEveryMs) return;

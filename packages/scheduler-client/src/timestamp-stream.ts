@@ -82,7 +82,7 @@ export class TimestampStream {
     });
   }
 
-  /** Ends the stream, and what waits for it with `closed`. */
+  /** Ends the stream, and fails the pending requests with `closed`. */
   close(): void {
     const stream = this.#stream;
     if (stream !== undefined) this.#lose(stream, new SchedulerError('closed', 'the client was closed'));

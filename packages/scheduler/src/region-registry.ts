@@ -37,7 +37,7 @@ export class RegionRegistry {
   /** The highest version of a region so far. */
   #latestVersion = 0;
 
-  /** `doubtsReports`: whether what no member can have sent is refused. */
+  /** With `doubtsReports`, reports that no member of the region could have sent are refused. */
   constructor(writer: DurableWriter, { clock, timers }: Pick<Runtime, 'clock' | 'timers'>, doubtsReports = true) {
     this.#doubtsReports = doubtsReports;
     this.#writer = writer;
@@ -77,7 +77,7 @@ export class RegionRegistry {
     return this.table.scan(startKey, endKey, limit);
   }
 
-  /** Takes in a leader's report unless it is from before what is known. */
+  /** Records a leader's report unless it is stale. */
   report(heartbeat: schedulerpb.RegionHeartbeatRequest): ReportOutcome {
     const report = checkReport(heartbeat);
     if (typeof report === 'string') return { type: 'refused', reason: 'malformed', message: report };
@@ -130,7 +130,7 @@ export class RegionRegistry {
     }
   }
 
-  /** Why the region cannot be what became of those that are known; `undefined` when it can. */
+  /** The reason why the region cannot have evolved from the known regions, or `undefined` if it can. */
   #doubt(region: metapb.Region): string | undefined {
     // Of a cluster of which nothing is known, anything can be true.
     if (this.table.size === 0 || !this.#doubtsReports) return undefined;
@@ -172,7 +172,7 @@ export class RegionRegistry {
     });
   }
 
-  /** One batch of all that waits. Never rejects: the writer has told of the failure and refuses everything from then on. */
+  /** Writes all pending changes in one batch. Never rejects: the writer has told of the failure and refuses everything from then on. */
   async #write(): Promise<void> {
     const changes = [...this.#unwritten];
     this.#unwritten.clear();
@@ -226,8 +226,8 @@ function checkReport(heartbeat: schedulerpb.RegionHeartbeatRequest): RegionRepor
 const none: readonly never[] = [];
 
 /**
- * A report as it is kept. There may be a million of them, and most say that nobody lags, nobody is down and nothing was read or
- * written; so these share what says so.
+ * The stored form of a report. Most of a million reports have no pending peers, no down peers and no traffic, so they share those
+ * empty values.
  */
 function compact(report: RegionReport, region: metapb.Region): RegionView {
   const { leader, pendingPeers, downPeers, approximateSize, approximateKeys, flow, term, neverMerges } = report;

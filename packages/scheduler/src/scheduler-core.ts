@@ -309,7 +309,7 @@ export class SchedulerCore {
     return this.#regions.scan(startKey, endKey, limit);
   }
 
-  /** Takes in a report from a region's leader and answers with what is to be done next. */
+  /** Processes a region's heartbeat and answers with the next operator step. */
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): HeartbeatResult {
     this.#requireCluster();
     const outcome = this.#regions.report(heartbeat);
@@ -421,7 +421,7 @@ export class SchedulerCore {
     return this.placement.operators.append(this.#requireRegion(regionId), id, steps);
   }
 
-  /** Drops what was ordered for a region and is not done; returns how many operators that were. */
+  /** Cancels a region's unfinished operators and returns their number. */
   cancelOperators(regionId: number): number {
     this.#requireRegion(regionId);
     return this.placement.operators.cancelAll(regionId);

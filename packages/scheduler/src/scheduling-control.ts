@@ -136,7 +136,7 @@ export class SchedulingControl {
     return this.#options.kept.namespaces;
   }
 
-  /** Says which key ranges belong to namespaces, in the place of what was said before. */
+  /** Replaces the assignment of key ranges to namespaces. */
   changeNamespaces(namespaces: readonly NamespaceRange[]): Promise<void> {
     return this.#options.changes.run(() => this.#options.kept.changeNamespaces(namespaces));
   }

@@ -5,6 +5,6 @@ export type StateReader = Pick<EngineReader, 'get' | 'scan' | 'iterate'>;
 
 /** Where a scheduler keeps its state: in a database of its own, or in one that several members replicate. */
 export interface StateStorage extends StateReader, Pick<Engine, 'batch' | 'write'> {
-  /** Whether nobody else can lead the members by now. Only storage that is replicated has it. */
+  /** Whether no other member can be leader at this moment. Only replicated storage has this method. */
   readonly isLeading?: () => boolean;
 }

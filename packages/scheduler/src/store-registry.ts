@@ -21,7 +21,7 @@ const { Up, Offline, Tombstone } = metapb.StoreState;
  */
 export type StoreLiveness = 'up' | 'disconnected' | 'unhealthy' | 'down' | 'silent';
 
-/** A store with what its last heartbeat told. */
+/** A store with the statistics of its last heartbeat. */
 export interface StoreView {
   readonly store: metapb.Store;
   readonly stats: schedulerpb.StoreStats | undefined;
@@ -194,7 +194,7 @@ export class StoreRegistry {
     return changed;
   }
 
-  /** Remembers a store's lineage at once, so that of two who register together only one is let in. */
+  /** Remembers a store's lineage at once, so that of two processes that register together only one is let in. */
   #registerLineage(store: metapb.Store): number {
     const known = this.#lineages.get(store.id)?.latest ?? 0;
     const latest = this.#orSay(store.id, () => registeredLineage(known, store));

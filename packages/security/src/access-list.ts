@@ -9,7 +9,7 @@ export interface Refusal {
   readonly isTemporary: boolean;
 }
 
-/** By what logins are known. */
+/** The data with which login tokens are verified. */
 export interface Logins {
   /** The key that signs tokens. Empty while logins are disabled. */
   readonly key: Uint8Array;
@@ -22,7 +22,7 @@ export class AccessList {
   #rights: ReadonlyMap<string, Rights> | undefined;
   #logins: Logins = { key: new Uint8Array(0), since: new Map() };
 
-  /** Takes over what was granted to each user, and whose logins are good. */
+  /** Replaces the users' grants and the data for verifying logins. */
   replace(grants: ReadonlyMap<string, readonly Grant[]>, logins: Logins = this.#logins): void {
     this.#rights = new Map([...grants].map(([name, granted]) => [name, new Rights(granted)]));
     this.#logins = logins;
@@ -38,7 +38,7 @@ export class AccessList {
       : { type: 'user', name: login.user };
   }
 
-  /** Why an identity may not do what it wants; `undefined` when it may. */
+  /** The reason why an identity does not meet a demand, or `undefined` if it does. */
   refusalOf(identity: Identity, demand: Demand): Refusal | undefined {
     if (!isBound(identity)) return undefined;
     if (this.#rights === undefined) {

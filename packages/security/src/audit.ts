@@ -5,7 +5,7 @@ import type { Demand } from './rights.ts';
 /** The kinds of audited events. */
 export type AuditEvent = 'refusal' | 'login' | 'change of users' | 'order';
 
-/** Digits that tell keys apart, and do not tell what they are. */
+/** The number of hex digits of a key's hash in the log. */
 const hashDigits = 16;
 
 /** Writes one log line for each audited event. Keys appear only as hashes. */

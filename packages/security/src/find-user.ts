@@ -10,7 +10,7 @@ export async function usersIn(directory: string): Promise<readonly string[]> {
   return names.filter((name) => !others.includes(name));
 }
 
-/** Whose certificate of a directory is meant when nobody says: root's, unless there is exactly one user, and it is another. */
+/** The default user of a certificate directory: root, unless the directory has exactly one user and that user is not root. */
 export async function findUser(directory: string): Promise<string> {
   const [first = 'root', ...more] = await usersIn(directory);
   return more.length === 0 ? first : 'root';

@@ -12,7 +12,7 @@ export interface Login {
   readonly expiryMs: number;
 }
 
-/** A token that says who has logged in and until when, signed with a key that all nodes know: any of them takes what another has issued. */
+/** Issues a token with a user and an expiry. All nodes share the signing key, so each accepts the tokens of the others. */
 export function issueToken({ expiryMs, revision, user }: Login, key: Uint8Array): string {
   const text = `${Buffer.from(user).toString('base64url')}.${revision}.${expiryMs}`;
   return `${text}.${signatureOf(text, key)}`;

@@ -5,7 +5,7 @@ import type { CertificatePlace, CertificateSet } from '@flotilla/runtime';
 import { CertificateError } from './certificate-error.ts';
 import { identityOf } from './identity.ts';
 
-/** A set with what it says of itself. */
+/** A certificate set with the facts read from its certificate. */
 export interface CheckedSet extends CertificateSet {
   readonly validUntilMs: number;
 }

@@ -11,7 +11,7 @@ export const tlsOpening: Uint8Array = Uint8Array.of(0x16);
 /** The identity of a connected peer, or the reason why it has none. */
 export type ConnectedPeer =
   | { readonly identity: Identity; readonly refusal?: undefined }
-  /** In words for the one who is refused. */
+  /** The reason is worded for the refused client. */
   | { readonly identity?: undefined; readonly refusal: string };
 
 /** Options for accepting TLS connections. */

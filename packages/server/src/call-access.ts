@@ -102,13 +102,13 @@ const tables: readonly (readonly [service: object, access: Readonly<Record<strin
   accessTo(healthpb.Health, { check: 'open' }),
 ];
 
-/** A call by its path: how its messages are read, and what it takes. */
+/** A call's method definition and the permission that it requires. */
 export interface GuardedCall {
   readonly method: Method;
   readonly access: Access;
 }
 
-/** Every call that a port may serve over gRPC, by its path. A call that is not here is nobody's. */
+/** Every call that a port may serve over gRPC, by its path. A call that is not here is allowed only to nodes. */
 export const guardedCalls: ReadonlyMap<string, GuardedCall> = new Map(
   tables.flatMap(([service, access]) => {
     const methods = Object.entries(service) as [string, Method][];
@@ -116,7 +116,7 @@ export const guardedCalls: ReadonlyMap<string, GuardedCall> = new Map(
   }),
 );
 
-/** One access for each call of the service, which the compiler compares. */
+/** Pairs a service with its permissions. The compiler checks that every call has one. */
 function accessTo<Service extends object>(service: Service, access: AccessOf<Service>) {
   return [service, access as Readonly<Record<string, Access>>] as const;
 }

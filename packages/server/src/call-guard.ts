@@ -49,7 +49,7 @@ export class CallGuard {
       : new Caller(identity, this.#access, this.#audit);
   }
 
-  /** The service for those who may use it. */
+  /** Wraps each method of the service in a permission check. */
   guard({ definition, implementation, ...rest }: GrpcService): GrpcService {
     const guarded = Object.entries(definition).map(([name, { path, responseStream }]) => {
       const handler = implementation[name] as Handler;

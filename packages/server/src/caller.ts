@@ -44,7 +44,7 @@ export class Caller {
     return request;
   }
 
-  /** Writes down what a state machine has refused: that is an answer too. */
+  /** Audits a state machine's refusal, which arrives inside a successful response. */
   noteAnswer(path: string, response: unknown): void {
     if (path !== flotillapb.Machines.call.path) return;
     if (isMachineRefusal((response as flotillapb.MachineCallResponse).payload)) {

@@ -11,7 +11,7 @@ export interface KeyRange {
   readonly end: Uint8Array;
 }
 
-/** Orders to the scheduler, and what it knows. */
+/** The scheduler's administration calls that commands use. */
 export type ClusterOperators = Pick<
   OperatorClient,
   | 'order'

@@ -24,7 +24,7 @@ export interface Terminal {
   writeError(text: string): void;
   /** `text` in a style, where the stream shows colours and the user has not refused them. */
   style(stream: 'output' | 'error', style: TextStyle, text: string): string;
-  /** Asks the person at the terminal for something that is not shown; `undefined` where nobody is there. */
+  /** Prompts for a secret without echoing it. Resolves with `undefined` if there is no terminal. */
   askSecret(question: string): Promise<string | undefined>;
   /** The escape sequence that erases the line or the screen. */
   erase(what: 'line' | 'screen'): string;
@@ -55,7 +55,7 @@ export class OutputClosedError extends Error {
 
 /** The terminal of this process. */
 export interface ProcessTerminal extends Terminal {
-  /** Reads no more. Standard input that is open would hold the process; it is opened only for who asks for it. */
+  /** Reads no more. Standard input that is open would hold the process; it is opened only on first use. */
   closeInput(): void;
 }
 

@@ -41,7 +41,7 @@ export class OperatorSteps {
     this.#cluster = cluster;
   }
 
-  /** Hears of what a scheduler asks for between reports; called for each one that is started. */
+  /** Subscribes to the requests that a scheduler pushes between reports. Called after each start of a scheduler. */
   listen(): void {
     this.#cluster.core.orders.subscribe((order) => {
       const view = this.#cluster.core.placement.regions.getById(order.regionId);

@@ -64,7 +64,7 @@ export class OperatorQueue {
     return false;
   }
 
-  /** Ends what the report shows to be done or impossible, and what is overdue, and says what to ask for next. */
+  /** Ends the operators that are done, impossible or overdue, and returns the next request. */
   advance(report: RegionReport): StepRequest {
     const regionId = report.region.id;
     const queue = this.#queueOf(regionId);

@@ -41,7 +41,7 @@ export function reportOf(
   return { region, leader, pendingPeers, downPeers, ...figures, ...(neverMerges ? { neverMerges } : {}) };
 }
 
-/** Whether a report is from before what is known, of a leader that has been voted out since. */
+/** Whether a report has an older term than the known one, and so comes from a deposed leader. */
 export function isTermStale(term: number, known: RegionCondition | undefined): boolean {
   return known !== undefined && term > 0 && term < known.term;
 }

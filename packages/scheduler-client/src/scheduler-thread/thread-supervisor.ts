@@ -11,7 +11,7 @@ export interface ThreadSupervisorOptions {
   readonly spawn: SpawnSchedulerThread;
   /** Returns the startup data for the next thread. */
   readonly data: () => SchedulerThreadData;
-  /** Takes what the present thread says, but for its pongs. */
+  /** Receives the current thread's messages, except pongs. */
   readonly onMessage: (message: FromSchedulerThread) => void;
   /** Hears of a thread that failed before the next one is begun; `failures` counts those since one last lived for a while. */
   readonly onLost: (cause: unknown, failures: number) => void;

@@ -37,7 +37,7 @@ export const balanceRegion: Scheduler = {
   },
 };
 
-/** The stores that may do something, by rising region score with what is under way. */
+/** The stores eligible for a duty, by rising region score including the influence of running operators. */
 function byScore(view: ClusterView, duty: 'givePeer' | 'takePeer'): StoreFigures[] {
   const stores = [...view.stores.values()].filter((store) => may(duty, store, view));
   const ranked = stores.map((store) => ({ store, score: expectedScore('region', store, view) }));

@@ -125,14 +125,14 @@ function hotStores(kind: TrafficKind, share: Share, view: ClusterView): Readonly
   return hot;
 }
 
-/** The stores that a region counts for, once what is under way for it is done: or all would move at once, and then back. */
+/** The stores that a region counts for once its operator has finished. Otherwise all hot regions would move at once, and then back. */
 function placesOf(region: RegionView, share: Share, view: ClusterView): Iterable<number> {
   const { holding, leading } = placesAfter(view.operators.unfinishedSteps(region.region.id), region);
   if (share === 'held') return holding;
   return leading === undefined ? [] : [leading];
 }
 
-/** A hot region is hot to what it has heavy traffic of; where neither is heavy now, to whatever it has, and to both if it has none. */
+/** Whether a hot region is read-hot or write-hot. Heavy traffic decides; failing that, any traffic; an idle region counts as both. */
 function isHotTo(kind: TrafficKind, regionId: number, view: ClusterView): boolean {
   const { read, write } = view.heat.trafficOf(regionId);
   const isHeavy = { read: read >= heavyTraffic.read, write: write >= heavyTraffic.write };

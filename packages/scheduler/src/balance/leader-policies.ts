@@ -13,7 +13,7 @@ import type { RegionView } from '../view/region-view.ts';
 import { may, rejectsLeaders } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** Stores with a label of `rejectLeader` hand what they lead to the others. */
+/** Stores with a label of `rejectLeader` hand their leaderships to the others. */
 export const rejectLeader: Scheduler = {
   name: 'reject-leader',
   run(view, notes) {
@@ -75,7 +75,7 @@ export function grantLeader(storeId: number): Scheduler {
   };
 }
 
-/** Changes leaders without end, to test what a cluster bears. */
+/** Transfers leaders continuously, for stress tests. */
 export const shuffleLeader: Scheduler = {
   name: 'shuffle-leader',
   run(view, notes) {
@@ -93,7 +93,7 @@ export const shuffleLeader: Scheduler = {
   },
 };
 
-/** Moves replicas without end, to test what a cluster bears. */
+/** Moves replicas continuously, for stress tests. */
 export const shuffleRegion: Scheduler = {
   name: 'shuffle-region',
   run(view, notes) {

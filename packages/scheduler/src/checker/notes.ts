@@ -1,7 +1,7 @@
 /** Records the reasons for a decision, for `explain`. The text is built only when an explanation was requested. */
 export type Notes = (text: () => string) => void;
 
-/** Notes that nobody reads. */
+/** Discards notes. */
 export const unread: Notes = () => {};
 
 /** Notes that are kept. */

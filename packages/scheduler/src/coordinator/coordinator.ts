@@ -23,7 +23,7 @@ export interface CoordinatorOptions {
   readonly push: (request: PushedRequest) => void;
 }
 
-/** One run of a scheduler that brought something. */
+/** A run of a scheduler that produced an operator. */
 export interface SchedulerRun {
   /** Monotonic milliseconds. */
   readonly atMs: number;
@@ -64,8 +64,8 @@ const restingRuns = 9;
 const pushEveryMs = 500;
 
 /**
- * Sees to it that checkers look at every region and schedulers at the whole cluster, and that what they want is asked of the
- * leaders. It begins once enough of the cluster has reported.
+ * Runs the checkers on every region and the schedulers on the whole cluster, and sends their operators to the leaders. It begins
+ * once enough of the cluster has reported.
  */
 export class Coordinator {
   readonly #options: CoordinatorOptions;

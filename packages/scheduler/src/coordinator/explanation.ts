@@ -10,7 +10,7 @@ import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo } from '../view/store-standing.ts';
 
-/** One thing that was considered, and what it came to. */
+/** The verdict of one checker or scheduler. */
 export interface Consideration {
   readonly by: string;
   /** The action that would be taken now, if any. */

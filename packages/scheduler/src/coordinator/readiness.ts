@@ -6,7 +6,7 @@ function isEnough(reported: number, known: number): boolean {
   return 5 * reported >= 4 * known;
 }
 
-/** After so long the scheduler goes on with what it knows. */
+/** After this time scheduling begins even if too few regions have reported. */
 export const longestWaitMs = 300_000;
 
 /**

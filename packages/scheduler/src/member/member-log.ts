@@ -63,7 +63,7 @@ export class MemberLog implements RaftStorage {
   }
 
   /**
-   * The log in a member's database; undefined when the database is nobody's yet.
+   * The log in a member's database; undefined when the database belongs to no member yet.
    *
    * @throws {SchedulerDataError} with code `schedulerDataCorrupted`, or `CorruptedRecordError`.
    */
@@ -99,7 +99,7 @@ export class MemberLog implements RaftStorage {
     return this.#record.memberId;
   }
 
-  /** Where the log begins, and where what the state on disk has for certain ends. */
+  /** The position at which the log begins. The state on disk includes at least all entries up to it. */
   get base(): SnapshotMetadata {
     return this.#record.base;
   }

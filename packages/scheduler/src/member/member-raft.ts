@@ -124,7 +124,7 @@ export class MemberRaft {
     return this.#node.status();
   }
 
-  /** Whether nobody else can lead at this moment. */
+  /** Whether no other member can be leader at this moment. */
   isLeading(term: number): boolean {
     if (this.leadingTerm !== term) return false;
     return (
@@ -148,7 +148,7 @@ export class MemberRaft {
   }
 
   /**
-   * Changes who the members are, as the leader of `term`.
+   * Changes the membership, as the leader of `term`.
    *
    * @throws {SchedulerError} with code `unavailable`, also while another such change is under way.
    */
@@ -199,7 +199,7 @@ export class MemberRaft {
     if (this.#ticksWithoutLeader % patience === 0) this.#step((node) => node.tick());
   }
 
-  /** Lets the core do something, then does what it wants done. */
+  /** Applies `act` to the raft node, then carries out the work that the node has ready. */
   #step(act: (node: RawNode) => void): void {
     if (this.#isStopped) return;
     try {
@@ -248,7 +248,7 @@ export class MemberRaft {
     });
   }
 
-  /** Makes durable what has gathered, all of it at once, until there is no more. */
+  /** Persists the queued appends in batches until none is left. */
   async #append(): Promise<void> {
     if (this.#isAppending) return;
     this.#isAppending = true;
@@ -268,7 +268,7 @@ export class MemberRaft {
     }
   }
 
-  /** Takes over another member's state, once what was handed out to be applied before has been. */
+  /** Installs another member's snapshot, after all earlier entries have been applied. */
   async #install(work: Message, snapshot: Snapshot): Promise<void> {
     const { engine, log, members, runtime } = this.#options;
     while (this.#isApplying) await runtime.timers.sleep(1);
@@ -284,7 +284,7 @@ export class MemberRaft {
     }
   }
 
-  /** Applies what has gathered, in one batch, until there is no more. */
+  /** Applies the queued entries in batches until none is left. */
   async #apply(): Promise<void> {
     if (this.#isApplying) return;
     this.#isApplying = true;

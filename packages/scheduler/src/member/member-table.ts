@@ -4,11 +4,11 @@ import type { ConfChange } from '@flotilla/raft';
 import { layoutKeys, memberRange } from '../data-layout.ts';
 import { decodeMember, encodeMember } from './member-record.ts';
 
-/** The members and where they are, as the state has them; changes of membership carry the records of those who come. */
+/** The members and their addresses, as recorded in the state. A membership change carries the records of the joining members. */
 export class MemberTable {
   readonly #members = new Map<number, schedulerpb.Member>();
 
-  /** Takes in what the state has. @throws {SchedulerDataError} with code `schedulerDataCorrupted`. */
+  /** Loads the members from the state. @throws {SchedulerDataError} with code `schedulerDataCorrupted`. */
   async load(engine: Engine): Promise<void> {
     const records = await engine.scan(memberRange);
     // In one go: whoever looks meanwhile must not believe that there are no members.

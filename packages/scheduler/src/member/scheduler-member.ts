@@ -69,7 +69,7 @@ export class SchedulerMember {
   readonly #members: MemberTable;
   readonly #memberId: number;
   readonly #cores = new BehaviorSubject<SchedulerCore | undefined>(undefined);
-  /** Changes of who the members are, one at a time. */
+  /** Serializes membership changes. */
   readonly #changes = new SerialRunner();
   /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
@@ -121,7 +121,7 @@ export class SchedulerMember {
     return new SchedulerMember(options, log, members);
   }
 
-  /** Whether the engine holds what a scheduler or a member kept, so that it joins nobody any more. */
+  /** Whether the engine holds data of a scheduler or member, in which case it must not join a cluster again. */
   static async hasData(engine: Engine): Promise<boolean> {
     return (await MemberLog.open(engine)) !== undefined || (await readVersion(engine)) !== undefined;
   }
@@ -349,7 +349,7 @@ export class SchedulerMember {
     await ending;
   }
 
-  /** A member alone goes on answering what it knows; any other leaves the lead to those that are well. */
+  /** After a failure a sole member keeps answering reads. Any other member leaves leadership to the healthy ones. */
   #fail(cause: unknown): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     this.#failure = cause;

@@ -44,7 +44,7 @@ export function replayChanges(payload: Uint8Array, batch: WriteBatch): void {
   }
 }
 
-/** The whole state, as a payload that makes it anew. */
+/** Encodes the whole state as a payload from which it can be rebuilt. */
 export async function encodeState(reader: Pick<EngineReader, 'iterate'>): Promise<Uint8Array> {
   const changes: flotillapb.StateChange[] = [];
   for await (const pairs of reader.iterate(stateRange, 4096)) {

@@ -10,7 +10,7 @@ export type Changes = ReadonlyMap<number, Influence>;
 
 const none: Influence = { leaderCount: 0, leaderSizeMiB: 0, regionCount: 0, regionSizeMiB: 0, arriving: 0 };
 
-/** The sum of what all operators under way will still change, by store. */
+/** The total influence of all running operators, by store. */
 export class InfluenceLedger {
   readonly #sums = new Map<number, Sum>();
 

@@ -67,7 +67,7 @@ const mostOfRegion = 64;
 export class OperatorController implements OperatorsUnderWay {
   readonly #options: OperatorControllerOptions;
   readonly #running = new Map<number, RunningOperator>();
-  /** Operators that were appended to what a region has, in order. */
+  /** The operators queued behind each region's running one, in order. */
   readonly #waiting = new Map<number, ScheduledOperator[]>();
   readonly #counts = new Map<OperatorKind, number>();
   readonly #influence = new InfluenceLedger();
@@ -124,10 +124,7 @@ export class OperatorController implements OperatorsUnderWay {
     return { type: 'running', operator: first };
   }
 
-  /**
-   * Appends steps to what a region has under way, whatever they are; they are asked for one after the other. `full` when too much
-   * waits already.
-   */
+  /** Queues steps behind a region's running operator, without checking them. Returns `full` if the queue is full. */
   append(region: RegionView, id: number, steps: readonly OperatorStep[]): 'accepted' | 'full' {
     const regionId = region.region.id;
     const operator: ScheduledOperator = {

@@ -45,12 +45,12 @@ export function planTransfer(view: RegionView, heir: metapb.Peer, motive: Motive
   return planOf(view, [{ type: 'transferLeader', peer: heir }], ['leader'], motive);
 }
 
-/** One more voter, by way of a learner. */
+/** Plans the addition of a voter, which starts as a learner. */
 export function planAddition(view: RegionView, storeId: number, motive: Motive): OperatorPlan {
   return planOf(view, additionOf(newPeer(storeId)), ['region'], motive);
 }
 
-/** One peer less. Undefined when it leads and nobody could take over. */
+/** Plans the removal of a peer. Undefined if the peer leads and no other peer could take over. */
 export function planRemoval(
   view: RegionView,
   peer: metapb.Peer,

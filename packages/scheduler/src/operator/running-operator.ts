@@ -14,7 +14,7 @@ import type { OperatorKind } from '../view/cluster-view.ts';
 import type { Changes } from './influence-ledger.ts';
 import type { Priority } from './operator-plan.ts';
 
-/** An operator with what the controller decides by. */
+/** An operator with the attributes by which the controller admits and limits it. */
 export interface ScheduledOperator extends RegionOperator {
   readonly source: string;
   /** The reason for the operator. */

@@ -32,7 +32,7 @@ export class PlacementStore {
   #schedulers: readonly KeptScheduler[];
   #namespaces: readonly NamespaceRange[] = [];
 
-  /** `configured` and `schedulers` hold where nobody has set anything else. */
+  /** `configured` and `schedulers` are the defaults for everything that an administrator has not set. */
   constructor(
     writer: DurableWriter,
     logger: Logger,

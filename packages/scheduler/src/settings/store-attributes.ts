@@ -14,7 +14,7 @@ export interface StoreAttributes {
 /** The namespace of stores and regions that belong to no other. */
 export const globalNamespace = 'global';
 
-/** A store of which nobody has said anything. */
+/** The attributes of a store for which none were set. */
 export const defaultStoreAttributes: StoreAttributes = Object.freeze({
   labels: Object.freeze({}),
   leaderWeight: 1,

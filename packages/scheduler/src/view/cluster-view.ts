@@ -12,7 +12,7 @@ export interface StoreFigures {
   readonly silentSec: number;
   /** Whether the store has been silent for longer than a heartbeat may be late. */
   readonly isDisconnected: boolean;
-  /** It says of itself that it is busy. */
+  /** Whether the store reports itself as busy. */
   readonly isBusy: boolean;
   /** Snapshots being sent, received or applied, the largest of the three. */
   readonly snapshots: number;
@@ -25,7 +25,7 @@ export interface StoreFigures {
   readonly capacityMiB: number;
   readonly usedMiB: number;
   readonly availableMiB: number;
-  /** Leaders that it should have, as a multiple of what a store of weight 1 has. */
+  /** The store's share of leaders relative to a store of weight 1. */
   readonly leaderWeight: number;
   readonly regionWeight: number;
   /** In lower case, keys and values. */

@@ -38,7 +38,7 @@ export class HotRegions implements HeatView {
     this.#hotHits = hotHits;
   }
 
-  /** Takes in what a region's leader has handled since its last report. */
+  /** Records a region's traffic since its last report. */
   observe(regionId: number, flow: schedulerpb.RegionFlow | undefined): void {
     if (flow === undefined || flow.intervalMs === 0) return;
     const heat = this.#regions.get(regionId) ?? this.#begin(regionId, flow);

@@ -104,7 +104,7 @@ export class RegionTable {
     return displaced;
   }
 
-  /** Changes what is known about a region whose id, range and peers stay as they are. */
+  /** Replaces the view of a region whose id, range and peers are unchanged. */
   update(view: RegionView): void {
     const old = this.#tree.getById(view.region.id);
     this.#tree.update(view);
@@ -184,7 +184,7 @@ class StoreRegions implements StoreHoldings {
   regionBytes = 0;
   leaderBytes = 0;
   readonly pending = new Set<number>();
-  /** Ids of regions by what the store is to them; some may have changed since, or stand there twice. */
+  /** Region ids by the store's role in them. The lists may contain outdated and duplicate ids. */
   readonly lists: Record<Role, number[]> = { leads: [], follows: [] };
   readonly #storeId: number;
   readonly #table: RegionTable;

@@ -22,7 +22,7 @@ export function leaderScore(store: StoreFigures, { settings }: Pick<ClusterView,
 
 /**
  * How loaded a store is with replicas, with `delta` MiB more than it has. While there is plenty of free space, that is their size;
- * where there is little, it is what the free space lacks to 2^30; in between a straight line joins both.
+ * where there is little, it is 2^30 minus the free space; in between a straight line joins both.
  */
 export function regionScore(store: StoreFigures, { settings }: Pick<ClusterView, 'settings'>, delta = 0): number {
   return regionLoad(store, settings, delta) / Math.max(leastWeight, store.regionWeight);
@@ -74,7 +74,7 @@ export function differingLevel(
   return undefined;
 }
 
-/** How loaded a store is once what is under way is done. */
+/** A store's score once the running operators have finished. */
 export function expectedScore(load: Load, store: StoreFigures, view: ClusterView): number {
   return scoreOf(load, store, view, influenceOf(load, view.operators.influenceOn(store.id), view));
 }

@@ -8,7 +8,7 @@ const stages = ['sync', 'propose'] as const;
 const slowRatio = 4;
 const fastRatio = 2;
 const slowReports = 2;
-/** It stays out for so many good reports, since a disk that struggles has good moments. */
+/** A slow store recovers only after this many good reports, since a disk that struggles has good moments. */
 const fastReports = 5;
 /** Below this many microseconds a difference is noise that nobody notices. */
 const noticeableUs = 2000;

@@ -40,7 +40,7 @@ export class AccountsClient {
   readonly #addresses: readonly string[];
   readonly #context: CommandContext;
   readonly #runtime: Runtime;
-  /** Where there are no certificates, a login alone tells who calls. */
+  /** Without certificates, this login token alone identifies the caller. */
   readonly #login: string | undefined;
 
   private constructor(

@@ -76,7 +76,7 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
 
 type KeyRight = 'read' | 'write';
 
-/** Changes what may be done with the very keys that are named, or whether the role has a right without keys. */
+/** Changes a role's permission on exactly the named keys, or a right that has no keys. */
 async function changeRight(
   accounts: AccountsClient,
   { area, right, role, ...options }: RightArguments,

@@ -36,7 +36,7 @@ export const addUser: Command<UserAddArguments> = async (context, { password: ha
   return tell(context, { user: name, state: 'added' }, `user ${name} is there; ${next}`);
 };
 
-/** `user passwd`: another password, which ends what was logged in with the old one. */
+/** `user passwd`: sets a new password and invalidates the logins made with the old one. */
 export const changePassword: Command<PasswordArguments> = async (context, args) => {
   const password = await askPassword(context, args);
   const accounts = await AccountsClient.connect(context);

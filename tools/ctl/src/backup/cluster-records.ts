@@ -74,7 +74,7 @@ export class ClusterRecords {
     await this.#client.putMany(pairs, { areRecords: true, columnFamily, signal });
   }
 
-  /** Hands records to the coordination machine, again for as long as nobody knows whether it has them. */
+  /** Sends records to the coordination machine, and retries while the outcome is unknown. */
   async restoreMachine(request: Partial<coordinationpb.RestoreRequest>, signal: AbortSignal): Promise<MachineOutcome> {
     const restore = coordinationpb.RestoreRequest.create(request);
     const payload = coordinationpb.Command.encode(coordinationpb.Command.create({ restore }));

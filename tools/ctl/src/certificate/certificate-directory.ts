@@ -36,7 +36,10 @@ export class CertificateDirectory {
     });
   }
 
-  /** Writes a certificate and its key, which only the owner may read. The certificate comes last, as programs take up what is whole. */
+  /**
+   * Writes a certificate and its key, which only the owner may read. The certificate comes last, as programs load a set once it is
+   * complete.
+   */
   async write(name: string, { certificate, key }: CertificateWithKey): Promise<void> {
     await this.#put(`${name}.key`, key, 0o600);
     await this.#put(`${name}.crt`, certificate, 0o644);

@@ -4,7 +4,7 @@ import { exitCode } from '../exit-code.ts';
 import { firstAbort } from './first-abort.ts';
 import { withCoordinator } from './with-coordinator.ts';
 
-/** Which office, and what is told of its holder. */
+/** The election's name and the value that its leader announces. */
 export interface ElectArguments {
   readonly name: string;
   readonly value?: string | undefined;
@@ -12,7 +12,7 @@ export interface ElectArguments {
   readonly ttlMs?: number | undefined;
 }
 
-/** `elect NAME VALUE`: stands for an office and holds it until Ctrl-C; with `--listen` it tells who holds it. */
+/** `elect NAME VALUE`: campaigns and stays leader until Ctrl-C. With `--listen` it prints each leader instead. */
 export const elect: Command<ElectArguments> = async (context, args) => {
   if ((args.listen === true) === (args.value !== undefined)) {
     throw new CommandError('give either a VALUE to campaign with, or --listen', exitCode.usage);

@@ -4,7 +4,7 @@ import { exitCode } from '../exit-code.ts';
 import { runGuarded } from './guarded-command.ts';
 import { withCoordinator } from './with-coordinator.ts';
 
-/** Which lock, and what to run. */
+/** The lock's name and the command to run. */
 export interface LockArguments {
   readonly name: string;
   readonly command: readonly [string, ...string[]];

@@ -10,7 +10,7 @@ import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { TextTable } from '../text-table.ts';
 
-/** Which registry, and what of it. */
+/** Selects the registry and the scope within it. */
 export interface RegistryArguments {
   readonly registry: readonly string[];
   readonly env: string;
@@ -161,7 +161,7 @@ async function withOperator(
   }
 }
 
-/** Passes a failure on; when nobody answers, with what to look at: the registry's nodes, which are no stores. */
+/** Rethrows a failure. If no node answers, the hint points to the registry's nodes rather than to stores. */
 function refuse(error: unknown, registry: readonly string[]): never {
   const { message, exitCode: code } = describeFailure(error);
   if (code !== exitCode.unavailable) throw error;

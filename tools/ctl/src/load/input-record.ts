@@ -1,6 +1,6 @@
 import type { RecordLine } from './record-line.ts';
 
-/** One record of an input, or what stands in the place of one. */
+/** An entry of an input: a record, a blank line or a malformed line. */
 export interface InputRecord {
   /** The line that it ends in; 1 for the first one of the input. */
   readonly number: number;

@@ -13,7 +13,7 @@ export interface RecordShape {
   readonly value?: string | undefined;
   /** Takes values of JSON that are no strings, as their text. */
   readonly jsonValues?: boolean | undefined;
-  /** Whether quotes around a field of TSV belong to it; unless given, a field of which nobody can know is refused. */
+  /** Whether quotes around a field of TSV belong to it; unless given, an ambiguous field is refused. */
   readonly quotes?: 'keep' | 'remove' | undefined;
 }
 

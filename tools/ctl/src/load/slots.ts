@@ -1,4 +1,4 @@
-/** Admits at most so many, of at most so many bytes, at a time; one waits for a place, nobody queues behind it. */
+/** Limits the number and the bytes of records in flight. Only one caller may wait for a slot at a time. */
 export class Slots {
   readonly #capacity: number;
   readonly #maxBytes: number;

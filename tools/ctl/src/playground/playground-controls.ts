@@ -53,7 +53,7 @@ export class PlaygroundControls {
     this.tell();
   }
 
-  /** Takes what a node passes on from its console. */
+  /** Handles a console order that a node forwards. */
   hear(sender: SupervisedProcess, message: unknown): void {
     const order = message as PlaygroundRequest;
     if (order?.type !== 'playgroundOrder') return;

@@ -55,7 +55,7 @@ export const splitRegion: Command<SplitArguments> = (context, args) => {
   return order(context, args, { type: SplitRegion, keys });
 };
 
-/** `region cancel`: ends what is under way for a region. */
+/** `region cancel`: cancels a region's running operator. */
 export const cancelOperator: Command<{ readonly region: number }> = (context, { region }) =>
   withConnection(context, async (connection) => {
     const operators = await connection.operators(context.interrupt);

@@ -206,7 +206,7 @@ export class SimulatedCluster {
     this.core.reportSplit([region.region, right]);
   }
 
-  /** Ids of what the cluster makes by itself, far from those that the scheduler gives out. */
+  /** Allocates an id for a simulated region or peer, far from the ids that the scheduler gives out. */
   #takeId(): number {
     this.#lastOwnId += 1;
     return this.#lastOwnId;
