@@ -80,7 +80,7 @@ export class FakeStore implements RaftStoreHandle {
     return { response: raft_cmdpb.RaftCmdResponse.create({ responses }), snapshot };
   }
 
-  leaderView(): ReturnType<RaftStoreHandle['leaderView']> {
+  leaderView(): ReturnType<Required<RaftStoreHandle>['leaderView']> {
     return { type: 'refused', error: errorpb.Error.create({ message: 'a fake leads nothing' }) };
   }
 
