@@ -14,7 +14,7 @@ import {
 } from '@flotilla/program';
 import { z } from 'zod';
 
-/** What each option may be. Its keys are the options' names in configuration files. */
+/** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({
   dataDir: z.string().min(1, { error: 'expected a path' }),
   listen: listenAddress,
@@ -69,10 +69,15 @@ export const storageNodeSchema = z.object({
  *   `hibernateAfterMs`, `…HeartbeatIntervalMs`: as in the raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
-export type StorageNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
+export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
+
+type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
+
+/** Options that a program may omit even when it writes the configuration out in full. */
+type Defaulted = 'versionLifetimeMs';
 
 /** One node on this machine, with its scheduler inside, reachable from this machine only. */
-export const defaultStorageNodeConfig: StorageNodeConfig = Object.freeze({
+export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   dataDir: './data',
   listen: '127.0.0.1:7410',
   http: '127.0.0.1:7411',
@@ -134,7 +139,7 @@ export function resolveStorageNodeConfig(partial: Readonly<Record<string, unknow
   return Object.freeze(parsed.data);
 }
 
-/** What each option allows by itself but not together. */
+/** Finds options that are valid alone but contradict each other. */
 function contradictions(config: StorageNodeConfig): OptionViolation[] {
   const violations: OptionViolation[] = [];
   const refuse = (option: keyof StorageNodeConfig, reason: string): void => {

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { NodeError } from './node-error.ts';
 
 /**
- * What a node keeps, and where:
+ * The layout of a node's data directory:
  *
  * ```
  * FLOTILLA     this is a node's directory: format, and whose it is once known
@@ -27,12 +27,12 @@ export interface DataDirectory {
   readonly logPath: string;
   /** Where the raft logs were up to format 2. */
   readonly formerLogPath: string;
-  /** Whether what is there is still to be taken over, or of no use any more. */
+  /** Whether the former log still has to be migrated, or is obsolete. */
   readonly formerLogState: 'counts' | 'obsolete';
   readonly snapshotPath: string;
   readonly schedulerPath: string;
   readonly membersPath: string;
-  /** What the marker says. */
+  /** The identity recorded in the marker file. */
   readonly identity: DirectoryIdentity;
 }
 

@@ -16,7 +16,7 @@ import {
 import { createTransactionClient } from '@flotilla/transaction';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
-import type { StorageNodeConfig } from './config.ts';
+import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
 import { NodeConsole, overhear } from './node-console.ts';
@@ -29,9 +29,9 @@ import { openStore, type ServingStore } from './store.ts';
 import { refuseTwin } from './twin-check.ts';
 import { startVersionCollection } from './version-collection.ts';
 
-/** What a start needs beside configuration and runtime. */
+/** Options of `startStorageNode` other than the configuration and the runtime. */
 export interface StartOptions {
-  /** Version of the program, told to whoever asks for the store's status. */
+  /** The program's version, reported in the store's status. */
   readonly version: string;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
@@ -39,7 +39,7 @@ export interface StartOptions {
   readonly playground?: PlaygroundLink | undefined;
 }
 
-/** A node on its way up: what is open so far. */
+/** The resources that a starting node has opened so far. */
 interface StartContext extends StartOptions {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
@@ -47,7 +47,7 @@ interface StartContext extends StartOptions {
   readonly cleanup: CleanupStack;
   readonly probe: ReadinessProbe;
   readonly registry: Registry;
-  /** What users may do, as far as the node knows it by now. */
+  /** The users' permissions, as far as the node has learned them. */
   readonly access: AccessList;
 }
 
@@ -156,7 +156,7 @@ function storageNode(
   const clientParts = { schedulerClient: link.client, runtime, localStore };
   const collector = createTransactionClient(clientParts);
   context.cleanup.push('the transaction client', () => collector.close());
-  const { versionLifetimeMs } = context.config;
+  const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
   let closing: Promise<void> | undefined;
   return {
@@ -180,7 +180,7 @@ function storageNode(
   };
 }
 
-/** Leadership first, so that the cluster need not wait for an election; then no new calls; then what they stood on. */
+/** Transfers leadership first, so that the cluster need not wait for an election. Then closes the servers, then their dependencies. */
 async function stop(
   { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
   store: ServingStore['store'],

@@ -36,11 +36,12 @@ import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
 import { NodeError, toNodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
+import { StoreAddresses } from './store-addresses.ts';
 
 /** A store that serves. */
 export interface ServingStore {
   readonly store: RaftStore;
-  /** Its transactions, for all who ask it. */
+  /** The store's transaction layer, shared by all callers. */
   readonly transactions: TransactionStore;
   /** The store as it is known to the scheduler. */
   readonly description: metapb.Store;
@@ -50,7 +51,7 @@ export interface ServingStore {
   readonly failed: Promise<Error>;
 }
 
-/** What a store is opened on. */
+/** The dependencies of a store. */
 export interface StoreParts {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
@@ -64,10 +65,10 @@ export interface StoreParts {
   readonly schedulerAddress: string;
   readonly registry: Registry;
   readonly observe: CallObserver;
-  /** What users may do; kept up to date once the store is open. */
+  /** The users' permissions, kept up to date once the store is open. */
   readonly access: AccessList;
   readonly version: string;
-  /** What it remembers, for consoles. */
+  /** The store's recent history, shown by the console. */
   readonly history: StoreHistory;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
@@ -81,10 +82,11 @@ export interface StoreParts {
 export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const { config, runtime, cleanup, directory, databases, scheduler, signal } = parts;
   let suspect = (_storeId: number): void => {};
+  const addresses = new StoreAddresses(scheduler, runtime);
+  cleanup.push('the addresses of stores', () => addresses.close());
   const transport = new GrpcTransport({
     clusterId: scheduler.clusterId,
-    // A store at whose address another one has shown up has none.
-    resolve: async (storeId, lookup) => (await scheduler.getStore(storeId, lookup))?.address || undefined,
+    resolve: (storeId, lookup) => addresses.resolve(storeId, lookup),
     config: defaultTransportConfig,
     onLost: (storeId) => suspect(storeId),
     runtime,
@@ -118,6 +120,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   }
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
+  void addresses.follow(config.storeHeartbeatIntervalMs);
   const description = metapb.Store.create({ id: store.storeId, address });
   registerStoreMetrics(parts.registry, store);
   const transactions = openTransactionStore({ store, schedulerClient: scheduler, runtime });
@@ -127,7 +130,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   return { store, transactions, description, startTimeMs, failed };
 }
 
-/** What a new cluster begins with. A node that knows its store has begun already. */
+/** The initial data of a new cluster. A node that already has a store id needs none. */
 async function firstDataOf({ config, directory, scheduler, signal }: StoreParts): Promise<FirstData | undefined> {
   const { etcdSnapshot } = config;
   if (etcdSnapshot === undefined || directory.identity.storeId !== undefined) return undefined;
@@ -188,7 +191,7 @@ async function serve(
   cleanup.push('the gRPC server', () => grpc.close());
 }
 
-/** Keeps what users may do as the cluster has it. Without certificates nobody is known, and everybody may do everything. */
+/** Keeps the access list in step with the cluster. Without certificates callers are anonymous, and every call is allowed. */
 function followUsers({ access, cleanup, config, runtime, scheduler }: StoreParts, store: RaftStore): void {
   if (config.coordination === 'off') {
     // There is no place for users: nodes and root are alone.

@@ -22,7 +22,7 @@ import { NotTextError } from './not-text-error.ts';
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
 
-/** What every call takes. */
+/** Options accepted by every call. */
 export interface CallOptions {
   /** Gives the call up. */
   readonly signal?: AbortSignal | undefined;
@@ -38,7 +38,7 @@ export interface Pair<Content> {
 
 /** Which pairs a scan gives; all of them unless something is said. */
 export interface ScanRange<Content> {
-  /** What the keys begin with. */
+  /** Selects the keys that begin with this prefix. */
   readonly prefix?: Content | undefined;
   /** The first key, included. */
   readonly start?: Content | undefined;
@@ -56,14 +56,14 @@ export interface ByteView {
   scan(range?: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>>;
 }
 
-/** What a database is made of. */
+/** The components behind a `Database`. */
 export interface DatabaseParts {
   readonly client: RawClient;
-  /** Makes what coordinates over the same data; called when it is first asked for. */
+  /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when it is first asked for. */
   readonly transact: () => TransactionClient<string>;
-  /** Closes what lies below client and coordinator. */
+  /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
 
@@ -122,8 +122,8 @@ export class Database implements AsyncDisposable {
   }
 
   /**
-   * Runs `body`, and commits what it writes: all of it or nothing. When others were first with a key, it is run again on what they have
-   * written. Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text.
+   * Runs `body`, and commits what it writes: all of it or nothing. After a write conflict, `body` runs again on the newer data.
+   * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text.
    */
   transaction<Result>(
     body: (tx: TransactionBody<string>) => Promise<Result>,
@@ -137,7 +137,7 @@ export class Database implements AsyncDisposable {
     return this.#transact().begin(options);
   }
 
-  /** What transactions have written, as it is now or was a while ago. */
+  /** A read-only view of the transactional keys, now or at an earlier time. */
   snapshot(options?: SnapshotOptions): Promise<ReadView<string>> {
     return this.#transact().snapshot(options);
   }
@@ -201,7 +201,7 @@ export class Database implements AsyncDisposable {
   #scan(range: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>> {
     const { prefix, limit } = range;
     if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
-      throw new TypeError('prefix stands alone, without start and end');
+      throw new TypeError('prefix cannot be combined with start or end');
     }
     const start = bytesOf(prefix ?? range.start ?? '');
     const end = prefix === undefined ? bytesOf(range.end ?? '') : prefixEnd(start);

@@ -12,7 +12,10 @@ export abstract class ProgramError<Code extends string, ExitCode extends number>
   abstract get exitCode(): ExitCode;
 }
 
-/** The meanings of every program's errors, by the stable codes of what it is built on; `fileFailure` is the system's own. */
+/**
+ * Maps the error codes of the underlying libraries to the meanings common to all programs. `fileFailure` stands for file system
+ * errors.
+ */
 export const commonMeanings = {
   engineLocked: 'directoryInUse',
   engineIo: 'directoryNotWritable',
@@ -29,8 +32,8 @@ export const commonMeanings = {
 } as const;
 
 /**
- * What an error means to a program, by the stable codes along its causes: the one nearest the root decides, because what
- * wraps it knows less. An error without any is `internal`. Errors of the system about files go by `fileFailure`.
+ * Classifies an error by the stable codes in its chain of causes. The code nearest the root cause decides, because wrappers know
+ * less. An error without a code is `internal`. File system errors are classified by `fileFailure`.
  */
 export function meaningOf<Code extends string>(
   cause: unknown,
@@ -44,7 +47,7 @@ export function meaningOf<Code extends string>(
   return code;
 }
 
-/** What an error says, and whatever else was thrown, in words. */
+/** The message of an error, or a description of any other thrown value. */
 export function reasonOf(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }

@@ -17,13 +17,13 @@ export interface SupervisedProcess {
   readonly connected?: boolean;
   readonly env?: Readonly<Record<string, string | undefined>>;
   once(event: 'disconnect', listener: () => void): unknown;
-  addListener(event: 'SIGHUP', listener: () => void): unknown;
+  addListener?(event: 'SIGHUP', listener: () => void): unknown;
 }
 
-/** Pause between two looks at who the parent is. */
+/** The interval at which the parent process id is checked. */
 const parentPollMs = 300;
 
-/** What happens on a request to stop. */
+/** The callbacks for a shutdown request. */
 export interface StopHandlers {
   /** The longest that `stop` may take. */
   readonly timeoutMs: number;
@@ -44,8 +44,8 @@ export interface StopHandlers {
 const faultSignals = ['SIGILL', 'SIGTRAP', 'SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGSEGV', 'SIGQUIT', 'SIGUSR2'] as const;
 
 /**
- * Whether standard output and error both go to files, or nowhere, as `nohup` and daemons have it: then nobody's terminal is this
- * process's. That `nohup` had SIGHUP ignored cannot be seen, as Node resets all signals when it starts.
+ * Whether standard output and error both go to files, or nowhere, as `nohup` and daemons have it: the process then has no
+ * terminal. That `nohup` had SIGHUP ignored cannot be seen, as Node resets all signals when it starts.
  */
 function isDetached(): boolean {
   return [1, 2].every((descriptor) => {
@@ -67,7 +67,7 @@ function isDetached(): boolean {
 export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers): () => void {
   const ignored: readonly 'SIGHUP'[] = isDetached() ? ['SIGHUP'] : [];
   // Without a listener the signal would end the process.
-  if (ignored.length > 0) process.addListener('SIGHUP', () => {});
+  if (ignored.length > 0) process.addListener?.('SIGHUP', () => {});
   const grace = closeWithGrace(
     {
       delay: handlers.timeoutMs,
@@ -89,8 +89,9 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
 }
 
 /**
- * npm runs scripts and commands by a shell, and hands SIGTERM on to that shell alone, which ends and tells nobody. What a script has put into
- * the background has lost its shell before it looks, and goes on.
+ * Detects the end of the parent process. npm runs commands through a shell and forwards SIGTERM only to that shell, which exits
+ * without passing it on. A program that a script starts in the background has lost its shell before the first check, and keeps
+ * running.
  */
 function onParentEnd(process: SupervisedProcess, listener: () => void): void {
   const { ppid } = process;

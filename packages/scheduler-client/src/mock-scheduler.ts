@@ -14,7 +14,7 @@ import { followLineage, registeredLineage } from './store-lineage.ts';
 import { mergeStore, refuseTombstone } from './store-record.ts';
 import { checkTimestampCount } from './timestamp-count.ts';
 
-/** What became of a region heartbeat; a `stale` one was overtaken by a newer epoch or term, which is nobody's fault. */
+/** The outcome of a region heartbeat. `stale` means that a newer epoch or term is known, which is not an error. */
 export type HeartbeatOutcome =
   | { readonly type: 'answered'; readonly response: schedulerpb.RegionHeartbeatResponse }
   | { readonly type: 'stale' };
@@ -166,7 +166,7 @@ export class MockScheduler {
   }
 
   /**
-   * Takes in a region's report and answers with what is to be done next.
+   * Processes a region's heartbeat and answers with the next operator step.
    *
    * @throws {SchedulerError} with code `notBootstrapped`.
    * @throws {InvariantError} when the report cannot follow from what was reported before.
@@ -181,7 +181,7 @@ export class MockScheduler {
     return { type: 'answered', response: this.#answer(report) };
   }
 
-  /** What leaders are asked for as soon as it is ordered, if `pushesOrders`, without a heartbeat of theirs to answer. */
+  /** Operator steps that are pushed to leaders without waiting for a heartbeat, if `pushesOrders` is set. */
   get orders(): Observable<schedulerpb.RegionHeartbeatResponse> {
     return this.#orders;
   }
@@ -233,7 +233,7 @@ export class MockScheduler {
     this.order(regionId, { type: 'splitRegion', keys: [], version });
   }
 
-  /** Orders steps that are done one after the other, behind what is ordered for the region already. */
+  /** Queues steps to run in order, after the region's existing operators. */
   order(regionId: number, ...steps: readonly OperatorStep[]): void {
     this.#lastOperatorId += 1;
     const timeoutMs = Number.POSITIVE_INFINITY;
@@ -343,7 +343,7 @@ export class MockScheduler {
     }
   }
 
-  /** What the store's last heartbeat told. */
+  /** The statistics from the store's last heartbeat. */
   storeStats(storeId: number): schedulerpb.StoreStats | undefined {
     return this.#stats.get(storeId);
   }

@@ -6,7 +6,7 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
 import { refuseIfAborted, SchedulerError } from './scheduler-error.ts';
 import { fromServiceError, refuseHeaderError } from './wire-error.ts';
 
-/** What opens the streams. */
+/** The part of a connection that opens timestamp streams. */
 export type TimestampConnection = Pick<SchedulerConnection, 'openStream' | 'rotate' | 'isClosed' | 'endpoint'>;
 
 type Stream = ClientDuplexStream<schedulerpb.TsoRequest, schedulerpb.TsoResponse>;
@@ -82,7 +82,7 @@ export class TimestampStream {
     });
   }
 
-  /** Ends the stream, and what waits for it with `closed`. */
+  /** Ends the stream, and fails the pending requests with `closed`. */
   close(): void {
     const stream = this.#stream;
     if (stream !== undefined) this.#lose(stream, new SchedulerError('closed', 'the client was closed'));

@@ -9,7 +9,7 @@ import type { StateReader } from './state-storage.ts';
 import { RegionTable } from './view/region-table.ts';
 import type { RegionView } from './view/region-view.ts';
 
-/** What became of a report. A refused one changed nothing. */
+/** The outcome of a report. A refused report changed nothing. */
 export type ReportOutcome =
   | { readonly type: 'accepted'; readonly report: RegionReport; readonly displaced: readonly number[] }
   | {
@@ -20,16 +20,15 @@ export type ReportOutcome =
     };
 
 /**
- * The regions of the cluster, learned from their leaders' reports. What a report changes about ids, ranges and peers is
- * written behind, all that has gathered meanwhile in one batch: a restart may find an older state, which the next reports
- * make good, but never two regions that overlap.
+ * The regions of the cluster, learned from their leaders' reports. Changes of ids, ranges and peers are written in the background,
+ * in batches: a restart may find an older state, which the next reports make good, but never two regions that overlap.
  */
 export class RegionRegistry {
   readonly #writer: DurableWriter;
   readonly #timers: Timers;
   readonly #strange: StrangeReports;
   readonly #doubtsReports: boolean;
-  /** What decides about regions reads them here. */
+  /** The table from which checkers and schedulers read the regions. */
   readonly table = new RegionTable();
   /** Regions to write, or to delete when undefined. */
   readonly #unwritten = new Map<number, metapb.Region | undefined>();
@@ -38,7 +37,7 @@ export class RegionRegistry {
   /** The highest version of a region so far. */
   #latestVersion = 0;
 
-  /** `doubtsReports`: whether what no member can have sent is refused. */
+  /** With `doubtsReports`, reports that no member of the region could have sent are refused. */
   constructor(writer: DurableWriter, { clock, timers }: Pick<Runtime, 'clock' | 'timers'>, doubtsReports = true) {
     this.#doubtsReports = doubtsReports;
     this.#writer = writer;
@@ -78,7 +77,7 @@ export class RegionRegistry {
     return this.table.scan(startKey, endKey, limit);
   }
 
-  /** Takes in a leader's report unless it is from before what is known. */
+  /** Records a leader's report unless it is stale. */
   report(heartbeat: schedulerpb.RegionHeartbeatRequest): ReportOutcome {
     const report = checkReport(heartbeat);
     if (typeof report === 'string') return { type: 'refused', reason: 'malformed', message: report };
@@ -131,7 +130,7 @@ export class RegionRegistry {
     }
   }
 
-  /** Why the region cannot be what became of those that are known; `undefined` when it can. */
+  /** The reason why the region cannot have evolved from the known regions, or `undefined` if it can. */
   #doubt(region: metapb.Region): string | undefined {
     // Of a cluster of which nothing is known, anything can be true.
     if (this.table.size === 0 || !this.#doubtsReports) return undefined;
@@ -173,7 +172,7 @@ export class RegionRegistry {
     });
   }
 
-  /** One batch of all that waits. Never rejects: the writer has told of the failure and refuses everything from then on. */
+  /** Writes all pending changes in one batch. Never rejects: the writer has told of the failure and refuses everything from then on. */
   async #write(): Promise<void> {
     const changes = [...this.#unwritten];
     this.#unwritten.clear();
@@ -227,8 +226,8 @@ function checkReport(heartbeat: schedulerpb.RegionHeartbeatRequest): RegionRepor
 const none: readonly never[] = [];
 
 /**
- * A report as it is kept. There may be a million of them, and most say that nobody lags, nobody is down and nothing was read or
- * written; so these share what says so.
+ * The stored form of a report. Most of a million reports have no pending peers, no down peers and no traffic, so they share those
+ * empty values.
  */
 function compact(report: RegionReport, region: metapb.Region): RegionView {
   const { leader, pendingPeers, downPeers, approximateSize, approximateKeys, flow, term, neverMerges } = report;

@@ -2,33 +2,33 @@ import { describeIdentity, type Identity } from './identity.ts';
 import { readToken } from './login-token.ts';
 import { type Demand, type Grant, type KeyArea, Rights } from './rights.ts';
 
-/** Why somebody may not do something, in words for that one. */
+/** The reason for denying a request, worded for the caller. */
 export interface Refusal {
   readonly reason: string;
   /** The rights are not known here yet: another attempt may do better. */
   readonly isTemporary: boolean;
 }
 
-/** By what logins are known. */
+/** The data with which login tokens are verified. */
 export interface Logins {
-  /** What tokens are signed with; empty while nobody can log in. */
+  /** The key that signs tokens. Empty while logins are disabled. */
   readonly key: Uint8Array;
   /** For each user the revision of the accounts since which a login is still good. */
   readonly since: ReadonlyMap<string, number>;
 }
 
-/** Who may do what in the cluster, as this process knows it. Nodes and root may do everything, whatever else is known. */
+/** This process's copy of the cluster's permissions. Nodes and root are always allowed everything. */
 export class AccessList {
   #rights: ReadonlyMap<string, Rights> | undefined;
   #logins: Logins = { key: new Uint8Array(0), since: new Map() };
 
-  /** Takes over what was granted to each user, and whose logins are good. */
+  /** Replaces the users' grants and the data for verifying logins. */
   replace(grants: ReadonlyMap<string, readonly Grant[]>, logins: Logins = this.#logins): void {
     this.#rights = new Map([...grants].map(([name, granted]) => [name, new Rights(granted)]));
     this.#logins = logins;
   }
 
-  /** Who has logged in with a token; `undefined` for one that is not good, or not any more. */
+  /** The user of a login token, or `undefined` if the token is invalid or has expired. */
   userOf(token: string, nowMs: number): Identity | undefined {
     const { key, since } = this.#logins;
     const login = readToken(token, key, nowMs);
@@ -38,7 +38,7 @@ export class AccessList {
       : { type: 'user', name: login.user };
   }
 
-  /** Why an identity may not do what it wants; `undefined` when it may. */
+  /** The reason why an identity does not meet a demand, or `undefined` if it does. */
   refusalOf(identity: Identity, demand: Demand): Refusal | undefined {
     if (!isBound(identity)) return undefined;
     if (this.#rights === undefined) {
@@ -50,7 +50,7 @@ export class AccessList {
   }
 }
 
-/** Whether somebody may do only what was granted. */
+/** Whether an identity is restricted to its grants. */
 export function isBound(identity: Identity): identity is Extract<Identity, { type: 'user' }> {
   return identity.type === 'user' && identity.name !== 'root';
 }
@@ -66,7 +66,7 @@ function wordsOf(demand: Demand): string {
     case 'admin':
       return 'administer the cluster';
     case 'monitor':
-      return 'see how the cluster is';
+      return 'monitor the cluster';
     case 'membership':
       return 'do anything here';
     case 'area':

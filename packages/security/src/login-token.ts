@@ -3,7 +3,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 /** The header of a call in which a token comes. */
 export const tokenHeader = 'token';
 
-/** What a token says. */
+/** The claims of a login token. */
 export interface Login {
   readonly user: string;
   /** The revision of the accounts at which the user logged in. */
@@ -12,13 +12,13 @@ export interface Login {
   readonly expiryMs: number;
 }
 
-/** A token that says who has logged in and until when, signed with a key that all nodes know: any of them takes what another has issued. */
+/** Issues a token with a user and an expiry. All nodes share the signing key, so each accepts the tokens of the others. */
 export function issueToken({ expiryMs, revision, user }: Login, key: Uint8Array): string {
   const text = `${Buffer.from(user).toString('base64url')}.${revision}.${expiryMs}`;
   return `${text}.${signatureOf(text, key)}`;
 }
 
-/** What a token says; `undefined` for one that nobody has issued, or that has expired. */
+/** Verifies a token and returns its claims, or `undefined` if it is forged or has expired. */
 export function readToken(token: string, key: Uint8Array, nowMs: number): Login | undefined {
   const [name = '', revision = '', expiry = '', signature = ''] = token.split('.');
   const expiryMs = Number(expiry);

@@ -5,7 +5,7 @@ import type { CertificatePlace, CertificateSet } from '@flotilla/runtime';
 import { CertificateError } from './certificate-error.ts';
 import { identityOf } from './identity.ts';
 
-/** A set with what it says of itself. */
+/** A certificate set with the facts read from its certificate. */
 export interface CheckedSet extends CertificateSet {
   readonly validUntilMs: number;
 }
@@ -70,7 +70,7 @@ function parse(pem: Buffer, path: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (cause) {
-    throw new CertificateError(`${path} is no certificate in PEM form`, { cause });
+    throw new CertificateError(`${path} is not a certificate in PEM form`, { cause });
   }
 }
 
@@ -78,7 +78,7 @@ function parseKey(pem: Buffer, path: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (cause) {
-    throw new CertificateError(`${path} is no private key in PEM form`, { cause });
+    throw new CertificateError(`${path} is not a private key in PEM form`, { cause });
   }
 }
 

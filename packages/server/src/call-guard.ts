@@ -9,9 +9,9 @@ import type { GrpcService } from './grpc-service.ts';
 import { decodeRequest } from './grpc-service.ts';
 import { RequestError, statusOf } from './request-error.ts';
 
-/** What a port's calls are guarded by. */
+/** Options of `CallGuard`. */
 export interface CallGuardOptions {
-  /** Who may do what; without it everybody may do everything, as nobody is known. */
+  /** The users' permissions. Without them callers are anonymous, and every call is allowed. */
   readonly access: AccessList | undefined;
   readonly logger: Logger;
   /** Unix time in milliseconds. */
@@ -21,7 +21,7 @@ export interface CallGuardOptions {
 type Call = ServerUnaryCall<unknown, unknown> | ServerDuplexStream<unknown, unknown>;
 type Handler = (call: Call, callback?: sendUnaryData<unknown>) => void;
 
-/** Knows whose the connections of a port are, keeps calls from those who may not make them, and writes down what administrators order. */
+/** Tracks the identity of each connection of a port, refuses unauthorized calls, and audits administrative orders. */
 export class CallGuard {
   readonly #access: AccessList | undefined;
   readonly #audit: Audit;
@@ -42,14 +42,14 @@ export class CallGuard {
     socket.once('close', () => this.#callers.delete(name));
   }
 
-  /** Who speaks on a connection; `undefined` where everybody may do everything. */
+  /** The caller on a connection, or `undefined` if permissions are not enforced. */
   callerWith(identity: Identity | undefined): Caller | undefined {
     return this.#access === undefined || identity === undefined
       ? undefined
       : new Caller(identity, this.#access, this.#audit);
   }
 
-  /** The service for those who may use it. */
+  /** Wraps each method of the service in a permission check. */
   guard({ definition, implementation, ...rest }: GrpcService): GrpcService {
     const guarded = Object.entries(definition).map(([name, { path, responseStream }]) => {
       const handler = implementation[name] as Handler;
@@ -85,7 +85,11 @@ export class CallGuard {
 
   #admit(call: Call, path: string, method: MethodDefinition<unknown, unknown> | undefined): void {
     const caller = this.callerWith(this.#identityOf(call));
-    if (caller === undefined) throw new RequestError('permissionDenied', 'nobody knows who you are');
+    if (caller === undefined)
+      throw new RequestError(
+        'permissionDenied',
+        'the connection has no identity: connect with a certificate of the cluster',
+      );
     noteCaller(call, caller);
     // Requests of nodes and of root need no look, and those of a stream are looked at one by one.
     if (!caller.isBound || method === undefined || !('request' in call)) {
@@ -97,14 +101,14 @@ export class CallGuard {
     if (admitted !== request) call.request = method.requestSerialize(admitted);
   }
 
-  /** Who makes a call. A login says more than a certificate: whoever has one means to be that user. */
+  /** The identity behind a call. A login token takes precedence over the certificate. */
   #identityOf(call: Call): Identity | undefined {
     const certified = this.#callers.get(call.getPeer());
     const [token] = call.metadata.get(tokenHeader);
     if (token === undefined || this.#access === undefined) return certified;
     const user = this.#access.userOf(String(token), this.#nowMs());
     if (user !== undefined) return user;
-    this.#audit.note('refusal', describeIdentity(certified), { reason: 'the login is not good' });
+    this.#audit.note('refusal', describeIdentity(certified), { reason: 'the login token is invalid or has expired' });
     throw new RequestError('permissionDenied', 'your login has ended: log in again');
   }
 
@@ -119,8 +123,10 @@ export class CallGuard {
   }
 }
 
-/** Keys as their hashes; of the other fields those that say something. */
-function withoutKeys(_name: string, value: unknown): unknown {
-  if (value instanceof Uint8Array) return value.length === 0 ? undefined : hashOfKey(value);
+/** A JSON replacer that hashes keys and omits empty fields. */
+function withoutKeys(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+  // `value` has already been through `toJSON`, which turns a Buffer into a list of its bytes.
+  const field = this[name];
+  if (field instanceof Uint8Array) return field.length === 0 ? undefined : hashOfKey(field);
   return value === 0 || value === '' || (Array.isArray(value) && value.length === 0) ? undefined : value;
 }

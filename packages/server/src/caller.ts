@@ -12,7 +12,7 @@ import { type GuardedCall, guardedCalls } from './call-access.ts';
 import { admitMachineCall, admitSubscription, isMachineRefusal } from './machine-admission.ts';
 import { RequestError } from './request-error.ts';
 
-/** Whoever makes calls, and what is done to them before they are carried out. */
+/** An identified caller. Checks each of its requests before the request is carried out. */
 export class Caller {
   readonly #identity: Identity;
   readonly #access: AccessList;
@@ -44,7 +44,7 @@ export class Caller {
     return request;
   }
 
-  /** Writes down what a state machine has refused: that is an answer too. */
+  /** Audits a state machine's refusal, which arrives inside a successful response. */
   noteAnswer(path: string, response: unknown): void {
     if (path !== flotillapb.Machines.call.path) return;
     if (isMachineRefusal((response as flotillapb.MachineCallResponse).payload)) {
@@ -90,7 +90,7 @@ export function noteCaller(call: object, caller: Caller): void {
   callers.set(call, caller);
 }
 
-/** Who makes a call; `undefined` where everybody may do everything. */
+/** The caller of a call, or `undefined` if permissions are not enforced. */
 export function callerOf(call: object): Caller | undefined {
   return callers.get(call);
 }

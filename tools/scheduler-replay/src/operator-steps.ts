@@ -31,7 +31,7 @@ const statusNames = new Map([
   [RUNNING, 'running'],
 ]);
 
-/** The steps about operators under way: what is submitted, reported and asked for. */
+/** Plays the steps that submit operators, report their progress and check their requests. */
 export class OperatorSteps {
   readonly #cluster: StatedCluster;
   readonly #ids = new Map<string, number>();
@@ -41,7 +41,7 @@ export class OperatorSteps {
     this.#cluster = cluster;
   }
 
-  /** Hears of what a scheduler asks for between reports; called for each one that is started. */
+  /** Subscribes to the requests that a scheduler pushes between reports. Called after each start of a scheduler. */
   listen(): void {
     this.#cluster.core.orders.subscribe((order) => {
       const view = this.#cluster.core.placement.regions.getById(order.regionId);

@@ -99,7 +99,7 @@ export class StageGate implements StoreChannels {
         if (stage === 'prewritten' && isPrewritten) this.#isReached = true;
         if (this.#isReached && (stage === 'prewritten' || mode !== 'pause')) await this.#resumed;
       }
-      return scheduler.allocateTimestamps(...args);
+      return scheduler.allocateTimestamps!(...args);
     };
     return new Proxy(scheduler, {
       get(target, name) {

@@ -7,7 +7,7 @@ import { expectedScore, isolationScore, isWorthIt } from '../view/score.ts';
 import { barTo, may } from '../view/store-standing.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** A way to choose a region of a store: what moves with the least disturbance comes first. */
+/** A way to choose a region of a store: the regions whose move disturbs least come first. */
 type Choice = (storeId: number, view: ClusterView) => Iterable<RegionView>;
 
 const choices: readonly Choice[] = [
@@ -37,7 +37,7 @@ export const balanceRegion: Scheduler = {
   },
 };
 
-/** The stores that may do something, by rising region score with what is under way. */
+/** The stores eligible for a duty, by rising region score including the influence of running operators. */
 function byScore(view: ClusterView, duty: 'givePeer' | 'takePeer'): StoreFigures[] {
   const stores = [...view.stores.values()].filter((store) => may(duty, store, view));
   const ranked = stores.map((store) => ({ store, score: expectedScore('region', store, view) }));
@@ -50,7 +50,7 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
   if (targets.length === 0) {
     notes(
       () =>
-        `store ${source.id} (${Math.round(source.regionSizeMiB)} MiB in ${source.regionCount} regions) is not so much fuller than another that a move is worth it`,
+        `store ${source.id} (${Math.round(source.regionSizeMiB)} MiB in ${source.regionCount} regions) gives no replica: its score exceeds no other by more than the tolerance (setting tolerantSizeRatio)`,
     );
     return undefined;
   }
@@ -60,7 +60,7 @@ function giveFrom(source: StoreFigures, takers: readonly StoreFigures[], view: C
       if (plan !== undefined) return plan;
     }
   }
-  notes(() => `store ${source.id} has no region that could go to an emptier store without standing worse there`);
+  notes(() => `store ${source.id} has no region that could go to an emptier store and stay as well isolated`);
   return undefined;
 }
 

@@ -31,7 +31,7 @@ function sizeObjection(region: RegionView, { settings }: ClusterView): string | 
   return region.approximateKeys > settings.maxMergeRegionKeys ? 'has keys enough' : undefined;
 }
 
-/** What keeps a region from being either side of a merge. */
+/** The reason why a region can be neither the source nor the target of a merge, if there is one. */
 function mergeObjection(region: RegionView, view: ClusterView): string | undefined {
   const { id, peers } = region.region;
   if (region.neverMerges === true) return 'has keys that stay in a region of their own';
@@ -76,7 +76,7 @@ function planMerge(region: RegionView, target: RegionView, view: ClusterView, no
   const wanted = there.filter((storeId) => !here.includes(storeId));
   const leaving = here.filter((storeId) => !there.includes(storeId));
   const moves = leaving.map((from, position): Move => ({ from, to: wanted[position] as number }));
-  const reason = `it is small, and so is no burden to region ${target.region.id}`;
+  const reason = `it is small enough to merge into region ${target.region.id}`;
   const motive = { source: 'merge-checker', reason, kind: 'merge' } as const;
   const preparation = planMoves(region, moves, motive, view);
   if (preparation === undefined) {

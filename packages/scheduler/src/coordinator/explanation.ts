@@ -10,10 +10,10 @@ import type { RegionView } from '../view/region-view.ts';
 import { expectedScore, isWorthIt } from '../view/score.ts';
 import { barTo } from '../view/store-standing.ts';
 
-/** One thing that was considered, and what it came to. */
+/** The verdict of one checker or scheduler. */
 export interface Consideration {
   readonly by: string;
-  /** What would be done now; undefined: nothing. */
+  /** The action that would be taken now, if any. */
   readonly decision: string | undefined;
   readonly notes: readonly string[];
 }
@@ -23,7 +23,7 @@ export function describePlan({ regionId, steps, source, reason }: OperatorPlan):
   return `region ${regionId}: ${steps.map(describeStep).join(', then ')} (${source}: ${reason})`;
 }
 
-/** What happened to a region last, and why. */
+/** Describes a region's operator: its outcome and its reason. */
 export function describeRecord(record: OperatorRecord, nowMs: number): string {
   const { operator, status, endedAtMs, reason } = record;
   const { source, purpose } = operator as ScheduledOperator;
@@ -35,7 +35,7 @@ export function describeRecord(record: OperatorRecord, nowMs: number): string {
   return `operator ${operator.id}, ${outcome} ${seconds} s ago: ${what} (${source}: ${purpose})`;
 }
 
-/** What the checkers and balance make of one region now. */
+/** Explains how the checkers and the balance schedulers judge a region now. */
 export function considerRegion(region: RegionView, view: ClusterView): Consideration[] {
   const notes = new Map<RegionCheckerName, readonly string[]>();
   const plan = checkRegion(region, view, (name) => {
@@ -65,7 +65,7 @@ function considerLeader(region: RegionView, view: ClusterView): Consideration {
     const scores = `score ${score('leader', store, view)}, against ${score('leader', source, view)} of store ${source.id}`;
     const isWorth = isWorthIt('leader', region, source, store, view);
     return [
-      `store ${storeId} ${isWorth ? 'could take the lead' : 'is not so much emptier that a change is worth it'}: ${scores}`,
+      `store ${storeId} ${isWorth ? 'could take the lead' : 'is not emptier by more than the tolerance (setting tolerantSizeRatio)'}: ${scores}`,
     ];
   });
   return { by, decision: undefined, notes };
@@ -85,7 +85,9 @@ function considerMoves(region: RegionView, view: ClusterView): Consideration {
     const worthy = fitting.filter((source) => isWorthIt('region', region, source, store, view));
     if (fitting.length === 0) notes.push(`store ${store.id} would be a worse location for each of its replicas`);
     else if (worthy.length === 0)
-      notes.push(`store ${store.id} is not so much emptier that a move is worth it: ${scoresOf(store, fitting, view)}`);
+      notes.push(
+        `store ${store.id} is not emptier by more than the tolerance (setting tolerantSizeRatio): ${scoresOf(store, fitting, view)}`,
+      );
     else
       notes.push(
         `store ${store.id} could take the replica of store ${worthy[0]?.id}: ${scoresOf(store, worthy, view)}`,

@@ -6,12 +6,12 @@ function isEnough(reported: number, known: number): boolean {
   return 5 * reported >= 4 * known;
 }
 
-/** After so long the scheduler goes on with what it knows. */
+/** After this time scheduling begins even if too few regions have reported. */
 export const longestWaitMs = 300_000;
 
 /**
- * Whether enough regions have reported since the start to decide about any: who sees half of a cluster takes the other half for
- * lost.
+ * Whether enough regions have reported since the start for scheduling to begin. A scheduler that saw half of a cluster would take
+ * the other half for lost.
  */
 export function knowsEnough({ regions, stores }: Pick<ClusterView, 'regions' | 'stores'>): boolean {
   if (!isEnough(regions.reportedCount, regions.size)) return false;

@@ -18,7 +18,7 @@ import { decodeJson, encodeJson, encodeNumber, layoutKeys, replicatedLayoutVersi
 import { encodeMember } from './member-record.ts';
 import { replayChanges, stateRange } from './state-changes.ts';
 
-/** What a member keeps for itself, as JSON. */
+/** A member's local, unreplicated record, stored as JSON. */
 export interface OwnRecord {
   readonly memberId: number;
   /**
@@ -42,8 +42,8 @@ const keptEntries = 1000;
 const mostBytes = 32 * 1024 * 1024;
 
 /**
- * A member's log, in the same database as the state that comes of it, with a copy in memory: it is cut often, so that it stays short.
- * Storage work is done by the caller in its order: what is to be appended, and beside it what is to be applied.
+ * A member's raft log, stored in the same database as the applied state and mirrored in memory. It is compacted often to keep it
+ * short. The caller performs the storage work in order, with appends and applies running side by side.
  */
 export class MemberLog implements RaftStorage {
   readonly #engine: Engine;
@@ -63,7 +63,7 @@ export class MemberLog implements RaftStorage {
   }
 
   /**
-   * The log in a member's database; undefined when the database is nobody's yet.
+   * The log in a member's database; undefined when the database belongs to no member yet.
    *
    * @throws {SchedulerDataError} with code `schedulerDataCorrupted`, or `CorruptedRecordError`.
    */
@@ -99,7 +99,7 @@ export class MemberLog implements RaftStorage {
     return this.#record.memberId;
   }
 
-  /** Where the log begins, and where what the state on disk has for certain ends. */
+  /** The position at which the log begins. The state on disk includes at least all entries up to it. */
   get base(): SnapshotMetadata {
     return this.#record.base;
   }

@@ -2,7 +2,7 @@ import { schedulerpb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import {
-  describeOperator,
+  describeStep,
   OperatorHistory,
   type OperatorRecord,
   type OperatorStep,
@@ -26,7 +26,7 @@ import {
 } from './running-operator.ts';
 import { StoreLimits } from './store-limits.ts';
 
-/** What the controller needs to know and to have. */
+/** The dependencies of the operator controller. */
 export interface OperatorControllerOptions extends StepContext {
   readonly runtime: Runtime;
   readonly settings: () => PlacementSettings;
@@ -37,7 +37,7 @@ export interface OperatorControllerOptions extends StepContext {
   readonly onEnd?: (operator: ScheduledOperator) => void;
 }
 
-/** What became of a plan: the operator, or why it was refused. */
+/** The outcome of submitting a plan: the operator, or the reason for its refusal. */
 export type SubmitOutcome =
   | { readonly type: 'running'; readonly operator: ScheduledOperator }
   | { readonly type: 'refused'; readonly reason: string };
@@ -67,7 +67,7 @@ const mostOfRegion = 64;
 export class OperatorController implements OperatorsUnderWay {
   readonly #options: OperatorControllerOptions;
   readonly #running = new Map<number, RunningOperator>();
-  /** Operators that were appended to what a region has, in order. */
+  /** The operators queued behind each region's running one, in order. */
   readonly #waiting = new Map<number, ScheduledOperator[]>();
   readonly #counts = new Map<OperatorKind, number>();
   readonly #influence = new InfluenceLedger();
@@ -124,10 +124,7 @@ export class OperatorController implements OperatorsUnderWay {
     return { type: 'running', operator: first };
   }
 
-  /**
-   * Appends steps to what a region has under way, whatever they are; they are asked for one after the other. `full` when too much
-   * waits already.
-   */
+  /** Queues steps behind a region's running operator, without checking them. Returns `full` if the queue is full. */
   append(region: RegionView, id: number, steps: readonly OperatorStep[]): 'accepted' | 'full' {
     const regionId = region.region.id;
     const operator: ScheduledOperator = {
@@ -164,7 +161,7 @@ export class OperatorController implements OperatorsUnderWay {
   /** Ends the operators of regions that are no more, as the regions were merged or split away. */
   forgetRegion(regionId: number): void {
     this.#unjudged.delete(regionId);
-    this.cancelAll(regionId, 'the region is no more');
+    this.cancelAll(regionId, 'the region no longer exists');
   }
 
   /** The requests that are due again, between the reports. */
@@ -187,7 +184,7 @@ export class OperatorController implements OperatorsUnderWay {
     return due;
   }
 
-  /** What to ask a region's leader for now, as it last reported; undefined when there is nothing, or no leader is known. */
+  /** The request to send to a region's last reported leader. `undefined` if there is no request or no known leader. */
   currentRequest(regionId: number): PushedRequest | undefined {
     const running = this.#running.get(regionId);
     const view = this.#options.regionById(regionId);
@@ -241,7 +238,7 @@ export class OperatorController implements OperatorsUnderWay {
     return region.peers.some((peer) => peer.id === id) ? undefined : storeId;
   }
 
-  /** What a region has under way. */
+  /** The running operator of a region. */
   runningOn(regionId: number): ScheduledOperator | undefined {
     return this.#running.get(regionId)?.operator;
   }
@@ -306,12 +303,15 @@ export class OperatorController implements OperatorsUnderWay {
     const region = this.#options.regionById(operator.regionId);
     if (region !== undefined) this.#recount(running, region);
     const { regionId, source, id: operatorId, purpose: reason } = operator;
-    const what = describeOperator(operator);
+    // Split keys are users' keys, which stay out of the log.
+    const what = operator.steps
+      .map((step) => (step.type === 'splitRegion' ? 'split' : describeStep(step)))
+      .join(', then ');
     this.#options.runtime.logger.info('an operator begins', { regionId, operatorId, source, what, reason });
     return running;
   }
 
-  /** What was given up unheard has gone well after all if the region's next report shows it done. */
+  /** Marks an operator that expired without a report as successful if the region's next report shows it done. */
   #judgeLate(report: RegionReport): void {
     const running = this.#unjudged.get(report.region.id);
     if (running === undefined) return;
@@ -339,7 +339,7 @@ export class OperatorController implements OperatorsUnderWay {
     return step === undefined ? {} : requestFor(step, report, this.#options);
   }
 
-  /** Ends an operator, and with it the other half of a merge; what waits in the region comes next. */
+  /** Ends an operator, and with it the other half of a merge; the region's next queued operator starts. */
   #end(running: RunningOperator, status: schedulerpb.OperatorStatus, reason: string, startsNext = true): void {
     const { regionId } = running.operator;
     if (this.#running.get(regionId) !== running) return;

@@ -12,7 +12,7 @@ export type Priority = 'low' | 'normal' | 'high';
 /** A change of one region that a checker, a scheduler or a person wants; nothing has been asked for yet. */
 export interface OperatorPlan {
   readonly regionId: number;
-  /** Who wants it, such as `balance-leader`. */
+  /** The checker or scheduler that made the plan, such as `balance-leader`. */
   readonly source: string;
   /** Why, in a few words that go on from the source. */
   readonly reason: string;
@@ -26,7 +26,7 @@ export interface OperatorPlan {
   readonly companion?: OperatorPlan;
 }
 
-/** Who wants a plan, and why. */
+/** The source of a plan, and its reason. */
 export type Motive = Pick<OperatorPlan, 'source' | 'reason'> & {
   readonly kind?: OperatorKind;
   readonly priority?: Priority;
@@ -45,12 +45,12 @@ export function planTransfer(view: RegionView, heir: metapb.Peer, motive: Motive
   return planOf(view, [{ type: 'transferLeader', peer: heir }], ['leader'], motive);
 }
 
-/** One more voter, by way of a learner. */
+/** Plans the addition of a voter, which starts as a learner. */
 export function planAddition(view: RegionView, storeId: number, motive: Motive): OperatorPlan {
   return planOf(view, additionOf(newPeer(storeId)), ['region'], motive);
 }
 
-/** One peer less. Undefined when it leads and nobody could take over. */
+/** Plans the removal of a peer. Undefined if the peer leads and no other peer could take over. */
 export function planRemoval(
   view: RegionView,
   peer: metapb.Peer,
@@ -66,8 +66,8 @@ export function planRemoval(
 
 /**
  * Replicas go from store to store, one after the other: each new one has the data before the old one goes. The leader's goes last,
- * and leadership passes just before. `leaderStoreId`, if given, leads afterwards; else whoever is least loaded, where it has to
- * change. Undefined when nobody could lead.
+ * and leadership passes just before. `leaderStoreId`, if given, leads afterwards; otherwise the least loaded store does, if the
+ * leader has to change. Undefined when no store could lead.
  */
 export function planMoves(
   view: RegionView,

@@ -1,14 +1,14 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 
-/** What a store is slow by: the mean time of its synced writes, and that of commands in its mailbox. */
+/** The latencies by which a store is judged: the mean time of its synced writes, and that of commands in its mailbox. */
 const stages = ['sync', 'propose'] as const;
 
 /** A store is slow when it takes so many times as long as the others, twice in a row, and fast again below the second figure. */
 const slowRatio = 4;
 const fastRatio = 2;
 const slowReports = 2;
-/** It stays out for so many good reports, since a disk that struggles has good moments. */
+/** A slow store recovers only after this many good reports, since a disk that struggles has good moments. */
 const fastReports = 5;
 /** Below this many microseconds a difference is noise that nobody notices. */
 const noticeableUs = 2000;

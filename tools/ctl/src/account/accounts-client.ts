@@ -14,7 +14,7 @@ const grpcCode = {
   unauthenticated: 16,
 };
 
-/** What a refusal means to a script. */
+/** The exit code for each gRPC status. */
 const exitCodes: ReadonlyMap<number, ExitCode> = new Map([
   [grpcCode.invalidArgument, exitCode.badData],
   [grpcCode.permissionDenied, exitCode.notPermitted],
@@ -23,7 +23,7 @@ const exitCodes: ReadonlyMap<number, ExitCode> = new Map([
   [grpcCode.unauthenticated, exitCode.notPermitted],
 ]);
 
-/** What to try, by what etcd calls the failure. */
+/** Hints, by etcd's error message. */
 const hints: ReadonlyMap<string, string> = new Map([
   [
     'root user does not exist',
@@ -40,7 +40,7 @@ export class AccountsClient {
   readonly #addresses: readonly string[];
   readonly #context: CommandContext;
   readonly #runtime: Runtime;
-  /** Where there are no certificates, a login alone tells who calls. */
+  /** Without certificates, this login token alone identifies the caller. */
   readonly #login: string | undefined;
 
   private constructor(

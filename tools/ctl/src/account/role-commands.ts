@@ -76,7 +76,7 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
 
 type KeyRight = 'read' | 'write';
 
-/** Changes what may be done with the very keys that are named, or whether the role has a right without keys. */
+/** Changes a role's permission on exactly the named keys, or a right that has no keys. */
 async function changeRight(
   accounts: AccountsClient,
   { area, right, role, ...options }: RightArguments,
@@ -141,7 +141,7 @@ function permTypeOf(wanted: ReadonlySet<KeyRight>): authpb.PermissionType {
   return wanted.has('write') ? PermissionType.WRITE : PermissionType.READ;
 }
 
-/** What a role may do, a line each. */
+/** A role's rights, one for each line of output. */
 function rightsOf(known: Known): { readonly right: string; readonly area?: string; readonly keys?: string }[] {
   const without = known.grants.flatMap(({ area }) => {
     if (area === GrantArea.ADMIN) return { right: 'admin' };
@@ -156,7 +156,7 @@ function rightsOf(known: Known): { readonly right: string; readonly area?: strin
 }
 
 function describeRight({ area, right, role: _, ...options }: RightArguments): string {
-  if (right === 'monitor') return 'see how the cluster is';
+  if (right === 'monitor') return 'monitor the cluster';
   if (right === 'admin') return 'do everything';
   return `${right} ${keysText(grantedKeysOf(options))} of ${area ?? 'raw'}`;
 }

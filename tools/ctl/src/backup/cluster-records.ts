@@ -8,9 +8,9 @@ import {
 } from '@flotilla/client';
 import { coordinationpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 
-/** What a state machine made of records that a restore sent it; `absent` in a cluster without coordination. */
+/** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
 export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
 
 /** Where the keys of the coordination machine begin. */
@@ -38,12 +38,12 @@ export class ClusterRecords {
 
   /** Milliseconds of a timestamp that is later than those of all transactions, and of the point up to which versions are collected. */
   async time(signal: AbortSignal): Promise<{ readonly timestampMs: number; readonly safePointMs: number }> {
-    const { physical: timestampMs } = await this.#scheduler.allocateTimestamps(1, signal);
-    return { timestampMs, safePointMs: await this.#scheduler.getGcSafePoint(signal) };
+    const { physical: timestampMs } = await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal);
+    return { timestampMs, safePointMs: await timestampCallsOf(this.#scheduler).getGcSafePoint(signal) };
   }
 
   async raiseSafePoint(safePointMs: number, signal: AbortSignal): Promise<void> {
-    if (safePointMs > 0) await this.#scheduler.updateGcSafePoint(safePointMs, signal);
+    if (safePointMs > 0) await timestampCallsOf(this.#scheduler).updateGcSafePoint(safePointMs, signal);
   }
 
   /** The id of the backup whose restore is under way. */
@@ -74,7 +74,7 @@ export class ClusterRecords {
     await this.#client.putMany(pairs, { areRecords: true, columnFamily, signal });
   }
 
-  /** Hands records to the coordination machine, again for as long as nobody knows whether it has them. */
+  /** Sends records to the coordination machine, and retries while the outcome is unknown. */
   async restoreMachine(request: Partial<coordinationpb.RestoreRequest>, signal: AbortSignal): Promise<MachineOutcome> {
     const restore = coordinationpb.RestoreRequest.create(request);
     const payload = coordinationpb.Command.encode(coordinationpb.Command.create({ restore }));
@@ -100,7 +100,7 @@ export class ClusterRecords {
   }
 }
 
-/** Whether a record may be in a cluster that nothing was written to. What the machine has, the machine judges. */
+/** Whether a record may be in a cluster that nothing was written to. The state machine checks its own records. */
 function isOfNewCluster(key: Uint8Array): boolean {
   return isMachineRecord(key) || [markKey, safePointKey].some((own) => Buffer.compare(own, key) === 0);
 }

@@ -22,7 +22,7 @@ export class CertificateDirectory {
       new X509Certificate(text);
       return text;
     } catch (cause) {
-      throw new CommandError(`${file} is no certificate in PEM form`, exitCode.badData, { cause });
+      throw new CommandError(`${file} is not a certificate in PEM form`, exitCode.badData, { cause });
     }
   }
 
@@ -36,13 +36,16 @@ export class CertificateDirectory {
     });
   }
 
-  /** Writes a certificate and its key, which only the owner may read. The certificate comes last, as programs take up what is whole. */
+  /**
+   * Writes a certificate and its key, which only the owner may read. The certificate comes last, as programs load a set once it is
+   * complete.
+   */
   async write(name: string, { certificate, key }: CertificateWithKey): Promise<void> {
     await this.#put(`${name}.key`, key, 0o600);
     await this.#put(`${name}.crt`, certificate, 0o644);
   }
 
-  /** Writes the authority's certificate alone: what each machine needs of it. */
+  /** Writes the CA certificate without its key. Other machines need nothing else of the CA. */
   async writeTrust(certificate: string): Promise<void> {
     await this.#put('ca.crt', certificate, 0o644);
   }

@@ -10,7 +10,7 @@ import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { TextTable } from '../text-table.ts';
 
-/** Which registry, and what of it. */
+/** Selects the registry and the scope within it. */
 export interface RegistryArguments {
   readonly registry: readonly string[];
   readonly env: string;
@@ -121,7 +121,7 @@ export const cancel: Command<CancelArguments> = (context, args) =>
     return exitCode.ok;
   });
 
-/** What to change of an instance. */
+/** The changes to an instance. */
 export interface SetArguments extends CancelArguments {
   readonly status?: 'ready' | 'waiting' | 'own' | undefined;
   readonly lasting?: boolean | undefined;
@@ -161,7 +161,7 @@ async function withOperator(
   }
 }
 
-/** Passes a failure on; when nobody answers, with what to look at: the registry's nodes, which are no stores. */
+/** Rethrows a failure. If no node answers, the hint points to the registry's nodes rather than to stores. */
 function refuse(error: unknown, registry: readonly string[]): never {
   const { message, exitCode: code } = describeFailure(error);
   if (code !== exitCode.unavailable) throw error;
@@ -196,7 +196,7 @@ function cellOf(value: unknown): string {
     .join(' ');
 }
 
-/** What others have registered is text, and moves no cursor. */
+/** Formats registered data as plain text that cannot control the terminal. */
 function plain(value: unknown): string {
   return String(value).replace(/\p{Cc}/gu, ' ');
 }

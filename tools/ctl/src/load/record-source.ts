@@ -18,7 +18,7 @@ import type { TextInput } from './text-input.ts';
 /** The formats that `load` reads: NDJSON, one document of JSON, TSV and CSV. */
 export type LoadFormat = LineFormat | 'json' | 'csv';
 
-/** What the user says of an input; the rest is told from it. */
+/** The user's options for an input. Omitted ones are detected from its content. */
 export interface SourceOptions extends RecordShape, TableOptions {
   readonly format?: LoadFormat | undefined;
 }
@@ -49,7 +49,7 @@ export function detectFormat(path: string, firstBytes: Uint8Array): LoadFormat {
     .toString('latin1')
     .replace(/^\xef\xbb\xbf/, '')
     .trimStart();
-  if (/\.(ndjson|jsonl)$/i.test(path)) return 'ndjson';
+  if (/\.(ndjson|jsonl)$/i.test(path)) return /^\[\s*\{/.test(text) ? 'json' : 'ndjson';
   if (/\.csv$/i.test(path)) return 'csv';
   if (/\.(tsv|tab)$/i.test(path)) return 'tsv';
   if (text.startsWith('[')) return 'json';
@@ -132,7 +132,7 @@ async function* readRecordLines(
   }
 }
 
-/** The records behind `start`. What is not read line by line is read from its beginning, where it says what it is. */
+/** The records after `start`. A format that is not line-based is parsed from its beginning, which defines its structure. */
 async function* after(
   start: InputPosition,
   records: AsyncIterable<InputRecord>,

@@ -14,13 +14,13 @@ export interface TxnArguments extends EncodingOptions {
   readonly file?: string | undefined;
 }
 
-/** What was read: the value, or nothing where there is none. */
+/** The result of a `get`: the value, if the key has one. */
 interface Found {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
 }
 
-/** All operations are in memory at once; what is longer belongs to `load`. */
+/** The input limit, since all operations are held in memory. Larger inputs should use `load`. */
 const maxInputBytes = 128 * 1024 * 1024;
 
 /** `txn [FILE]`: reads operations, one a line, and applies all of them at once or none. */
@@ -134,6 +134,6 @@ async function readText(input: AsyncIterable<Uint8Array>, file: string): Promise
   }
   const text = utf8FromBytes(Buffer.concat(chunks));
   if (text === undefined)
-    throw new CommandError('the input is no UTF-8; --hex and --base64 write any bytes', exitCode.badData);
+    throw new CommandError('the input is not valid UTF-8; --hex and --base64 write any bytes', exitCode.badData);
   return text;
 }
