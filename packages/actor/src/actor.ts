@@ -19,7 +19,7 @@ export interface ActorFailure<Message> {
   readonly waiting: readonly Message[];
 }
 
-/** What an actor needs. */
+/** The options of `startActor`. */
 export interface ActorOptions<Message> {
   readonly name: string;
   /** Where its messages wait; the actor is its one reader and closes it when it ends. */
@@ -28,7 +28,7 @@ export interface ActorOptions<Message> {
   readonly timers: Timers;
   /** The most messages of a batch; at least 1. A larger one groups more writes, and serves I/O less often. */
   readonly maxBatch: number;
-  /** Hears, once, that the handler threw and that the actor has therefore ended. */
+  /** Called once, when the handler threw and the actor has therefore ended. */
   readonly onFailure: (failure: ActorFailure<Message>) => void;
 }
 

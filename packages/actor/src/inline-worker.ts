@@ -5,8 +5,8 @@ import { runTask } from './task-run.ts';
 import type { TaskFailureCode, TaskHandler, TaskWorker, TaskWorkerOptions } from './task-worker.ts';
 
 /**
- * One life of an inline handler that a simulation can end in the middle of a task, as a thread ends: what the handler works
- * with goes through `guard`, and nothing of that answers any more once the life is over.
+ * The lifetime of an inline handler, which a simulation can end in the middle of a task, as a thread may end. The
+ * handler's resources are wrapped by `guard`, and stop responding once the lifetime is over.
  */
 export interface HandlerLife {
   /** The resource as the handler sees it. */
@@ -17,14 +17,14 @@ export interface HandlerLife {
   end(): void;
 }
 
-/** Hands out what a handler works with; without a life, as it is. */
+/** Wraps a resource for a handler; without a `HandlerLife`, returns it unchanged. */
 export type ResourceGuard = <Resource extends object>(resource: Resource) => Resource;
 
-/** What an inline worker needs. */
+/** The options of `spawnInlineWorker`. */
 export interface InlineWorkerOptions<Task, Result> extends TaskWorkerOptions<Task, Result> {
-  /** Makes the handler, and a new one whenever an attempt has failed; it works with what it gets through `guard`. */
+  /** Makes the handler, and a new one whenever an attempt has failed; the handler's resources have to be wrapped by `guard`. */
   readonly createHandler: (guard: ResourceGuard) => TaskHandler<Task, Result> | Promise<TaskHandler<Task, Result>>;
-  /** Gives each handler a life; without it a handler cannot be ended by force. */
+  /** Gives each handler a `HandlerLife`; without one a handler cannot be ended by force. */
   readonly createLife?: (() => HandlerLife) | undefined;
 }
 

@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/runtime';
 import { Ring } from './ring.ts';
 
-/** What became of a message handed to a mailbox: nothing is ever dropped without one of these. */
+/** The outcome of sending to a mailbox. No message is dropped silently. */
 export type SendOutcome = 'accepted' | 'full' | 'closed';
 
 /** Whatever takes messages: a mailbox, or something that addresses and forwards them to one. */
@@ -39,7 +39,7 @@ export interface Mailbox<Message> extends Recipient<Message> {
   onMessage(wake: () => void): void;
 }
 
-/** What a mailbox may be given beyond its name and capacity. */
+/** The optional settings of a mailbox. */
 export interface MailboxOptions {
   /** Room that only control messages can use, within the capacity; by default none. */
   readonly reserved?: number;

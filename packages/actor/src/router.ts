@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/runtime';
 import type { Recipient, SendOutcome } from './mailbox.ts';
 
-/** What became of a message sent through a router. */
+/** The outcome of sending through a router. */
 export type RouteOutcome = SendOutcome | 'notFound';
 
 /** How a broadcast went: how many recipients accepted it, and how many refused it and why. */

@@ -17,7 +17,7 @@ export interface TaskHost<Task> {
   kill(): Promise<void>;
 }
 
-/** What a host reports; never from within the call that caused it. */
+/** The events of a host; never fired from within the call that caused them. */
 export interface TaskHostEvents<Result> {
   /** The handler exists: tasks may be run. */
   onReady(): void;

@@ -11,7 +11,7 @@ export interface TaskWorker<Task> {
   readonly name: string;
   /** Tasks accepted that have neither completed nor failed. */
   readonly pending: number;
-  /** What has become of tasks and handlers so far. */
+  /** Counts of tasks and handlers so far. */
   readonly stats: TaskWorkerStats;
   /** Queues a task, or says why it cannot. Never calls `onResult` or `onFailure` before it returns. */
   schedule(task: Task): SendOutcome;
@@ -82,13 +82,13 @@ export interface TaskFailure<Task> {
   readonly cause: unknown;
 }
 
-/** What every task worker needs, whether it runs inline or on a thread. */
+/** The options of every task worker, inline or on a thread. */
 export interface TaskWorkerOptions<Task, Result> {
   readonly name: string;
   /** The most tasks pending, the one that runs included; at least 1. */
   readonly capacity: number;
   readonly timers: Timers;
-  /** Hears each time the handler is replaced. */
+  /** Logs each replacement of the handler. */
   readonly logger: Logger;
   /** Takes each result of a task that has completed. Must not throw. */
   readonly onResult: (result: Result, task: Task) => void;

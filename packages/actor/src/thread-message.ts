@@ -1,12 +1,12 @@
 import type { PlainError } from './plain-error.ts';
 
-/** What a worker's owner says to its thread. */
+/** A message from a worker's owner to its thread. */
 export type ToThread<Task> =
   | { readonly type: 'task'; readonly id: number; readonly task: Task }
   /** Close the handler, after the task that runs. */
   | { readonly type: 'close' };
 
-/** What a thread says to the worker's owner; `id` is the one of the task that is being handled. */
+/** A message from a thread to the worker's owner; `id` is that of the current task. */
 export type FromThread<Result> =
   | { readonly type: 'ready' }
   | { readonly type: 'result'; readonly id: number; readonly result: Result }

@@ -6,7 +6,7 @@ import type { TaskHost, TaskHostEvents } from './task-host.ts';
 import type { TaskFailureCode, TaskWorker, TaskWorkerOptions } from './task-worker.ts';
 import type { FromThread, ToThread } from './thread-message.ts';
 
-/** What a worker on a thread needs. */
+/** The options of `spawnThreadWorker`. */
 export interface ThreadWorkerOptions<Task, Result> extends TaskWorkerOptions<Task, Result> {
   /** The compiled module that the thread runs; it calls `serveTaskHandler`. */
   readonly entry: URL;

@@ -26,7 +26,7 @@ export type ClientErrorCode =
   | 'batchIncomplete'
   | 'closed';
 
-/** A call of the client that failed; `cause` holds what it failed of last. */
+/** A failed call of the client; `cause` holds the last underlying error. */
 export abstract class ClientError extends Error {
   abstract readonly code: ClientErrorCode;
 

@@ -19,7 +19,8 @@ export interface ClusterCut {
   /** Bytes of all keys and values, roughly. */
   readonly approximateBytes: number;
   /**
-   * All of it, once, in no order. The stores keep in memory what is overwritten until it has been read.
+   * Reads all pairs of the cut, once, in no order. The stores keep in memory what is overwritten until it has been
+   * read.
    *
    * @throws {ClientError} with code `unavailable` when a store has gone, and its part with it.
    */
@@ -55,10 +56,11 @@ const maxPauseMs = 1_000;
 const { Backups } = flotillapb;
 
 /**
- * Takes a cut through all regions, for which writes wait a moment; see `StoreCut` of the raftstore for why it is one. Tries again while
- * regions have no leader or change hands.
+ * Takes a cut through all regions, for which writes wait a moment; see `StoreCut` of the raftstore for why it is
+ * consistent. Tries again while regions have no leader or change hands.
  *
- * @throws {ClientError} with code `unavailable`, `rejected` where a store's version knows no backups, `cancelled` or `deadlineExceeded`.
+ * @throws {ClientError} with code `unavailable`, `rejected` where a store's version knows no backups, `cancelled` or
+ * `deadlineExceeded`.
  */
 export async function takeClusterCut(parts: ClusterCutOptions, options: CallOptions): Promise<ClusterCut> {
   const { config, runtime } = parts;
@@ -124,13 +126,13 @@ class CutTaker {
     return (await Promise.all(asked)).flat();
   }
 
-  /** Nothing where the store does not answer, or has too much to do. */
+  /** Asks a store to hold writes; `undefined` if the store does not answer or is too busy. */
   async #hold(storeId: number, holdMs: number): Promise<Part | undefined> {
     const outcome = await this.#ask(storeId, Backups.holdWrites, { holdMs }, holdMs);
     return outcome.type === 'answered' ? { storeId, ...outcome.response } : undefined;
   }
 
-  /** Has each store keep what it leads; why one cannot. */
+  /** Asks each store to keep a snapshot of the regions that it leads. Returns the reason if a store cannot. */
   async #take(parts: readonly Part[], led: RegionTree<LedRegion>): Promise<string | undefined> {
     const regionIds = new Map<Part, number[]>(parts.map((part) => [part, []]));
     for (const { part, region } of led.entries()) regionIds.get(part)?.push(region.id);
@@ -219,7 +221,7 @@ async function endPart({ channels, config }: ClusterCutOptions, { cutId, storeId
   await channels.attempt(storeId, Backups.endCut, { cutId }, signal, config.attemptTimeoutMs);
 }
 
-/** Who leads what. Of stores that disagree, the one that knows a later version of a range, or a later term, is right. */
+/** The leader of each region. When stores disagree, the later region version, or the later term, wins. */
 function ledRegions(parts: readonly Part[]): RegionTree<LedRegion> {
   const claims = parts.flatMap((part) =>
     part.regions.flatMap(({ approximateSize: bytes, region, term }) =>
@@ -232,7 +234,7 @@ function ledRegions(parts: readonly Part[]): RegionTree<LedRegion> {
   return tree;
 }
 
-/** Why the regions are not everything. */
+/** Describes a gap, if the regions do not cover the whole key space. */
 function gapIn(led: RegionTree<LedRegion>): string | undefined {
   let end: Uint8Array | undefined = new Uint8Array(0);
   let before = 'the first region';

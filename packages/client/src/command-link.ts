@@ -25,7 +25,7 @@ export interface CommandLinkEvents {
   readonly onEnd: (failure: AttemptFailure | 'unsupported') => void;
 }
 
-/** By the server, in order. */
+/** The failure for a stream that the server has ended cleanly. */
 const ended: AttemptFailure = { type: 'broken', cause: new Error('the store has ended the stream') };
 /** The longest message of answers. */
 const maxFrameBytes = 32 * 1024 * 1024;

@@ -14,7 +14,7 @@ export type OpenOwnLink = (events: CommandLinkEvents, signal: AbortSignal) => Pr
 /** A command that waits for its answer. */
 export interface PendingCommand extends flotillapb.Command {
   readonly settle: (outcome: CommandOutcome) => void;
-  /** What it was sent on. */
+  /** The link on which the command was sent. */
   link: CommandLink | undefined;
 }
 
@@ -120,7 +120,7 @@ export class CommandStream {
     return pending;
   }
 
-  /** Waits for a command no longer. Returns whether it was sent; nothing when it had ended. */
+  /** Stops waiting for a command. Returns whether it was sent; `undefined` if it had ended already. */
   giveUp(pending: PendingCommand): boolean | undefined {
     return this.#pending.delete(pending.id) ? pending.link !== undefined : undefined;
   }
@@ -185,7 +185,7 @@ export class CommandStream {
     return link;
   }
 
-  /** Goes over to a connection of our own once it stands. If none can be made, the present link does as well, until it ends. */
+  /** Switches to a connection without gRPC once one is established. If none can be made, the current link is used until it ends. */
   async #improve(): Promise<void> {
     if (this.#openOwn === undefined || this.#isImproving) return;
     this.#isImproving = true;

@@ -26,7 +26,7 @@ export interface DirectCallsOptions {
   readonly cache: RegionCache;
   readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'requestTimeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
-  /** Runs an operation the long way, within the time that it has left. */
+  /** Runs an operation on the general path, with retries, within its remaining time. */
   readonly runLong: (operation: ShortOperation, options: { readonly timeoutMs: number }) => Promise<Value>;
 }
 
@@ -41,7 +41,7 @@ interface DirectCall {
   readonly startMs: number;
   readonly resolve: (value: Value | Promise<Value>) => void;
   readonly reject: (error: ClientError) => void;
-  /** The operation's handle at the way it was sent. */
+  /** The handle that `ShortWay.begin` returned for the operation. */
   begun: unknown;
 }
 
@@ -68,13 +68,13 @@ export class DirectCalls {
     this.#writes = new WaitingCalls(runtime, requestTimeoutMs, giveUp);
   }
 
-  /** Ends what waits. */
+  /** Ends all pending calls. */
   close(): void {
     this.#reads.close();
     this.#writes.close();
   }
 
-  /** Runs an operation; the answer is `undefined` when it has to take the long way. */
+  /** Runs an operation on the fast path; returns `undefined` when it needs the general path. */
   run(operation: ShortOperation): Promise<Value> | undefined {
     // What is refused is refused the long way.
     if (isForTransactions(operation.key)) return undefined;
@@ -126,7 +126,7 @@ export class DirectCalls {
     resolve(runLong(operation, { timeoutMs }));
   }
 
-  /** Has the next call ask another peer, and where the store is. */
+  /** Makes the next call try another peer, and look up the store's address again. */
   #avoid({ leader, region }: CachedRegion): void {
     const { cache, channels, localStore } = this.#options;
     if (leader === undefined || leader.storeId === localStore?.storeId) return;

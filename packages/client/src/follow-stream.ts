@@ -8,7 +8,7 @@ type Call = ClientDuplexStream<flotillapb.FollowBatch, flotillapb.FollowedBatch>
 type Piece = flotillapb.MachinePiece;
 type End = Exclude<StreamEvent<never>, { type: 'message' }>;
 
-/** What a subscription comes to; `unsupported` when the server turns out not to have the stream. */
+/** An event of a subscription; `unsupported` when the server does not offer the shared stream. */
 export type FollowEvent = StreamEvent<Piece> | { readonly type: 'unsupported' };
 
 /** Pieces that may be on their way to a reader who has not asked for them yet. */
@@ -180,10 +180,10 @@ export class FollowStream {
   }
 }
 
-/** Each asks for a watch, of which the longest is a key of some kilobytes. */
+/** The most subscription requests in one message. Each asks for a watch, whose key has a few kilobytes at most. */
 const batchFollows = 512;
 
-/** What the end of a stream with an error is to its reader: a refusal as such stays one; all else another store may serve. */
+/** Maps a stream's error to the event for its reader. A refusal stays a refusal; after any other error another store may serve. */
 export function endOf(error: Error & { readonly code: status; readonly details: string }): End {
   const outcome = failedOutcome(error);
   return outcome.type === 'refused' ? outcome : { type: 'broken', cause: error };

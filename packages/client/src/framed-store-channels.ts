@@ -6,9 +6,9 @@ import { type RawClientConfig, resolveRawClientConfig } from './config.ts';
 import { GrpcStoreChannels } from './grpc-store-channels.ts';
 import type { AttemptOutcome, StoreChannels, StoreStream } from './store-channels.ts';
 
-/** What reaching stores over frames needs. */
+/** The dependencies of `FramedStoreChannels`. */
 export interface FramedStoreChannelsOptions {
-  /** Finds stores; stays the caller's to close. */
+  /** Finds stores. The caller closes it. */
   readonly schedulerClient: Pick<SchedulerClient, 'clusterId' | 'getStore'>;
   readonly runtime: Runtime;
   readonly config?: Partial<RawClientConfig> | undefined;

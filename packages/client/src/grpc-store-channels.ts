@@ -166,7 +166,7 @@ export class GrpcStoreChannels implements StoreChannels {
     return this.#open(storeId, store.address);
   }
 
-  /** A channel in the place of the one to where the store no longer is; calls under way there end by themselves. */
+  /** Opens a channel that replaces the one to the store's old address; calls under way on the old one end by themselves. */
   #open(storeId: number, address: string): Channel {
     const former = this.#channels.get(storeId);
     former?.commands.end();
@@ -182,7 +182,7 @@ export class GrpcStoreChannels implements StoreChannels {
     return channel;
   }
 
-  /** What the scheduler knows of a store. One that stands still is not waited for long: another peer may answer. */
+  /** Looks a store up at the scheduler. A stalled scheduler is not waited for long, since another peer may answer. */
   async #lookUp(storeId: number): Promise<metapb.Store | undefined> {
     const patience = new AbortController();
     const reason = new Error('the scheduler does not answer');

@@ -10,7 +10,7 @@ export interface GrpcStoreStreamOptions<Request, Response> {
   readonly metadata: Metadata;
   /** Gives the connection, once it stands. */
   readonly connect: (signal: AbortSignal) => Promise<Client>;
-  /** Hears that the store could not be reached, or was lost. */
+  /** Called when the store could not be reached, or was lost. */
   readonly onLost: () => void;
 }
 

@@ -39,8 +39,8 @@ export class KeySpace {
   }
 
   /**
-   * What a range of the cluster holds of this space, as its users have it, an empty key for each end that is open; `undefined`
-   * when it holds nothing of it.
+   * The part of a cluster key range that lies in this space, in users' keys, with an empty key for each open end;
+   * `undefined` when there is no overlap.
    */
   outerRange(range: {
     readonly startKey: Uint8Array;
@@ -60,5 +60,5 @@ export class KeySpace {
 
 const noKey = new Uint8Array(0);
 
-/** The keys of users, as clients have them unless they are told otherwise. */
+/** The default prefix of users' keys. */
 export const rawKeyPrefix = 'r';

@@ -22,8 +22,9 @@ interface Attempt {
 }
 
 /**
- * First attempts of requests that may be repeated, at a store of this process that leads their region: without a deadline, a signal
- * and a retry loop for each, which cost more than the store's answer. Whatever does not go well takes the long way from its beginning.
+ * First attempts of requests that may be repeated, at a store of this process that leads their region: without a
+ * deadline, a signal and a retry loop for each, which cost more than the store's answer. A request that fails here
+ * starts again on the general path.
  */
 export class LocalAttempts {
   readonly #options: LocalAttemptsOptions;
@@ -35,12 +36,12 @@ export class LocalAttempts {
     this.#waiting = new WaitingCalls(runtime, config.attemptTimeoutMs, ({ end }, reason) => end(reason));
   }
 
-  /** Ends what waits. */
+  /** Ends all pending attempts. */
   close(): void {
     this.#waiting.close();
   }
 
-  /** Makes an attempt; undefined, at once or later, when the request has to take the long way. */
+  /** Makes an attempt; undefined, at once or later, when the request has to take the general path. */
   run<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
     request: RegionRequest<Request, Response>,
   ): Promise<RegionAnswer<Response> | undefined> | undefined {

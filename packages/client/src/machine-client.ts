@@ -16,10 +16,10 @@ import type { StoreChannels } from './store-channels.ts';
 export interface MachineClientOptions {
   /** A key of the machine's range: its region has the machine. */
   readonly key: Uint8Array;
-  /** Finds regions and stores; stays the caller's to close. */
+  /** Finds regions and stores. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
-  /** `readPreference` is who answers reads and serves streams that do not say. */
+  /** `readPreference` is the default for reads and streams that do not give their own. */
   readonly config?: Partial<RawClientConfig>;
   /** A store of this process: it is asked without a connection. */
   readonly localStore?: LocalStore | undefined;

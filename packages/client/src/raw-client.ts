@@ -25,7 +25,7 @@ import { writeMany } from './write-many.ts';
 
 /** The dependencies of a client. */
 export interface RawClientOptions {
-  /** Finds regions and stores; stays the caller's to close. */
+  /** Finds regions and stores. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
   readonly config?: Partial<RawClientConfig>;
@@ -82,7 +82,7 @@ export interface RawClient {
   deleteMany(keys: Items<Uint8Array>, options?: BatchOptions): Promise<number>;
   /** The status of every store, or for one that does not answer the reason. */
   storeReports(options?: CallOptions): Promise<readonly StoreReport[]>;
-  /** What one store has of a region's hash; `compute` has every replica compute it anew, and goes to the region's leader. */
+  /** One store's hash of a region. `compute` makes every replica compute it anew, and must be sent to the region's leader. */
   regionHash(storeId: number, request: flotillapb.RegionHashRequest, options?: CallOptions): Promise<RegionHashReport>;
   /** Everything in the cluster as of one moment, for which writes wait a moment. Has to be closed. */
   takeCut(options?: CallOptions): Promise<ClusterCut>;
@@ -108,7 +108,7 @@ class RoutingRawClient implements RawClient {
   readonly #channels: StoreChannels;
   readonly #caller: RegionCaller;
   readonly #batcher: RegionBatcher;
-  /** Where no call is to be repeated that may have taken effect. */
+  /** The fast path for single keys; used only when writes of unknown outcome are not retried. */
   readonly #direct: DirectCalls | undefined;
 
   constructor({ schedulerClient, runtime, config: partial, localStore, channels }: RawClientOptions) {
@@ -153,7 +153,7 @@ class RoutingRawClient implements RawClient {
     return this.#run('delete', userKey, undefined, options) as Promise<undefined>;
   }
 
-  /** Runs an operation the short way where there is one. Not an async function, which would add promises to every call. */
+  /** Runs an operation on the fast path where there is one. Not an async function, which would add promises to every call. */
   #run(
     name: ShortOperation['name'],
     userKey: Uint8Array,

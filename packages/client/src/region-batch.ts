@@ -65,7 +65,7 @@ export class RegionBatcher {
     return tracked.map(({ result }) => (result instanceof ClientError ? result : undefined));
   }
 
-  /** By the regions as they are known; a guess that only decides what is written side by side. */
+  /** Groups writes by the cached regions. A stale cache affects only which writes are sent in parallel. */
   #groupByRegion(tracked: readonly TrackedWrite[]): TrackedWrite[][] {
     const { cache } = this.#options.directory;
     const groups = new Map<number, TrackedWrite[]>();
@@ -130,7 +130,10 @@ export class RegionBatcher {
   }
 }
 
-/** A failure that promises no effect is no comfort for a write that an earlier attempt has left in doubt. */
+/**
+ * The error to report for a write. If an earlier attempt left the write in doubt, its outcome stays unknown, whatever
+ * the later error promises.
+ */
 function failureOf({ isInDoubt }: TrackedWrite, error: ClientError): ClientError {
   if (!isInDoubt || error instanceof OutcomeUnknownError) return error;
   const text = 'batch: sent before its region was split, and no answer came; it may or may not have taken effect';

@@ -229,7 +229,7 @@ function brokenError(
   return new OutcomeUnknownError(text, { cause: deadline.ended ?? cause });
 }
 
-/** What a call ends with whose time or attempts are used up: the last failure tells more than that time has passed. */
+/** The error for a call that has run out of time or attempts. The last failure is preferred, as it says more than a timeout. */
 function ended(name: string, deadline: CallDeadline, last: ClientError | undefined): ClientError {
   const { ended: reason } = deadline;
   const isChosen = reason?.code === 'cancelled' || reason?.code === 'closed';

@@ -10,7 +10,7 @@ export interface RegionRequest<Request, Response> {
   /** Whether sending it twice could matter. */
   readonly isWrite: boolean;
   readonly method: MethodDefinition<Request, Response>;
-  /** Who answers, where that is not as configured. */
+  /** Overrides the configured read preference. */
   readonly readPreference?: ReadPreference | undefined;
   /** The request for a region, built anew for each attempt. */
   build(context: kvrpcpb.Context, region: metapb.Region): Request;

@@ -48,14 +48,17 @@ interface OpenStream<Response> {
 type Answer = { readonly regionError: errorpb.Error | undefined };
 
 /**
- * A stream of a region's answers, from one replica. Until the first answer any replica is tried, as a call would be; after
- * it, what the reader has had is known to the reader alone, and a loss is the reader's to go on from.
+ * A stream of a region's answers, from one replica. Until the first answer, replicas are retried as for a call. After
+ * that only the reader knows its position, so the reader has to resume a lost stream.
  */
 export class RegionStream<Request, Response extends Answer> {
   readonly #request: RegionStreamRequest<Request, Response>;
   readonly #options: RegionStreamOptions;
   readonly #onAbort = (): void => this.end(new CancelledError('the caller gave up'));
-  /** Stores that take no more subscriptions. Once that is all of the region's, waiting would be in silence and without an end. */
+  /**
+   * Stores that accept no more subscriptions. Once these are all stores of the region, retrying would wait silently and
+   * for ever.
+   */
   readonly #full = new Set<number>();
   #open: OpenStream<Response> | undefined;
   #opening: CallDeadline | undefined;

@@ -12,14 +12,14 @@ export type { CachedRegion } from './region-cache.ts';
 export type { RegionAnswer, RegionRequest } from './region-request.ts';
 export { RegionCaller, RegionDirectory };
 
-/** The way to single stores, for what concerns them alone; closed by whoever made it. */
+/** Creates channels for requests that concern a single store. The caller closes them. */
 export function createStoreChannels(options: Omit<RoutingOptions, 'channels'>): StoreChannels {
   return new GrpcStoreChannels(options.schedulerClient, options.config, options.runtime, options.localStore);
 }
 
 /** The dependencies of routing. */
 export interface RoutingOptions {
-  /** Finds regions and stores; stays the caller's to close. */
+  /** Finds regions and stores. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
   readonly config: RawClientConfig;
@@ -28,7 +28,7 @@ export interface RoutingOptions {
   readonly channels?: StoreChannels | undefined;
 }
 
-/** The way to the regions of a cluster. */
+/** Routes requests to the regions of a cluster. */
 export interface Routing {
   readonly caller: RegionCaller;
   readonly directory: RegionDirectory;

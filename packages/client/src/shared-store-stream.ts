@@ -11,7 +11,7 @@ export interface SharedStoreStreamOptions {
   readonly connect: (signal: AbortSignal) => Promise<FollowStream>;
   /** Subscribes over a stream of its own, for servers of a version without the shared one. */
   readonly openAlone: () => StoreStream<Piece>;
-  /** Hears that the store could not be reached, or was lost. */
+  /** Called when the store could not be reached, or was lost. */
   readonly onLost: () => void;
 }
 

@@ -10,7 +10,7 @@ const { CommandMethod } = flotillapb;
 export interface ShortOperation {
   readonly name: 'get' | 'put' | 'delete';
   readonly key: Uint8Array;
-  /** Of a put. */
+  /** The value of a put. */
   readonly value: Uint8Array | undefined;
 }
 
@@ -31,7 +31,7 @@ export type ShortOutcome =
       readonly cause?: unknown;
     };
 
-/** How operations reach a region's leader with nothing made for each but what the leader needs. */
+/** The fast path to a region's leader, which allocates for each operation only what the leader needs. */
 export interface ShortWay {
   /** Begins an operation; `hear` is called once with how it ended, perhaps at once. Returns what `giveUp` takes. */
   begin(region: CachedRegion, operation: ShortOperation, hear: (outcome: ShortOutcome) => void): unknown;
@@ -42,7 +42,7 @@ export interface ShortWay {
 const done: ShortOutcome = { type: 'done', value: undefined };
 const refused = { type: 'refused' } as const;
 
-/** Remembers what was made for the region that was asked last, which most operations are for. */
+/** Caches a value for the most recently used region, which most operations go to. */
 class LastRegion<Made> {
   readonly #make: (region: CachedRegion) => Made;
   #last: { readonly region: CachedRegion; readonly made: Made } | undefined;
@@ -57,7 +57,7 @@ class LastRegion<Made> {
   }
 }
 
-/** The way to a store of this process. */
+/** The fast path to a store in this process. */
 export class LocalShortWay implements ShortWay {
   readonly #execute: NonNullable<LocalStore['execute']>;
   readonly #headers = new LastRegion(({ leader: peer, region: { id: regionId, regionEpoch } }) =>
@@ -83,7 +83,7 @@ export class LocalShortWay implements ShortWay {
   }
 }
 
-/** The way to a store elsewhere, over a stream of commands that is open. */
+/** The fast path to a remote store, over an open command stream. */
 export class RemoteShortWay implements ShortWay {
   readonly #commands: Pick<CommandStream, 'begin' | 'giveUp'>;
   readonly #contexts = new LastRegion(({ leader: peer, region: { id: regionId, regionEpoch } }) =>

@@ -54,7 +54,7 @@ export interface StoreChannels {
     method: MethodDefinition<Request, Response>,
     request: Request,
   ): StoreStream<Response>;
-  /** Has the address of a store asked for again: it could not be reached, or another store answered there. */
+  /** Marks a store's address to be looked up again: the store could not be reached, or another store answered there. */
   doubt(storeId: number): void;
   close(): void;
 }

@@ -4,8 +4,8 @@ import { compareBytes, hasEnd } from './byte-order.ts';
 import type { IterateOptions } from './engine.ts';
 
 /**
- * A map from byte strings, in their order: what is used of the library's tree, whose own type has two names, by how a program resolves its
- * modules.
+ * A sorted map with byte-string keys: the part of the library's tree that is used here. The library's own type has two
+ * names, depending on module resolution.
  */
 export interface ByteMap<Value> {
   readonly size: number;
@@ -13,7 +13,7 @@ export interface ByteMap<Value> {
   has(key: Uint8Array): boolean;
   set(key: Uint8Array, value: Value): boolean;
   delete(key: Uint8Array): boolean;
-  /** A copy that shares what neither of the two has changed since. */
+  /** A copy-on-write clone. */
   clone(): ByteMap<Value>;
   entries(first?: Uint8Array): IterableIterator<[Uint8Array, Value]>;
   toArray(): [Uint8Array, Value][];

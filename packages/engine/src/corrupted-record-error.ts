@@ -4,7 +4,7 @@ export type RecordKind = 'entry' | 'raftState' | 'applyState' | 'regionState' | 
 /** Where a damaged record is, and what is wrong with it. */
 export interface RecordDamage {
   readonly kind: RecordKind;
-  /** `undefined` for what the store keeps of itself. */
+  /** `undefined` for the store's own records. */
   readonly regionId: number | undefined;
   /** The entry's index; `undefined` for anything else. */
   readonly index: number | undefined;

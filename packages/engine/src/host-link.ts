@@ -19,8 +19,8 @@ interface Question {
 let guests = 0;
 
 /**
- * The connection between a guest thread and the thread that hosts its database. A question is answered in the loop of this thread, or while the
- * thread stands still for it, since a snapshot's `getSync` has no other way.
+ * The connection between a guest thread and the thread that hosts its database. A request is answered through this
+ * thread's event loop, or while the thread blocks, which a snapshot's `getSync` requires.
  */
 export class HostLink {
   readonly #path: string;
@@ -76,7 +76,7 @@ export class HostLink {
     });
   }
 
-  /** Like {@link ask}, while the thread does nothing else. */
+  /** Like {@link ask}, but blocks the thread. */
   askSync(question: (id: number) => GuestSaying): HostMessage {
     let found: HostMessage | undefined;
     let failure: EngineError | undefined;

@@ -12,7 +12,7 @@ export interface ValueKeeper {
 
 /** The values that some ranges of a database had at one moment, where LevelDB has other ones now. */
 export class KeptValues implements ValueKeeper {
-  /** All that will be asked for. */
+  /** The only ranges that will be read. */
   ranges: readonly KeyRange[];
   readonly values: ByteMap<Uint8Array | undefined> = createByteMap();
 

@@ -90,7 +90,7 @@ export const allRegionStateRange: KeyRange = {
   end: Uint8Array.of(localPrefix, regionMetaPrefix + 1),
 };
 
-/** What a key under `01 02` or `01 03` stands for; `undefined` for any other key. */
+/** A parsed key under `01 02` or `01 03`; `undefined` for any other key. */
 export type RegionKey =
   | { readonly type: 'logEntry'; readonly regionId: number; readonly index: number }
   | { readonly type: 'raftState' | 'applyState' | 'regionState'; readonly regionId: number };

@@ -18,7 +18,7 @@ import { OperationBatch } from './write-batch.ts';
  * are {@link LevelView}s, so that none of LevelDB's own lives longer than one read.
  */
 export class LevelEngine extends ViewEngine {
-  /** Of all snapshots of LevelDB that are open, in this thread and in others. */
+  /** Counts the open LevelDB snapshots of all threads. */
   readonly epochs = new SnapshotEpochs();
   readonly #pending = new PendingWrites();
   readonly #reader: LevelReader;
@@ -74,8 +74,8 @@ export class LevelEngine extends ViewEngine {
   }
 
   /**
-   * Adds a keeper, which hears of each value in its ranges before it changes. It is made of what is still to be written, so that both
-   * together with LevelDB are the database as it is now.
+   * Adds a keeper, which receives each value in its ranges before that value changes. The keeper starts with the
+   * pending writes, so that keeper and LevelDB together show the database as it is now.
    */
   addKeeper<Keeper extends ValueKeeper>(
     ranges: readonly KeyRange[],
@@ -100,7 +100,7 @@ export class LevelEngine extends ViewEngine {
     this.releaseKeeper(view);
   }
 
-  /** Gives the keepers what the batches are about to change. */
+  /** Gives the keepers the values that the batches are about to change. */
   async #keepValues(batches: readonly OperationBatch[]): Promise<void> {
     const keys: Uint8Array[] = [];
     const keepers: ValueKeeper[][] = [];

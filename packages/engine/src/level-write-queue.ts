@@ -15,7 +15,7 @@ import type { OperationBatch } from './write-batch.ts';
 const groupBytes = 4 * 1024 * 1024;
 /** Bytes at which waiting for more gains nothing; a larger group would hold up the thread while it is handed to LevelDB. */
 const gatheredBytes = 256 * 1024;
-/** No key here is empty, so deleting it changes nothing: what a batch holds that is written for its sync alone. */
+/** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
 
 interface QueuedWrite extends WriteOptions {

@@ -24,7 +24,7 @@ export type MemoryDiskStep = 'write' | 'written' | 'sync' | 'synced';
  */
 export class MemoryDisk {
   faults: MemoryDiskFaults;
-  /** Hears of each step of an open engine; it may crash the disk, and then the step fails. */
+  /** Called for each step of an open engine; it may crash the disk, and then the step fails. */
   watch: ((step: MemoryDiskStep) => void) | undefined;
   #current: PairTree = createByteMap();
   #durable: PairTree = createByteMap();
@@ -81,7 +81,7 @@ export class MemoryDisk {
     this.#unsynced = [];
   }
 
-  /** Changes what is stored under a key, or takes it away, as a medium that rots does: at once, for good, without a word. */
+  /** Changes or removes a key's stored value as bit rot does: at once, permanently and silently. */
   rot(key: Uint8Array, value: Uint8Array | undefined): void {
     for (const tree of [this.#current, this.#durable]) {
       if (value === undefined) tree.delete(key);
@@ -142,7 +142,7 @@ export class MemoryDisk {
     this.#step('synced', generation);
   }
 
-  /** Hears that so many batches, the oldest un-synced ones, have just become durable. */
+  /** Called when so many batches, the oldest un-synced ones, have just become durable. */
   protected noteDurable(_batches: number): void {}
 
   #step(step: MemoryDiskStep, generation: number): void {

@@ -14,7 +14,7 @@ import { checkKey, EngineError } from './engine-error.ts';
 import { MemoryDisk, type PairTree } from './memory-disk.ts';
 import { OperationBatch } from './write-batch.ts';
 
-/** Reads of one tree that does not change, or of one that does. */
+/** Reads a tree, either the live one or a frozen clone. */
 class TreeReader implements EngineReader {
   readonly path = undefined;
   readonly #tree: () => PairTree;

@@ -37,7 +37,7 @@ export class OpenDatabase {
     if (host !== undefined) host.onEmpty = () => void this.#closeIfUnused();
   }
 
-  /** Whether another user came in time; else the database is being closed, and `closed` tells when it is. */
+  /** Adds a user. Returns false if the database is already being closed; `closed` tells when that is done. */
   enter(): boolean {
     if (this.#closing !== undefined) return false;
     this.#users += 1;

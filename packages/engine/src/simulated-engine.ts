@@ -21,7 +21,7 @@ class SimulatedLevel implements Level {
   #writes = 0;
   /** The number of writes that had ended when each open snapshot was taken, the oldest first. */
   readonly #snapshots = new Set<{ readonly writes: number }>();
-  /** What the keys that were written since the oldest snapshot were before. */
+  /** The previous values of the keys written since the oldest open snapshot. */
   #replaced: ByteMap<Uint8Array | undefined> = createByteMap();
   /** Keys whose older version lies above the newer one, and how many writes there had been when that happened. */
   readonly #older: ByteMap<{ readonly value: Uint8Array | undefined; readonly since: number }> = createByteMap();
@@ -121,7 +121,7 @@ class SimulatedLevel implements Level {
     this.#writes += 1;
   }
 
-  /** What compactions may do from now on, because a write begins. */
+  /** Called when a write begins: simulates the reordering of versions that compactions could cause from now on. */
   #mixVersions(): void {
     const [oldest] = this.#snapshots;
     if (oldest !== undefined && oldest.writes < this.#writes) {

@@ -4,7 +4,10 @@ import type { PendingOperation } from './pending-writes.ts';
 
 /** A message from a guest to the thread that hosts the database. `id` is of a question that is answered. */
 export type GuestSaying =
-  /** The guest is there; repeated until it is answered. The host adds 1 to `answers` for each answer, for a guest that stands still. */
+  /**
+   * The guest is there; repeated until it is answered. The host adds 1 to `answers` for each answer, for a guest that
+   * is blocked.
+   */
   | { readonly type: 'join'; readonly id: number; readonly threadId: number; readonly answers: Int32Array }
   /** The guest opens a view of the database as it is now, and gives it a number. */
   | { readonly type: 'openView'; readonly view: number; readonly ranges: readonly KeyRange[] }
@@ -24,7 +27,7 @@ export interface HostMessage {
   readonly to: string;
   /** Of the question that is answered. */
   readonly id: number;
-  /** For `beginRead` of a view: what its keys were, as far as the guest has not heard of it. */
+  /** For `beginRead` of a view: the previous values of its keys that the guest has not received yet. */
   readonly kept?: Uint8Array | undefined;
   readonly error?: { readonly code: EngineErrorCode; readonly message: string } | undefined;
 }

@@ -74,7 +74,7 @@ const errors = {
 /** Which of etcd's errors. */
 export type EtcdErrorName = keyof typeof errors;
 
-/** What a call ends with that is not answered. */
+/** The error with which a call fails. */
 export class EtcdError extends Error {
   readonly code: GrpcCode;
 

@@ -27,7 +27,7 @@ import { createLockService } from './service/lock-service.ts';
 import { createMaintenanceService, etcdVersion } from './service/maintenance-service.ts';
 import { createWatchService } from './service/watch-service.ts';
 
-/** What the server stands on. Nothing that is passed in is closed by it. */
+/** The dependencies of the server, which closes none of them. */
 export interface EtcdServerOptions {
   /** A store of a cluster with a coordination machine. */
   readonly store: RaftStoreHandle;
@@ -37,9 +37,9 @@ export interface EtcdServerOptions {
   /** Carries out what `etcdctl member remove` asks for; without it members that run cannot be removed. */
   readonly removeStore?: RemoveStore | undefined;
   readonly runtime: Runtime;
-  /** What users may do who are known by a certificate; unless given, nothing. */
+  /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
-  /** What the page `/metrics` has beside etcd's own figures. */
+  /** Metrics that `/metrics` shows in addition to etcd's own. */
   readonly metrics: () => Promise<string>;
   /** Where snapshots are put together; they are gone once they are sent. */
   readonly scratchDirectory: string;

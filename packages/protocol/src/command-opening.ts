@@ -1,11 +1,11 @@
 /**
- * What a connection begins with that carries `flotillapb.Commands.run` without gRPC: frames of `CommandBatch` one way, of
- * `CommandAnswerBatch` the other.
+ * The first bytes of a connection that carries `flotillapb.Commands.run` without gRPC: frames of `CommandBatch` one
+ * way, of `CommandAnswerBatch` the other.
  */
 export const commandOpening: Uint8Array = Buffer.from('FLOTILLA-COMMANDS/1\n');
 
 /**
- * What a connection begins with that carries calls of any service of the port without gRPC: frames of `Call` one way, of `CommandAnswer`
- * the other. The caller may name cluster 0 while it does not know which one it has reached.
+ * The first bytes of a connection that carries calls of any service of the port without gRPC: frames of `Call` one way,
+ * of `CommandAnswer` the other. The caller may name cluster 0 while it does not know which one it has reached.
  */
 export const callOpening: Uint8Array = Buffer.from('FLOTILLA-CALLS/1\n');

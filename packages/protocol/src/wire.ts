@@ -19,9 +19,9 @@ export class WireError extends Error {
 
 /** One field of a message type, for forms of messages other than the wire's. */
 export interface FieldDescription {
-  /** As a property. */
+  /** The field's name as a property. */
   readonly name: string;
-  /** As in its .proto file. */
+  /** The field's name in its .proto file. */
   readonly protoName: string;
   readonly type:
     | 'bool'
@@ -310,7 +310,7 @@ export function writeInt64Big(writer: Writer, value: bigint): Writer {
   return writer.int64(halvesOf(BigInt.asUintN(64, value), false));
 }
 
-/** What protobufjs takes for numbers above 2^53: two halves of 32 bits. Its types ask for a whole `Long`. */
+/** The form in which protobufjs takes numbers above 2^53: two halves of 32 bits. Its types ask for a whole `Long`. */
 function halvesOf(bits: bigint, unsigned: boolean): never {
   return { low: Number(bits & 0xffffffffn) | 0, high: Number(bits >> 32n) | 0, unsigned } as never;
 }

@@ -37,7 +37,7 @@ export interface BootstrapOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Whose store a directory is, and how the scheduler knows it from copies. */
+/** The identity of the store in a directory, and the lineage by which the scheduler tells the directory from copies. */
 export interface BootstrappedStore {
   readonly ident: raft_serverpb.StoreIdent;
   readonly lineage: StoreLineage;

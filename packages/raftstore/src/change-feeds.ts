@@ -20,7 +20,7 @@ export interface SplitChange {
 
 /** An event of a region's snapshot on this store. */
 export type SnapshotEvent =
-  /** The peer's store has all of it, or could not be given it; the leader sends another one then. */
+  /** The peer's store has received the whole snapshot, or the transfer failed; after a failure the leader sends another. */
   | { readonly type: 'sent' | 'sendFailed'; readonly regionId: number; readonly toPeerId: number }
   /** All files of it are here. */
   | { readonly type: 'received'; readonly regionId: number; readonly index: number }
@@ -63,7 +63,7 @@ export class BatchedFeed<Change> {
   }
 }
 
-/** What a store tells its owner of, as it happens. */
+/** The event feeds that a store publishes to its owner. */
 export class ChangeFeeds {
   readonly leadership: BatchedFeed<LeadershipChange> = new BatchedFeed<LeadershipChange>();
   readonly regions: BatchedFeed<RegionChange> = new BatchedFeed<RegionChange>();

@@ -4,14 +4,18 @@ import { ConfigError, checkConfig } from '@flotilla/runtime';
 export interface RaftStoreConfig {
   /** Milliseconds of one base tick: one raft tick of every peer. */
   readonly tickIntervalMs: number;
-  /** A follower that hears no leader campaigns after a time drawn from [1, 2) times this many ticks. */
+  /**
+   * A follower that hears no leader campaigns after a time drawn from [1, 2) times this many ticks. `RaftStore.suspect`
+   * counts this many ticks as already passed.
+   */
   readonly electionTicks: number;
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number;
   /**
    * Whether a leader answers reads without asking a quorum while its lease lasts, which is a little shorter than
-   * `electionTicks`; all stores of a cluster must have the same `electionTicks` and `tickIntervalMs`. Off by default: the
-   * lease is as good as the monotonic clocks, and those of a virtual machine may stand still while it is suspended or moved.
+   * `electionTicks`; all stores of a cluster must have the same `electionTicks` and `tickIntervalMs`. Off by default:
+   * the lease is as good as the monotonic clocks, and those of a virtual machine may stand still while it is suspended
+   * or moved. With leases `RaftStore.suspect` does nothing.
    */
   readonly leaseReads: boolean;
   /** By how much the monotonic clocks of two stores may differ in speed; leases are shorter by as much. */
@@ -22,11 +26,15 @@ export interface RaftStoreConfig {
   readonly logGcThreshold: number;
   /** Entries kept for a slow follower; past this it is left to a snapshot. */
   readonly logGcMaxEntries: number;
-  /** How often a leader considers having its region measured; it does once an eighth of a part has been written. */
+  /**
+   * How often a leader considers measuring its region. It measures once an eighth of `regionSplitBytes` has been
+   * written since the last measurement. While that much is written in every interval, it waits until the region may
+   * have reached `regionMaxBytes`.
+   */
   readonly splitCheckIntervalMs: number;
-  /** Bytes of keys and values from which on a region is split. */
+  /** The size, in bytes of keys and values, at which a region is split. */
   readonly regionMaxBytes: number;
-  /** Bytes that the parts of a region get. */
+  /** The target size, in bytes, of the regions that a split makes. */
   readonly regionSplitBytes: number;
   /** The most keys at which a region is split in one go. */
   readonly maxSplitKeys: number;
@@ -72,8 +80,8 @@ export interface RaftStoreConfig {
   readonly maxRegionSnapshots: number;
   readonly regionSnapshotMaxAgeMs: number;
   /**
-   * A leader whose followers answer, but take no entries for so long, tells who waits that the outcome is unknown, and refuses
-   * commands until it commits again.
+   * If a leader's followers answer but accept no entries for this long, pending commands fail with `outcomeUnknown`,
+   * and new ones are refused until the leader commits again.
    */
   readonly maxCommitWaitMs: number;
   /** Read commands of one region that may be under way. */
@@ -84,7 +92,10 @@ export interface RaftStoreConfig {
   readonly maxApplyBatchBytes: number;
   /** Bytes applied after which the kv database is synced: at most about so much is applied again at the next start. */
   readonly applySyncBytes: number;
-  /** Bytes of recent entries kept in memory for each region. */
+  /**
+   * The most bytes of recent log entries cached for each region. Of applied entries only the last eight stay cached,
+   * whatever this limit; entries that are not yet durable always stay.
+   */
   readonly entryCacheBytes: number;
   readonly maxRaftMessageBytes: number;
   /** Append messages to one follower that may be unacknowledged. */
@@ -106,8 +117,8 @@ export interface RaftStoreConfig {
   readonly minFreeDiskBytes: number;
   readonly diskCheckIntervalMs: number;
   /**
-   * Lets a region of one voter take in a second one that has not caught up. Should that one's store be dead, the region
-   * could do nothing any more, so that only tests with a scheduler that adds voters at once have a use for it.
+   * Lets a region with one voter add a second voter that has not caught up. If the new voter's store is dead, the
+   * region is stuck, so this is only for tests whose scheduler adds voters directly.
    */
   readonly allowBlankSecondVoter: boolean;
   /** How often a leader has all replicas of its region compare their data; 0 is never. */
@@ -122,7 +133,7 @@ export interface RaftStoreConfig {
   readonly slowWriteWarningIntervalMs: number;
   /** Snapshot, split and log-GC tasks that may wait for each worker. */
   readonly taskQueueCapacity: number;
-  /** The longest that one of them may take. */
+  /** The longest that one snapshot, split or log-GC task may take. */
   readonly taskDeadlineMs: number;
 }
 

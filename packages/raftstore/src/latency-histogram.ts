@@ -60,7 +60,7 @@ export class LatencyHistogram {
     };
   }
 
-  /** Where that fraction of the times ends, as if they were spread evenly within their bucket. */
+  /** Estimates a percentile, assuming that times are spread evenly within a bucket. */
   #percentile(fraction: number): number {
     const rank = this.#count * fraction;
     let before = 0;

@@ -6,9 +6,9 @@ import { checkCommand } from './peer/command-check.ts';
 import { serverIsBusy } from './region-error.ts';
 
 /**
- * A region's data as its leader here has applied them, for as long as the caller waits for nothing. No quorum has confirmed
- * that the store still leads. So a result that is derived from the view counts only after a command with the view's `term`, which is
- * refused once another store may have led, or after a read that was begun later.
+ * A region's data as its leader here has applied them, valid until the caller's next `await`. No quorum has confirmed
+ * that the store still leads. So a result that is derived from the view counts only after a command with the view's
+ * `term`, which is refused once another store may have led, or after a read that was begun later.
  */
 export interface LeaderView {
   readonly region: metapb.Region;

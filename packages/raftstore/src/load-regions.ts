@@ -18,9 +18,9 @@ export interface LoadedRegion {
   readonly region: metapb.Region;
   readonly raftState: raft_serverpb.RaftLocalState;
   readonly applyState: raft_serverpb.RaftApplyState;
-  /** Whether the end of the process cut off the taking in of a snapshot, at `applyState`'s index. */
+  /** Whether the process ended while a snapshot at `applyState`'s index was being installed. */
   readonly isApplying: boolean;
-  /** How far the region was on its way into its neighbour. */
+  /** The stored state of the region's merge into its neighbour. */
   readonly merge?: raft_serverpb.MergeState | undefined;
 }
 

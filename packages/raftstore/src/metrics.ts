@@ -34,7 +34,7 @@ export interface StoreMetricsSnapshot {
   readonly electionsWon: number;
   /** Writes that took longer than `slowWriteMs`. */
   readonly slowWrites: number;
-  /** From a command's arrival at the store to its peer's taking it up: what it waits in the mailbox. */
+  /** From a command's arrival at the store until its peer handles it: the wait in the mailbox. */
   readonly propose: LatencySummary;
   /** From a peer's append to the beginning of the write that holds it. */
   readonly append: LatencySummary;

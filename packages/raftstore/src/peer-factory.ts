@@ -49,7 +49,7 @@ export function createLoadedPeer(context: PeerContext, loaded: LoadedRegion): Pe
   return peer;
 }
 
-/** Makes a peer again whose snapshot cannot be taken in from the files that are here. */
+/** Recreates a peer whose snapshot cannot be installed from the files on this store. */
 export function createAwaitingPeer(context: PeerContext, peer: Peer, install: SnapshotInstall): Peer {
   const { index, term, region } = install;
   const awaiting = createLoadedPeer(context, {

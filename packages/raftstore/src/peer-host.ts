@@ -28,7 +28,7 @@ import type { PendingVotes } from './split/pending-votes.ts';
 import type { TaskWorkers } from './task-workers.ts';
 import type { Transport } from './transport.ts';
 
-/** What the host hands on to its peers as it is. */
+/** The services that the host passes on to its peers unchanged. */
 type SharedServices = Pick<
   PeerContext,
   | 'storeId'
@@ -57,7 +57,7 @@ export interface PeerHostOptions extends SharedServices {
   readonly raftWorker: RaftWorker;
   readonly tasks: TaskWorkers;
   readonly pendingVotes: PendingVotes;
-  /** Takes an apply message that came too late, to answer what it carries. */
+  /** Receives an apply message that came too late to be applied, so that its commands can be answered. */
   readonly onUnapplied: (message: ApplyMessage) => void;
 }
 

@@ -77,9 +77,9 @@ export interface OpenRaftStoreOptions {
   readonly taskWorkers?: 'inline' | 'thread' | undefined;
   /** The state machines that replicas of this cluster have, the same on all of its stores; none unless given. */
   readonly machines?: readonly RegionMachineKind[] | undefined;
-  /** For simulations: gives each handler of an inline worker a life, which may end in the middle of a task. */
+  /** For simulations: gives each handler of an inline worker a `HandlerLife`, which can end the handler in the middle of a task. */
   readonly createTaskLife?: ((worker: string) => HandlerLife) | undefined;
-  /** Hears, once, why the store had to stop; the process should end rather than go on without it. */
+  /** Called once with the reason why the store had to stop; the process should end rather than go on without it. */
   readonly onFatal?: ((error: RaftStoreError) => void) | undefined;
   /** Pairs with which the cluster begins, if this store is its first; not read otherwise. */
   readonly firstData?: FirstData | undefined;

@@ -1,7 +1,7 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { LatencyHistogram } from './latency-histogram.ts';
 
-/** How long stages of a store's work have taken since they were last asked for, as its heartbeats tell it. */
+/** The latencies of a store's stages since they were last taken, for the store's heartbeats. */
 export class RecentLatencies {
   readonly #stages: Readonly<Record<string, LatencyHistogram>>;
   readonly #told = new Map<string, { readonly count: number; readonly totalMs: number }>();

@@ -43,7 +43,7 @@ export class RegionSnapshots {
   readonly #engine: Engine;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #limits: RegionSnapshotLimits;
-  /** With the time at which each ends, the oldest first. */
+  /** The open snapshots with their expiry times, the oldest first. */
   readonly #open = new Map<EngineRegionSnapshot, number>();
   #timer: TimerHandle | undefined;
 

@@ -21,10 +21,10 @@ export function replyOnce(resolve: (result: CommandResult) => void): Reply {
   return reply;
 }
 
-/** Answers what a worker that failed had in hand, of which nobody knows how far it got. */
+/** Answers a command unless it has been answered already. For the commands of a failed worker, whose progress is unknown. */
 export function answerIfOpen(reply: Reply, result: CommandResult): void {
   if (reply.isAnswered !== true) reply(result);
 }
 
-/** For commands that the store gives itself and repeats until they show. */
+/** A reply that does nothing, for the store's own commands, which it repeats until they take effect. */
 export const ignoreReply: Reply = () => {};

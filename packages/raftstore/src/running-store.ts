@@ -72,7 +72,7 @@ export class RunningStore implements RaftStore {
     return this.#wiring.disk.measure();
   }
 
-  /** Starts the actors, then the peers, then time. */
+  /** Starts the actors, then the peers, then the ticks. */
   start(regions: readonly LoadedRegion[]): void {
     const { maxMessagesPerLoop } = this.#options.config;
     const wiring = this.#wiring;

@@ -21,7 +21,10 @@ export interface StoreLineageOptions {
 export class StoreLineage {
   readonly #options: StoreLineageOptions;
   readonly #random: Random;
-  /** What the scheduler may remember, in rising order; it has acknowledged the first, or nothing yet where that is 0. */
+  /**
+   * The numbers that the scheduler may have stored, in rising order. It has acknowledged the first; a first number of 0
+   * means none yet.
+   */
   #numbers: readonly number[];
   /** Told, and not acknowledged yet. */
   #told: metapb.StoreLineage | undefined;
@@ -34,8 +37,8 @@ export class StoreLineage {
   }
 
   /**
-   * What to tell the scheduler next: a new number, which is on disk when this resolves, or the last one again while nobody knows
-   * whether the scheduler heard it. Without `mayWrite`, what is known already.
+   * The lineage to send to the scheduler next: a new number, which is on disk when this resolves, or the last number
+   * again while that is unacknowledged. Without `mayWrite`, no new number is drawn.
    */
   async advance(mayWrite: boolean): Promise<metapb.StoreLineage> {
     if (this.#told !== undefined) return this.#told;

@@ -37,7 +37,7 @@ import { StoreWorker } from './store-worker/store-worker.ts';
 import { spawnTaskWorkers, type TaskWorkers } from './task-workers.ts';
 import { TickDriver } from './tick-driver.ts';
 
-/** What a store is made of once it has been opened. */
+/** The parts of an opened store. */
 export interface StoreWiringOptions extends Omit<OpenRaftStoreOptions, 'config'> {
   readonly config: RaftStoreConfig;
   readonly ident: raft_serverpb.StoreIdent;
@@ -45,7 +45,7 @@ export interface StoreWiringOptions extends Omit<OpenRaftStoreOptions, 'config'>
   readonly logStore: RaftLogStore;
   readonly directory: SnapshotDirectory;
   readonly logger: Logger;
-  /** Hears of a failure after which nothing may be acknowledged. */
+  /** Called for a failure after which nothing may be acknowledged. */
   readonly onFailure: (what: string, cause: unknown) => void;
 }
 
@@ -54,7 +54,7 @@ const controlReserve = 16;
 /** At most two messages a peer wait for the apply worker; this many peers are more than a store can have. */
 const applyMailboxCapacity = 1 << 22;
 
-/** The actors of one store and the wires between them; starting and ending them is the running store's. */
+/** The actors of one store and their connections. `RunningStore` starts and stops them. */
 export class StoreWiring {
   readonly feeds: ChangeFeeds = new ChangeFeeds();
   readonly metrics: StoreMetrics = new StoreMetrics();
@@ -161,7 +161,7 @@ export class StoreWiring {
     this.host.router.send(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply: ignoreReply });
   }
 
-  /** Gives a peer a command of the store's own, and has its answer. */
+  /** Sends a peer one of the store's own commands, and resolves with the result. */
   execute(request: raft_cmdpb.RaftCmdRequest): Promise<CommandResult> {
     return new Promise((resolve) => {
       this.route(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply: replyOnce(resolve) });

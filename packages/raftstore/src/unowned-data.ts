@@ -25,8 +25,8 @@ export function gapsBetween(regions: readonly metapb.Region[]): Gap[] {
 }
 
 /**
- * Deletes what regions left behind whose peers were destroyed just before the end of the process: the tombstone is durable
- * at once, the deletion of the data is not. For the start, before any region can be added.
+ * Deletes the leftover data of peers that were destroyed just before the process ended: a tombstone is durable at once,
+ * the deletion of the data is not. Runs at start-up, before any region can be added.
  */
 export async function deleteUnownedData(engine: Engine, regions: readonly metapb.Region[]): Promise<void> {
   for (const { startKey, endKey } of gapsBetween(regions)) {

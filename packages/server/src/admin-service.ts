@@ -6,7 +6,7 @@ import { type CallObserver, type GrpcService, serveUnary, undecoded } from './gr
 import type { MeasuredStore } from './store-metrics.ts';
 import { storeMetricsMessage } from './store-metrics-message.ts';
 
-/** What the service tells. */
+/** The dependencies of the admin service. */
 export interface AdminServiceOptions {
   readonly store: RaftStoreHandle & Pick<MeasuredStore, 'metrics'>;
   /** The store as it is known to the scheduler. */
@@ -14,7 +14,7 @@ export interface AdminServiceOptions {
   /** Unix time in milliseconds at which the store was opened. */
   readonly startTimeMs: number;
   readonly version: string;
-  /** What the store remembers of the last hours; nothing unless given. */
+  /** Returns the store's history of the last hours; empty by default. */
   readonly history?: ((request: flotillapb.StoreHistoryRequest) => flotillapb.StoreHistoryResponse) | undefined;
   readonly config: ServerConfig;
   readonly runtime: Runtime;

@@ -5,9 +5,9 @@ import { RequestError } from './request-error.ts';
 
 /** The longest that one backup may have writes wait. */
 const maxHoldMs = 10_000;
-/** A cut that nobody asks for anything is given up: its reader has gone. */
+/** A cut that gets no request for this long is dropped: its reader has gone. */
 const idleTimeoutMs = 60_000;
-/** Each keeps in memory what is overwritten until it is read. */
+/** The most open cuts. Each keeps overwritten values in memory until they are read. */
 const maxCuts = 4;
 /** Bytes of keys and values with which a page is full. */
 const pageBytes = 1024 * 1024;

@@ -28,8 +28,8 @@ class MethodFigures {
 }
 
 /**
- * Adds the figures of calls to `registry`; the observer is handed to the services. Calls are counted here and told at each scrape,
- * because the library's own metrics cost more for each call than the call's command itself.
+ * Adds the figures of calls to `registry`; the observer is handed to the services. Calls are counted here and reported
+ * at each scrape, because the library's own metrics cost more for each call than the call's command itself.
  */
 export function registerCallMetrics(registry: Registry): CallObserver {
   const methods = new Map<string, MethodFigures>();

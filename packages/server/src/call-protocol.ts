@@ -26,7 +26,7 @@ export interface CallProtocol extends PortProtocol {
   add(service: GrpcService): void;
 }
 
-/** What a protocol of calls needs. */
+/** The options of `createCallProtocol`. */
 export interface CallProtocolOptions {
   readonly config: ServerConfig;
   readonly runtime: Runtime;
@@ -100,7 +100,7 @@ export function createCallProtocol({ config, isWhole, runtime }: CallProtocolOpt
   };
 }
 
-/** What the handler of a call with one request reads of it. */
+/** A stand-in for a gRPC call object, with the parts that a unary handler reads. */
 function callOf(socket: Socket, metadata: Metadata, request: Uint8Array): object {
   const getPeer = (): string => `${socket.remoteAddress}:${socket.remotePort}`;
   return Object.assign(new EventEmitter(), { request: asBuffer(request), metadata, getPeer, cancelled: false });

@@ -9,12 +9,12 @@ import type { PortProtocol } from './port-protocol.ts';
 import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
 
-/** How often a caller that is not listened to, and so asks for signs of life in vain, gets one. */
+/** The interval of keepalives to a caller whose connection is paused, so that its own pings go unread. */
 const signMs = 500;
 
-/** What the commands are served with. */
+/** The options of `createCommandProtocol`. */
 export interface CommandProtocolOptions extends TinyKvServiceOptions {
-  /** Who may do what on a port with certificates; only nodes and root may do anything unless given. */
+  /** Users' permissions on a port with certificates. By default only nodes and root have any. */
   readonly access?: AccessList | undefined;
 }
 

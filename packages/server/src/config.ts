@@ -1,6 +1,6 @@
 import { ConfigError, checkConfig, wholeNumberViolations } from '@flotilla/runtime';
 
-/** What a store's servers accept and how they behave. Sizes are in bytes, times in milliseconds. */
+/** Limits and timeouts of a store's servers. Sizes are in bytes, times in milliseconds. */
 export interface ServerConfig {
   /** The longest key of a raw request; clients put up to 16 bytes before those of their users. */
   readonly maxKeyBytes: number;

@@ -11,12 +11,12 @@ export interface FramedProtocolOptions {
   /** The cluster that callers have to name; undefined where each call says whom it is for. */
   readonly clusterId: number | undefined;
   readonly maxMessageBytes: number;
-  /** As of `PortProtocol`. */
+  /** See `PortProtocol.isForNodes`. */
   readonly isForNodes?: boolean;
   readonly runtime: Runtime;
   /**
-   * Takes over a connection whose caller has named the cluster, as `named` says. Returns who hears its messages; what that throws ends the
-   * connection.
+   * Takes over a connection whose caller has sent the cluster id `named`. Returns the handler of its messages; if the
+   * handler throws, the connection ends.
    */
   readonly accept: (socket: Socket, named: string, identity?: Identity) => (payload: Buffer) => void;
 }

@@ -19,7 +19,7 @@ export function openPeerClient(address: string, config: TransportConfig, connect
   return openClient(address, connecting, options);
 }
 
-/** What a link is opened with. */
+/** The options of a gRPC link to another store. */
 interface PeerClientOptions {
   readonly clusterId: number;
   readonly config: TransportConfig;

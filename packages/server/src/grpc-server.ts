@@ -24,19 +24,19 @@ export interface GrpcServer {
   serveMore(more: ServedOnPort): void;
 }
 
-/** What a port serves. */
+/** The services and protocols of a port. */
 export interface ServedOnPort {
   readonly services: readonly GrpcService[];
-  /** What the port serves beside HTTP/2, by how its connections begin. */
+  /** Protocols beside HTTP/2, recognised by the first bytes of a connection. */
   readonly protocols?: readonly PortProtocol[] | undefined;
   readonly neighbour?: PortNeighbour | undefined;
 }
 
-/** Another server that shares the port, for what is not the gRPC server's. */
+/** Another server on the same port, which takes the connections that are not for the gRPC server. */
 export interface PortNeighbour {
   /** Whether an HTTP/2 connection is this server's, by the path of its first request. */
   servesPath(path: string): boolean;
-  /** `identity` is whose the connection is, on a port with certificates. */
+  /** On a port with certificates, `identity` is the client's. */
   serveHttp2(socket: Socket, identity?: Identity): void;
   /** Takes connections that are neither HTTP/2 nor one of the port's other protocols. */
   serveHttp1(socket: Socket, identity?: Identity): void;
@@ -44,13 +44,13 @@ export interface PortNeighbour {
   close(): Promise<void>;
 }
 
-/** What a server needs. */
+/** The options of `startGrpcServer`. */
 export interface GrpcServerOptions extends ServedOnPort {
   /** `host:port`; `:port` is loopback, port 0 lets the system choose. */
   readonly listen: string;
   readonly config: ServerConfig;
   readonly runtime: Runtime;
-  /** Who may do what on a port with certificates; only nodes and root may do anything unless given. */
+  /** Users' permissions on a port with certificates. By default only nodes and root have any. */
   readonly access?: AccessList | undefined;
   /**
    * More will be served, by `serveMore`. Until then a connection for anything else is closed, as if nothing listened yet: an answer

@@ -18,10 +18,10 @@ export interface GrpcService {
   drain?(): void;
 }
 
-/** Hears of each finished call: its method's path, its gRPC status code and how long it took. */
+/** Called for each finished call: its method's path, its gRPC status code and how long it took. */
 export type CallObserver = (path: string, statusCode: number, durationMs: number) => void;
 
-/** What every handler needs to answer calls. */
+/** The context that all call handlers share. */
 export interface CallContext {
   readonly logger: Logger;
   /** When given, a caller that names another cluster is refused; naming none is accepted. */

@@ -5,7 +5,7 @@ import type { TransportConfig } from './config.ts';
 import { sendSnapshot } from './snapshot-sender.ts';
 import { type StoreResolver, TransportStream } from './transport-stream.ts';
 
-/** What the transport needs. */
+/** The options of `GrpcTransport`. */
 export interface GrpcTransportOptions {
   /** Named to the other stores, so that a store of another cluster at a re-used address refuses us. */
   readonly clusterId: number;
@@ -13,15 +13,16 @@ export interface GrpcTransportOptions {
   readonly resolve: StoreResolver;
   readonly config: TransportConfig;
   readonly runtime: Runtime;
-  /** Hears that a store could not be reached or was lost, so that raft stops sending it entries for a while. */
+  /** Called when a store could not be reached or was lost, so that raft stops sending it entries for a while. */
   readonly onUnreachable?: (storeId: number) => void;
-  /** Hears that a connection to a store has ended which had stood for a while: most often the store's process has ended. */
+  /** Called when a long-lived connection to a store ends, most often because the store's process has ended. */
   readonly onLost?: (storeId: number) => void;
 }
 
 /**
- * Carries raft messages to other stores, over a connection to each, and snapshots, over a gRPC stream for each. The messages of a
- * turn leave together: at its end, or when `flush` says that they should not wait.
+ * Carries raft messages to other stores, over a connection to each, and snapshots, over a gRPC stream for each. The
+ * messages of a turn leave together: at its end, or when `flush` says that they should not wait. Commit notices alone
+ * wait up to 2 ms for another message.
  */
 export class GrpcTransport implements Transport {
   readonly #options: GrpcTransportOptions;

@@ -15,22 +15,25 @@ export interface Readiness {
   readonly reasons: readonly string[];
 }
 
-/** What the server shows. */
+/** The options of `startHttpServer`. */
 export interface HttpServerOptions {
   /** `host:port`; `:port` is loopback, port 0 lets the system choose. */
   readonly listen: string;
   readonly registry: Registry;
   readonly readiness: () => Readiness;
-  /** What `/status` shows; bytes and bigints are turned into text. */
+  /** The content of `/status`; bytes and bigints are turned into text. */
   readonly status: () => unknown;
-  /** Adds what else is served; `refusalOf` tells why whoever has sent a request may not do something. */
+  /** Adds further routes; `refusalOf` checks the permissions of a request's sender. */
   readonly addRoutes?: ((app: FastifyInstance, refusalOf: RefusalOfRequest) => void) | undefined;
-  /** What users may do who are known by a certificate; unless given, nothing. */
+  /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
   readonly runtime: Runtime;
 }
 
-/** Why whoever has sent a request may not do what it takes; `undefined` when that one may. The refusal is written down. */
+/**
+ * Checks that a request's sender has the permission `demand`. Returns the reason for a refusal, which is logged, or
+ * `undefined` if allowed.
+ */
 export type RefusalOfRequest = (request: FastifyRequest, demand: Demand) => string | undefined;
 
 /** An HTTP server that listens. */
@@ -40,7 +43,7 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
-/** What everybody may ask, as probes have no certificate. */
+/** Paths that need no certificate, since health probes have none. */
 const openPaths: readonly string[] = ['/livez', '/readyz'];
 
 /**
@@ -122,7 +125,7 @@ function registerDaysLeft(registry: Registry, certificates: Certificates): void 
   });
 }
 
-/** Bytes, all of which are keys, as hexadecimal text; those that are not shown to everybody as a word. */
+/** A JSON replacer that writes bytes, which are always keys, in hexadecimal; a key that `isShown` rejects becomes a placeholder. */
 function textOfBytes(isShown: (key: Uint8Array) => boolean): (name: string, value: unknown) => unknown {
   const textOf = (key: Buffer): string => (isShown(key) ? key.toString('hex') : 'hidden');
   return (_name, value) => {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { decodeHuffman, encodeHuffman } from './hpack-text.ts';
 
-/** What every HTTP/2 connection begins with. */
+/** The first bytes of every HTTP/2 connection. */
 export const http2Preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 const frameHeaderBytes = 9;
@@ -11,7 +11,7 @@ const flag = { ack: 0x1, padded: 0x8, priority: 0x20 } as const;
 const mostOpeningBytes = 256 * 1024;
 const emptySettings = Buffer.from([0, 0, 0, frameType.settings, 0, 0, 0, 0, 0]);
 
-/** What is done with a connection once its first request is there. */
+/** Takes over a connection once its first request has arrived. */
 export type ServeHttp2 = (socket: Socket, path: string | undefined) => void;
 
 /** The HTTP/2 connections of a port that have not brought a request yet. */

@@ -37,7 +37,7 @@ export function checkRawKey(key: Uint8Array, family: ColumnFamily, config: Serve
   }
 }
 
-/** Whether a key is none of transactions, which alone have locks and write records under their letter. */
+/** Whether raw calls may use the key. Lock and write records under the prefix of transactions are reserved for transactions. */
 export function isForRawCalls(key: Uint8Array, family: ColumnFamily): boolean {
   return key[0] !== transactionalLetter || (family === 'default' && !isForTransactions(key));
 }

@@ -4,29 +4,29 @@ import { type Demand, type KeySpan, spanOfKey, spanOfRange } from '@flotilla/sec
 
 type Area = 'raw' | 'transactions';
 
-/** What users' own keys begin with in the cluster, and the first letter behind them. */
+/** The prefix of users' raw keys in the cluster, and the letter after it. */
 const rawLetter = 'r'.charCodeAt(0);
 const transactionLetter = transactionalKeyPrefix.charCodeAt(0);
 const coordinationLetter = 'm'.charCodeAt(0);
 const noKey = new Uint8Array(0);
 const admin: readonly Demand[] = [{ type: 'admin' }];
 
-/** What it takes to read keys. */
+/** The permissions needed to read keys. */
 export function readsKeys(area: Area, keys: readonly Uint8Array[]): readonly Demand[] {
   return demandsOf(area, 'read', keys);
 }
 
-/** What it takes to write keys. */
+/** The permissions needed to write keys. */
 export function writesKeys(area: Area, keys: readonly Uint8Array[]): readonly Demand[] {
   return demandsOf(area, 'write', keys);
 }
 
-/** What it takes to read a range, of which an empty end is open. */
+/** The permissions needed to read a range; an empty end is open. */
 export function readsRange(area: Area, start: Uint8Array, end: Uint8Array): readonly Demand[] {
   return demandOf(area, 'read', spanOfRange(start, end));
 }
 
-/** What it takes to write a batch. Records of a backup may be anything. */
+/** The permissions needed to write a batch. Records of a backup may have any key. */
 export function writesRaw({ areRecords, writes }: flotillapb.RawBatchWriteRequest): readonly Demand[] {
   if (areRecords) return admin;
   return writesKeys(
@@ -35,7 +35,7 @@ export function writesRaw({ areRecords, writes }: flotillapb.RawBatchWriteReques
   );
 }
 
-/** What it takes to see a key of the cluster, such as the bound of a region; nothing for one that no user has chosen. */
+/** The permission needed to see a cluster key, such as a region boundary; `undefined` for a key that no user has chosen. */
 export function seesKey(key: Uint8Array): Demand | undefined {
   if (key[0] === transactionLetter && key.length > 1) {
     return { type: 'keys', area: 'transactions', access: 'read', start: noKey, end: undefined };

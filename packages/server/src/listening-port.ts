@@ -16,18 +16,24 @@ import { formatListenAddress, type ListenAddress } from './listen-address.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
 import { listenError } from './server-error.ts';
 
-/** What connections are told apart by, once they are encrypted where they have to be. */
+/** The protocols that connections are dispatched to, after TLS where it is required. */
 interface Served {
   readonly protocols: readonly PortProtocol[];
   /** Takes connections that begin like none of the protocols; without it they are closed. */
   readonly serveOther?: ((socket: Socket, identity?: Identity) => void) | undefined;
 }
 
-/** What a port is opened with. With `runtime.certificates`, everything on it is encrypted, and clients have to show who they are. */
+/**
+ * The options of `openListeningPort`. With `runtime.certificates`, all traffic is encrypted and clients must present a
+ * certificate.
+ */
 export interface ListeningPortOptions extends Served {
   readonly address: ListenAddress;
   readonly runtime: Runtime;
-  /** Takes encrypted connections of clients that have not shown who they are, with the reason; without it they are told that and closed. */
+  /**
+   * Takes encrypted connections of unauthenticated clients, with the reason for the refusal. By default they are sent
+   * the reason and closed.
+   */
   readonly serveStranger?: ((socket: Socket, refusal: string) => void) | undefined;
 }
 
@@ -39,7 +45,7 @@ export interface ListeningPort {
   close(): void;
 }
 
-/** A connection that has not said by then what it speaks is closed. */
+/** A connection whose protocol is not recognised within this time is closed. */
 const openingTimeoutMs = 60_000;
 
 /**
@@ -93,7 +99,7 @@ function listen(server: Server, host: string, port: number): Promise<number> {
   });
 }
 
-/** What a client is told that speaks without TLS where it is needed. */
+/** The refusal sent to a client that connects without TLS where TLS is required. */
 const clearRefusal =
   'this cluster uses TLS, and you do not: give --certs with the directory of a certificate, which `flotilla cert` makes';
 
@@ -196,7 +202,7 @@ class Reception {
   }
 }
 
-/** How a protocol serves a connection; `undefined` when whoever is at its other end may not speak it. */
+/** The protocol's handler for a connection; `undefined` when the client is not allowed to use the protocol. */
 function serveOf(protocol: PortProtocol, identity: Identity | undefined): PortProtocol['serve'] | undefined {
   const isRefused = protocol.isForNodes === true && identity !== undefined && identity.type !== 'node';
   return isRefused ? undefined : (socket) => protocol.serve(socket, identity);

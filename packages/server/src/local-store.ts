@@ -30,8 +30,9 @@ export interface LocalStoreCalls {
 }
 
 /**
- * Offers the raw calls of `store`, single and in batches, and the calls of its state machines, to clients of this process; with
- * `transactions`, of which a store has one for all its callers, those too, and with `runtime` what backups are made with.
+ * Offers the raw calls of `store`, single and in batches, and the calls of its state machines, to clients of this
+ * process. With `transactions`, which all callers of a store must share, it also offers transaction calls; with
+ * `runtime`, backup calls.
  */
 export function createLocalStore(
   store: RaftStoreHandle,

@@ -2,18 +2,21 @@ import { coordinationpb, etcdserverpb, type flotillapb, WireError, Writer } from
 import { type Demand, spanOfKey } from '@flotilla/security';
 import { RequestError } from './request-error.ts';
 
-/** What the keys of the coordination machine begin with. It alone checks its callers. */
+/** The key prefix of the coordination machine, the only machine that checks its callers. */
 const coordinationLetter = 'm'.charCodeAt(0);
-/** Of `coordinationpb.Command` and `coordinationpb.Query`. */
+/** The protobuf tag of the caller in `coordinationpb.Command` and `coordinationpb.Query`. */
 const callerTag = (100 << 3) | 2;
-/** What an answer begins with that is a refusal. */
+/** The first byte of an answer that is a refusal. */
 const errorTag = (1 << 3) | 2;
 const membership: Demand = { type: 'area', area: 'coordination' };
 const admin: Demand = { type: 'admin' };
 
 type Check = (demand: Demand) => void;
 
-/** A user's call of a state machine, with the name of who makes it: the machine decides, which knows what hangs on a lease. */
+/**
+ * Adds the user's name to a call of a state machine. The machine checks permissions, because it knows which keys are
+ * attached to a lease.
+ */
 export function admitMachineCall(
   request: flotillapb.MachineCallRequest,
   user: string,
@@ -52,7 +55,7 @@ export function isMachineRefusal(payload: Uint8Array): boolean {
   return coordinationpb.Answer.decode(payload).error?.code === coordinationpb.ErrorCode.PermissionDenied;
 }
 
-/** A call with its caller behind it. Of a field that comes twice the last one counts. */
+/** Appends the caller to an encoded call. If a field occurs twice, the last one counts. */
 function withCaller(payload: Uint8Array, user: string): Uint8Array {
   const loginRevision = Number.MAX_SAFE_INTEGER;
   const caller = coordinationpb.Caller.create({ user, loginRevision, isCertified: true });

@@ -58,7 +58,7 @@ export function createMachineCalls(store: RaftStoreHandle, config: ServerConfig)
   };
 }
 
-/** A stream that tells why there is none. */
+/** A stream whose only message is the region's error. */
 function refusal(regionError: errorpb.Error): LocalStream<flotillapb.MachinePiece> {
   let isTold = false;
   return {

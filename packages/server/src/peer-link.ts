@@ -8,9 +8,9 @@ export interface PeerLink {
   close(): void;
 }
 
-/** Who hears what becomes of a link. */
+/** The listener of a link. */
 export interface PeerLinkEvents {
-  /** There is room again. */
+  /** The link accepts writes again. */
   readonly onDrain: () => void;
   /** The link is lost; called once, and never after `close`. */
   readonly onEnd: (cause: unknown) => void;

@@ -4,13 +4,13 @@ import type { TimerHandle, Timers } from '@flotilla/runtime';
 import { decodeRequest, type RequestStream } from './grpc-service.ts';
 import { RequestError } from './request-error.ts';
 
-/** What other stores call: raft messages and snapshots. */
+/** The service that receives raft messages and snapshots from other stores. */
 export interface PeerService {
-  /** Takes in raft messages until the sender ends. A message that finds its mailbox full is dropped: raft sends again. */
+  /** Receives raft messages until the sender ends. A message that finds its mailbox full is dropped: raft sends again. */
   receiveMessages(requests: RequestStream): Promise<raft_serverpb.Done>;
-  /** Takes in batches of raft messages as `receiveMessages` does single ones. */
+  /** Receives batches of raft messages as `receiveMessages` does single ones. */
   receiveBatches(requests: RequestStream): Promise<raft_serverpb.Done>;
-  /** Takes in one snapshot, no faster than it can be stored. */
+  /** Receives one snapshot, no faster than it can be stored. */
   receiveSnapshot(requests: RequestStream): Promise<raft_serverpb.Done>;
   /** Ends the streams of raft messages, and refuses new ones. */
   drain(): void;

@@ -5,17 +5,20 @@ import type { Identity } from '@flotilla/security';
 export interface PortProtocol {
   /** In logs. */
   readonly name: string;
-  /** What every connection of the protocol begins with. No opening of one port may begin with another's. */
+  /** The first bytes of every connection of the protocol. On one port, no opening may be a prefix of another. */
   readonly opening: Uint8Array;
-  /** Whether only nodes of the cluster may speak it, where it is known who speaks. */
+  /** Whether only nodes of the cluster may use the protocol, on a port that identifies its clients. */
   readonly isForNodes?: boolean;
-  /** Takes over a connection, from its first byte on; `identity` is whose it is, on a port with certificates. */
+  /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   serve(socket: Socket, identity?: Identity): void;
-  /** Lets what is under way end, for at most so long, and ends every connection. Resolves with whether all had ended by itself. */
+  /**
+   * Waits up to `timeoutMs` for calls under way, then ends every connection. Resolves with whether all calls had ended
+   * by themselves.
+   */
   shutDown?(timeoutMs: number): Promise<'ended' | 'cutOff'>;
 }
 
-/** What the first bytes of a connection say of its protocol; `undefined` while they fit several. */
+/** The protocol that a connection's first bytes belong to; `undefined` while they fit several. */
 export function recognise(head: Uint8Array, protocols: readonly PortProtocol[]): PortProtocol | 'none' | undefined {
   const possible = protocols.filter(({ opening }) => {
     const length = Math.min(head.length, opening.length);

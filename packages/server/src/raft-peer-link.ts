@@ -6,7 +6,7 @@ import { parseListenAddress } from './listen-address.ts';
 import type { PeerLink, PeerLinkEvents } from './peer-link.ts';
 import { raftOpening } from './raft-protocol.ts';
 
-/** What a link is opened with. */
+/** The options of `openRaftPeerLink`. */
 export interface RaftPeerLinkOptions {
   readonly clusterId: number;
   readonly config: TransportConfig;
@@ -14,7 +14,7 @@ export interface RaftPeerLinkOptions {
   readonly signal: AbortSignal;
 }
 
-/** A store says nothing on the connections that bring it messages. */
+/** Small, because the receiving store sends no messages back on this connection. */
 const maxFrameBytes = 4_096;
 
 /**

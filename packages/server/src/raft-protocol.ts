@@ -6,17 +6,23 @@ import { createFramedProtocol, type FramedProtocol } from './framed-protocol.ts'
 import { decodeRequest } from './grpc-service.ts';
 import { isForAnother } from './peer-service.ts';
 
-/** What the raft messages of other stores are taken in with. */
+/** The options of `createRaftProtocol`. */
 export interface RaftProtocolOptions {
   readonly store: RaftStoreHandle;
   readonly config: Pick<ServerConfig, 'maxMessageBytes'>;
   readonly runtime: Runtime;
 }
 
-/** What the connections between stores begin with: one for each direction, whose messages are `flotillapb.RaftMessageBatch`. */
+/**
+ * The first bytes of a connection between stores. Each direction has its own connection, which carries
+ * `flotillapb.RaftMessageBatch`.
+ */
 export const raftOpening: Uint8Array = Buffer.from('FLOTILLA-RAFT/1\n');
 
-/** Takes in raft messages of other stores of the same cluster. A message that finds its mailbox full is dropped: raft sends again. */
+/**
+ * Receives raft messages of other stores of the same cluster. A message that finds its mailbox full is dropped: raft
+ * sends again.
+ */
 export function createRaftProtocol({ config, runtime, store }: RaftProtocolOptions): FramedProtocol {
   return createFramedProtocol({
     name: 'raft',

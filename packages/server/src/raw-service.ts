@@ -22,11 +22,11 @@ export interface RawService {
   scan(request: kvrpcpb.RawScanRequest): Promise<kvrpcpb.RawScanResponse>;
 }
 
-/** A call on one key: the command that it is for the store, and what the store's answer means. */
+/** A call on one key: converts the request to a store command, and the result to a response. */
 export interface SingleKeyCall<Request, Response> {
   /** @throws {RequestError} with code `invalidArgument` for input that is out of its limits. */
   commandOf(request: Request): raft_cmdpb.RaftCmdRequest;
-  /** What the region refuses is in `regionError`; an unknown outcome is `regionError.outcomeUnknown`. */
+  /** A region's refusal is in `regionError`; an unknown outcome is `regionError.outcomeUnknown`. */
   responseOf(result: CommandResult): Response;
 }
 
@@ -132,7 +132,7 @@ async function withSnapshot<Response>(
   }
 }
 
-/** Pairs of raw calls alone: passes what lies between them of transactions. */
+/** Scans raw pairs only, skipping the records of transactions between them. */
 async function scanRaw(
   snapshot: RegionSnapshot,
   family: ColumnFamily,

@@ -22,8 +22,8 @@ const methods: ReadonlyMap<flotillapb.CommandMethod, Method> = new Map([
 ]);
 
 /**
- * A command that means anything names its region, its epoch and its peer, and has more bytes than this. A message of many that have
- * fewer is refused as a whole: to refuse each would take seconds.
+ * A valid command names its region, epoch and peer, and so is longer than this. A message of many shorter commands is
+ * refused as a whole, since refusing each would take seconds.
  */
 const smallestCommandBytes = 16;
 /** Answers gathered in one turn leave as messages of about this size. */
@@ -31,7 +31,7 @@ const answerBytes = 1024 * 1024;
 /** The longest answer; a client takes messages of 32 MiB, and ends the stream, with all calls on it, at a longer one. */
 const maxAnswerBytes = 30 * 1024 * 1024;
 
-/** What a stream of commands is served with. */
+/** The dependencies of a command stream. */
 export interface ServedCommandsParts {
   readonly calls: LocalStoreCalls;
   /** Calls that are commands of the store itself, which take no promise. */
@@ -43,7 +43,7 @@ export interface ServedCommandsParts {
   readonly observe: CallObserver;
 }
 
-/** What the streams of a store are served with. */
+/** Builds the dependencies that a store's command streams share. */
 export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedCommandsParts {
   const { store, config, runtime } = options;
   const single = singleKeyCalls(config);
@@ -62,17 +62,17 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
   };
 }
 
-/** Where the answers of a stream go, whatever carries it. */
+/** The outgoing side of a command stream, over any transport. */
 export interface AnswerStream {
   /** Answers whether there is room for more: if not, `drained` is called once there is. */
   write(batch: flotillapb.CommandAnswerBatch): boolean;
-  /** Whether commands are read. */
+  /** Whether the reading of commands is paused. */
   isPaused(): boolean;
   pause(): void;
   resume(): void;
-  /** Ends it in order. */
+  /** Ends the stream cleanly. */
   end(): void;
-  /** Ends it because of what the sender has sent. */
+  /** Ends the stream with an error caused by the sender's input. */
   fail(status: CallStatus): void;
 }
 
@@ -91,7 +91,7 @@ export class ServedCommands {
   #isBlocked = false;
   #hasEnded = false;
 
-  /** `caller` is who sends the commands; without one, everything may be sent. */
+  /** `caller` is the sender of the commands; without one, permissions are not checked. */
   constructor(stream: AnswerStream, parts: ServedCommandsParts, caller: Caller | undefined, onEnd: () => void) {
     this.#stream = stream;
     this.#parts = parts;
@@ -101,8 +101,8 @@ export class ServedCommands {
   }
 
   /**
-   * Refuses what still comes and asks the sender to end, who alone knows what is on its way: a command that nobody reads any more
-   * would leave its outcome unknown.
+   * Refuses further commands and asks the sender to end the stream. Only the sender knows which commands are in flight,
+   * and one that is never read would have an unknown outcome.
    */
   drain(): void {
     this.#isDraining = true;
@@ -130,7 +130,7 @@ export class ServedCommands {
     this.#endWhenDone();
   }
 
-  /** Answers get away again. */
+  /** The stream accepts answers again. */
   drained(): void {
     this.#isBlocked = false;
     this.#adjustFlow();
@@ -235,7 +235,7 @@ export class ServedCommands {
     this.#endWhenDone();
   }
 
-  /** Reads on while there is room for commands, and the answers of earlier ones get away. */
+  /** Keeps reading while there is room for commands and earlier answers are not backed up. */
   #adjustFlow(): void {
     if (this.#hasEnded) return;
     const isFull = this.#isBlocked || this.#underWay >= this.#parts.config.maxStreamedCommands;

@@ -95,7 +95,7 @@ class FollowStream {
     for (const event of ['cancelled', 'close'] as const) call.on(event, () => this.#close());
   }
 
-  /** Another replica may go on with all of them. */
+  /** Cuts off all subscriptions; they may continue at another replica. */
   cutOff(): void {
     if (this.#hasEnded) return;
     this.#close();
@@ -142,7 +142,7 @@ class FollowStream {
     void this.#send(followed);
   }
 
-  /** Sends pieces for as long as there are some, they are wanted, and the earlier ones get away. Never rejects. */
+  /** Sends pieces while some are available, the reader has asked for them, and the stream is not backed up. Never rejects. */
   async #send(followed: Followed): Promise<void> {
     if (followed.isSending) return;
     followed.isSending = true;
@@ -175,7 +175,7 @@ class FollowStream {
     this.#push({ id, piece: undefined, code, details });
   }
 
-  /** What comes in one turn of the event loop leaves together. */
+  /** Messages of one turn of the event loop are sent together. */
   #push(followed: flotillapb.Followed): void {
     if (this.#hasEnded) return;
     this.#queue.push(followed);

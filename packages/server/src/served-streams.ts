@@ -4,7 +4,7 @@ import { checkCluster } from './cluster-header.ts';
 import { type CallContext, decodeRequest } from './grpc-service.ts';
 import { RequestError, statusOf } from './request-error.ts';
 
-/** What a stream of answers is read from, at the pace of its reader. */
+/** A source of answers that is pulled at the reader's pace. */
 export interface LocalStream<Message> {
   /** The next message, once there is one; `undefined` at the end, and never after that. One call at a time. */
   next(): Promise<Message | undefined>;
@@ -16,7 +16,7 @@ export interface LocalStream<Message> {
 
 type Call<Response> = ServerWritableStream<Buffer, Response>;
 
-/** Serves methods with one request and a stream of answers: each is asked for when the one before has got away. */
+/** Serves server-streaming methods. The next answer is pulled only when the previous one has been sent. */
 export class ServedStreams {
   readonly #context: CallContext;
   readonly #open = new Set<LocalStream<unknown>>();

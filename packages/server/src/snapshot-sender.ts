@@ -20,7 +20,7 @@ export class SnapshotSendError extends Error {
   }
 }
 
-/** What sending needs. */
+/** The options of `sendSnapshot`. */
 export interface SnapshotSenderOptions {
   readonly clusterId: number;
   readonly resolve: StoreResolver;

@@ -12,7 +12,7 @@ type GaugeField =
   | 'pendingLogBytes'
   | 'applyQueueBytes'
   | 'hibernatingPeers';
-/** Told otherwise: by region, by worker. */
+/** Fields that are reported separately, by region or by worker. */
 type ToldElsewhere = 'peers' | 'leaders' | 'regionTasksPending';
 /** A new field of the store's figures has to be described here. */
 type CounterField = Exclude<NumberField, GaugeField | ToldElsewhere>;
@@ -24,7 +24,7 @@ export interface StoreFigure<Field> {
   readonly help: string;
 }
 
-/** What only grows. */
+/** The store's counters, which only grow. */
 export const storeCounters: readonly StoreFigure<CounterField>[] = figures<CounterField>({
   proposals: 'Commands that were proposed.',
   refusedProposals: 'Commands that were refused before they reached the log.',
@@ -52,7 +52,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   inconsistencies: "Hashes that were not those of the region's leader.",
 });
 
-/** What goes up and down. */
+/** The store's gauges, which go up and down. */
 export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeField>({
   raftMailboxLength: 'Messages that wait for the raft worker.',
   storeMailboxLength: 'Messages that wait for the store worker.',

@@ -1,12 +1,12 @@
 import { type LatencySummary, latencyBoundsMs } from '@flotilla/raftstore';
 import type { Metric, MetricValueWithName, Registry } from 'prom-client';
 
-/** Every second bound of the store's histograms is told: powers of two, which is fine enough for a dashboard. */
+/** Every second bound of the store's histograms is exported: powers of two, which is fine enough for a dashboard. */
 const toldBounds = latencyBoundsMs.flatMap((ms, index) => (index % 2 === 0 ? [{ index, seconds: ms / 1_000 }] : []));
 
 /**
- * Adds a histogram that the store keeps itself to `registry`, as `NAME_bucket`, `NAME_sum` and `NAME_count`. The library's own
- * histogram would have to hear of every single time.
+ * Adds a histogram that the store keeps itself to `registry`, as `NAME_bucket`, `NAME_sum` and `NAME_count`. The
+ * library's own histogram would have to be given every single sample.
  */
 export function registerStoreHistogram(
   registry: Registry,

@@ -4,7 +4,7 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
 import { registerStoreHistogram } from './store-histogram.ts';
 
-/** A store as far as its figures go. */
+/** The part of a store that metrics are read from. */
 export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
   /** Counters and histograms, where the store keeps them. */
   metrics?(): StoreMetricsSnapshot;

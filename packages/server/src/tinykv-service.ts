@@ -17,7 +17,7 @@ import { createPeerService } from './peer-service.ts';
 import { createRawService } from './raw-service.ts';
 import { createTransactionCalls, type MethodsByName, tinyKvTransactionMethods } from './transaction-calls.ts';
 
-/** What the service needs. */
+/** The dependencies of a store's services. */
 export interface TinyKvServiceOptions {
   readonly store: RaftStoreHandle;
   readonly config: ServerConfig;
@@ -27,7 +27,7 @@ export interface TinyKvServiceOptions {
   readonly transactions?: TransactionStore | undefined;
 }
 
-/** What calls of one store are served with. */
+/** The context for the call handlers of one store. */
 export function callContextOf({ store, config, runtime, observe = () => {} }: TinyKvServiceOptions): CallContext {
   return {
     clusterId: store.clusterId,

@@ -21,7 +21,7 @@ export type MethodsByName = Readonly<Record<string, MethodDefinition<unknown, un
 
 const { kvBatchRollback, kvCheckTxnStatus, kvCommit, kvGet, kvPrewrite, kvResolveLock, kvScan } = TinyKv;
 
-/** What `tinykvpb.TinyKv` has for transactions. */
+/** The transaction methods of `tinykvpb.TinyKv`. */
 export const tinyKvTransactionMethods = {
   kvGet,
   kvScan,
@@ -32,7 +32,7 @@ export const tinyKvTransactionMethods = {
   kvResolveLock,
 } as unknown as MethodsByName;
 
-/** What `flotillapb.Transactions` adds. */
+/** The further transaction methods of `flotillapb.Transactions`. */
 export const additionalTransactionMethods = Transactions as unknown as MethodsByName;
 
 /** Answers a request of the method at `path`; `undefined` for a method that is none of transactions. */

@@ -8,16 +8,16 @@ import { openRaftPeerLink } from './raft-peer-link.ts';
 /** Finds the address of a store, `host:port`; `undefined` when no such store exists. */
 export type StoreResolver = (storeId: number, signal: AbortSignal) => Promise<string | undefined>;
 
-/** What a stream to one store needs. */
+/** The options of a stream to one store. */
 export interface TransportStreamOptions {
   readonly storeId: number;
   readonly clusterId: number;
   readonly resolve: StoreResolver;
   readonly config: TransportConfig;
   readonly runtime: Runtime;
-  /** Hears that the store could not be reached, or was lost; once for each failure. */
+  /** Called when the store could not be reached, or was lost; once for each failure. */
   readonly onUnreachable: (storeId: number) => void;
-  /** Hears that a connection has ended which had stood for a while. */
+  /** Called when a connection ends that had been open for more than twice `reconnectMaxMs`. */
   readonly onLost?: ((storeId: number) => void) | undefined;
 }
 
@@ -31,8 +31,9 @@ export type QueueOutcome = 'accepted' | 'full' | 'unknownStore' | 'closed';
 const maxBatchMessages = 512;
 const maxBatchBytes = 256 * 1024;
 /**
- * How long an append without entries waits for company. It tells a follower the commit index, which the next append does as well. Sent at once,
- * such notices and their answers are half of all messages of a busy region. Any other message takes the notice along, so reads at a follower do not wait.
+ * How long a commit notice, an append without entries, waits for another message. It tells a follower the commit index,
+ * which the next append does as well. Sent at once, such notices and their answers are half of all messages of a busy
+ * region. Any other message takes the notice along, so reads at a follower do not wait.
  */
 const commitNoticeDelayMs = 2;
 

@@ -10,7 +10,7 @@ import {
 import type { FastifyRequest } from 'fastify';
 import { seesKey } from './key-demand.ts';
 
-/** Those who ask over HTTP, and what they may see. Where there are no certificates, nobody is known, and everybody may see everything. */
+/** The identities and permissions of HTTP clients. Without certificates no client is identified, and all may see everything. */
 export class Visitors {
   readonly #access: AccessList;
   readonly #audit: Audit;
@@ -21,12 +21,12 @@ export class Visitors {
     this.#audit = audit;
   }
 
-  /** Notes whose a connection is. */
+  /** Records the identity of a connection's client. */
   admit(socket: Socket, identity: Identity | undefined): void {
     if (identity !== undefined) this.#identities.set(socket, identity);
   }
 
-  /** Why whoever has sent a request may not do what it takes. The refusal is written down. */
+  /** Checks that a request's sender has the permission `demand`. Returns the reason for a refusal, which is logged. */
   readonly refusalOf = (request: FastifyRequest, demand: Demand): string | undefined => {
     const identity = this.#identities.get(request.raw.socket);
     const refusal = identity === undefined ? undefined : this.#access.refusalOf(identity, demand);
@@ -36,7 +36,7 @@ export class Visitors {
     return refusal.reason;
   };
 
-  /** Whether whoever has sent a request may see a key of the cluster. */
+  /** Whether the sender of a request may see a key of the cluster. */
   mayRead(request: FastifyRequest, key: Uint8Array): boolean {
     const identity = this.#identities.get(request.raw.socket);
     const demand = seesKey(key);

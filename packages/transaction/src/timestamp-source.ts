@@ -13,7 +13,10 @@ interface Waiting {
  */
 const mostRequests = 2;
 
-/** Timestamps of the scheduler; those that are asked for in one turn, or while enough requests are under way, come with one. */
+/**
+ * Fetches timestamps from the scheduler. Those requested in one turn, or while the most requests are under way, share
+ * one request.
+ */
 export class TimestampSource {
   readonly #scheduler: TimestampCalls;
   readonly #timers: Timers;

@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 import { seedCpuLimitMs } from './player-message.ts';
 import { type Play, PlayerProcess } from './player-process.ts';
 
-/** What became of a mutant. */
+/** The outcome of testing a mutant. */
 export type HuntResult =
   | {
       readonly type: 'caught';
@@ -16,18 +16,18 @@ export type HuntResult =
     }
   | { readonly type: 'missed'; readonly mutant: Mutant; readonly seeds: number };
 
-/** How far a hunt goes. */
+/** The options of the search for a seed that catches a mutant. */
 export interface HuntOptions {
   readonly from: number;
   readonly seeds: number;
-  /** Hears of seeds that fail, or take long, without any bug: they convict nobody. */
+  /** Called for seeds that fail, or take long, even without the bug; they do not count as catching it. */
   readonly onFailedControl: (mutant: Mutant, seed: number, complaint: string) => void;
   readonly onProgress: (mutant: Mutant, seeds: number) => void;
 }
 
 /**
- * Why a failure does not convict, given the same seed without the bug. That a seed does not end says something only where it
- * ends well within the limit without the bug.
+ * Why a failure does not count as catching the bug, given the same seed without the bug. A seed that times out counts
+ * only if it ends well within the limit without the bug.
  */
 export function objectionTo(play: Play, without: Play): string | undefined {
   if (without.complaint !== undefined) return without.complaint;

@@ -3,10 +3,10 @@ import type { MessagePort } from 'node:worker_threads';
 import { builtModuleUrl } from './built-module.ts';
 import { type Edit, edited } from './mutant.ts';
 
-/** What the hook is given when it is registered. */
+/** The data that the hook is registered with. */
 export interface HookData {
   readonly edits: readonly Edit[];
-  /** Hears the module of each edit that was made. */
+  /** Receives the module's name for each edit that was made. */
   readonly port: MessagePort;
 }
 

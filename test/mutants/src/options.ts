@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
-/** What `npm run mutants` is told. */
+/** The options of `npm run mutants`. */
 export interface MutantsOptions {
   readonly mutants: readonly Mutant[];
   readonly from: number;

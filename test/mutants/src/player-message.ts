@@ -1,4 +1,4 @@
-/** What a player is asked: to play one seed. */
+/** A request to a player process to play one seed. */
 export interface PlayRequest {
   readonly profile: string;
   readonly seed: number;
@@ -8,9 +8,9 @@ export interface PlayRequest {
 export interface PlayAnswer {
   readonly seed: number;
   readonly failure: string | undefined;
-  /** What the seed used of the processor. */
+  /** The CPU time that the seed used. */
   readonly cpuMs: number;
 }
 
-/** What a seed may use of the processor before it is taken for one that does not end; the longest use a few seconds. */
+/** The CPU time after which a seed counts as endless; the longest seeds use a few seconds. */
 export const seedCpuLimitMs = 60_000;

@@ -4,11 +4,11 @@ import { type PlayAnswer, type PlayRequest, seedCpuLimitMs } from './player-mess
 
 /** How a seed ended. */
 export interface Play {
-  /** What the simulation complained of, if it did; a process that ends before the seed is a complaint as well. */
+  /** The failure that the simulation reported, if any. A process that exits before the seed ends counts as a failure too. */
   readonly complaint: string | undefined;
   /** Whether the seed used up its time of the processor; then that is the complaint. */
   readonly isEndless: boolean;
-  /** What the seed used of the processor; of a process that ended, the whole of what a seed may use. */
+  /** The CPU time that the seed used; the whole limit if the process exited. */
   readonly cpuMs: number;
 }
 

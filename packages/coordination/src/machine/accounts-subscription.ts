@@ -2,7 +2,7 @@ import { coordinationpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 import type { Accounts } from './accounts.ts';
 
-/** Those who follow who may do what. */
+/** The subscribers to changes of users and permissions. */
 export class AccountsFollowers {
   readonly #accounts: () => Accounts;
   readonly #open = new Set<AccountsSubscription>();
@@ -17,7 +17,7 @@ export class AccountsFollowers {
     return subscription;
   }
 
-  /** The accounts may be others than they were. */
+  /** Tells the subscribers that the accounts may have changed. */
   wake(): void {
     for (const subscription of this.#open) subscription.wake();
   }

@@ -21,14 +21,14 @@ interface Account {
   readonly loginRevision: number;
 }
 
-/** What the records of accounts hold. */
+/** The accounts as loaded from their records. */
 export interface LoadedAccounts {
   readonly state: coordinationpb.AccountsRecord | undefined;
   readonly users: Map<string, Account>;
   readonly roles: Map<string, authpb.Role>;
 }
 
-/** What a user may read and write, each in order and without overlaps. */
+/** The key spans that a user may read and write, each list in order and without overlaps. */
 interface Permissions {
   readonly read: readonly KeySpan[];
   readonly write: readonly KeySpan[];
@@ -122,7 +122,7 @@ export class Accounts {
     throw new MachineError('Malformed');
   }
 
-  /** Who may do what, without passwords. */
+  /** The users and roles with their permissions, without passwords. */
   describe(): coordinationpb.AccountsPiece {
     const users = [...this.#users.values()].map(({ loginRevision, user }) => {
       return { user: { ...user, password: noBytes }, loginRevision };
@@ -130,7 +130,7 @@ export class Accounts {
     return { users, roles: [...this.#roles.values()], tokenKey: this.isEnabled ? this.#state.tokenKey : noBytes };
   }
 
-  /** Whether the caller may do only what was granted. */
+  /** Whether the caller is subject to permission checks. */
   binds(caller: coordinationpb.Caller | undefined): caller is coordinationpb.Caller {
     return caller !== undefined && (this.isEnabled || caller.isCertified);
   }

@@ -10,11 +10,11 @@ import { checkDelete, checkPut, checkTransaction } from './request-check.ts';
 import { checkPutAgainst, planTransaction, runDelete, runPut, runTransaction } from './transaction-run.ts';
 import { WriteTransaction } from './write-transaction.ts';
 
-/** What a command is applied to. */
+/** The state that a command is applied to. */
 export interface CommandTarget {
   readonly store: MvccStore;
   readonly batch: MachineBatch;
-  /** Of the log's entry. */
+  /** The index of the log entry. */
   readonly index: number;
   /** The command's place among those of its entry. */
   readonly position: number;

@@ -158,7 +158,7 @@ class CoordinationMachine implements RegionMachine {
   }
 }
 
-/** What is asked for beside a watch; nothing for bytes that are no message, which whoever takes watches refuses. */
+/** Decodes the fields of a subscription other than a watch. Malformed bytes give an empty message; the watch hub refuses them. */
 function decodeSubscription(payload: Uint8Array): coordinationpb.Subscription {
   try {
     return coordinationpb.Subscription.decode(payload);

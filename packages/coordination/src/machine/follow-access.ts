@@ -5,12 +5,12 @@ import { type AccessList, type Grant, type KeyArea, type KeySpan, type Logins, s
 import { textOfName } from './accounts.ts';
 
 const { GrantArea, PermissionType } = authpb;
-/** Before a lost subscription is made anew. */
+/** The pause before a lost subscription is opened again. */
 const pauseMs = 500;
 
 /**
- * Keeps a process's knowledge of who may do what as the coordination machine has it, until the function that is returned is called. While
- * the machine cannot be reached, what was known stays true.
+ * Keeps a process's copy of the permissions in step with the coordination machine, until the returned function is
+ * called. While the machine cannot be reached, the last known permissions apply.
  */
 export function followAccess(
   access: AccessList,
@@ -44,7 +44,7 @@ export function followAccess(
   return () => closing.abort();
 }
 
-/** What each user may do, over all roles. */
+/** The permissions of each user, over all roles. */
 function grantsOf({ roles, users }: coordinationpb.AccountsPiece): ReadonlyMap<string, readonly Grant[]> {
   const byRole = new Map(roles.map((role) => [textOfName(role.name), grantsOfRole(role)]));
   return new Map(
@@ -59,7 +59,7 @@ function grantsOf({ roles, users }: coordinationpb.AccountsPiece): ReadonlyMap<s
   );
 }
 
-/** Whose logins are good. */
+/** The data needed to verify login tokens. */
 function loginsOf({ tokenKey, users }: coordinationpb.AccountsPiece): Logins {
   const since = users.map(({ loginRevision, user }) => [textOfName(user?.name ?? noName), loginRevision] as const);
   // What was received is a view into a larger message.

@@ -41,7 +41,7 @@ export function isInTextRange(key: KeyText, range: TextRange): boolean {
   return range.end === undefined ? key === range.start : key >= range.start && key < range.end;
 }
 
-/** What the index knows of one change of one key; the rest is in its record. */
+/** The index entry of one change of one key; the rest is in the change's record. */
 export interface Version extends RecordPlace {
   readonly createRevision: number;
   /** Writes since the key was made; 0 marks a deletion. */
@@ -120,7 +120,7 @@ function createTree() {
 interface TreeNode {
   readonly keys: readonly KeyText[];
   readonly children?: readonly TreeNode[];
-  /** Keys below it; kept, not counted. */
+  /** The number of keys below the node; stored, not counted. */
   size(): number;
 }
 
@@ -147,7 +147,7 @@ function rankOf(tree: KeyTree, key: KeyText): number {
 /** Every key that has a change which is not purged, in byte order. */
 export class KeyIndex {
   readonly #tree: KeyTree = createTree();
-  /** Those of them whose last change is a deletion. */
+  /** The keys whose last change is a deletion. */
   readonly #deleted: KeyTree = createTree();
 
   /** Keys held, deleted ones too. */

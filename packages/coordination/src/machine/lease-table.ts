@@ -15,7 +15,7 @@ export interface LeaseObserver {
   ended(id: bigint): void;
 }
 
-/** The leases, and which keys hang on each. */
+/** The leases, and the keys attached to each. */
 export class LeaseTable {
   readonly #leases = new Map<bigint, Lease>();
   observer: LeaseObserver | undefined;
@@ -44,7 +44,7 @@ export class LeaseTable {
     this.observer?.ended(id);
   }
 
-  /** Hangs a key on a lease; 0 is none. */
+  /** Attaches a key to a lease; 0 is no lease. */
   attach(id: bigint, key: KeyText): void {
     if (id !== 0n) this.#leases.get(id)?.keys.add(key);
   }

@@ -13,7 +13,7 @@ export interface LessorOptions {
   readonly expireBatch: number;
 }
 
-/** A lease of which the time is taken. */
+/** A lease whose expiry is being timed. */
 interface TimedLease {
   readonly lease: Lease;
   /** By the lessor's time. */
@@ -31,21 +31,22 @@ const maxStepsAhead = 600;
 const maxProposals = 8;
 
 /**
- * Times the leases while its replica leads, and has those end that were not kept alive.
+ * Times the leases while this replica leads, and proposes the expiry of those that were not kept alive.
  *
- * Invariants: a lease never ends earlier than its whole time after it was granted or last kept alive here, or after this replica
- * began to lead, not counting time in which this replica stood still. Once its end was proposed it is kept alive no more.
+ * Invariants: a lease never ends earlier than its whole time after it was granted or last kept alive here, or after
+ * this replica began to lead, not counting time in which this replica stood still. Once its end was proposed it is kept
+ * alive no more.
  */
 export class Lessor implements LeaseObserver {
   readonly #options: LessorOptions;
   #term: number | undefined;
   readonly #timed = new Map<bigint, TimedLease>();
-  /** What to look at, by the step at which to; by then it may have been kept alive, or be gone. */
+  /** Leases by the step at which to check them; by then a lease may have been renewed or revoked. */
   readonly #steps = new Map<number, TimedLease[]>();
   #nextStep = 0;
   /** Leases whose time is over, and whose end has yet to be proposed. */
   readonly #due = new Map<bigint, Lease>();
-  /** Those whose end is proposed, and not known to have been applied or refused. */
+  /** Leases whose expiry is proposed, and not known to have been applied or refused. */
   readonly #proposed = new Map<bigint, Lease>();
   #proposals = 0;
   /** The clock when the lessor's time was last brought up to it. */
@@ -57,7 +58,7 @@ export class Lessor implements LeaseObserver {
     this.#clockMs = options.clock.monotonicMs();
   }
 
-  /** Takes note of who leads: every lease has its whole time again at the beginning of a term. */
+  /** Tracks leadership: every lease gets its full ttl again at the beginning of a term. */
   follow(leadership: MachineLeadership | undefined): void {
     if (leadership?.term === this.#term) return;
     this.#term = leadership?.term;
@@ -104,7 +105,7 @@ export class Lessor implements LeaseObserver {
     return true;
   }
 
-  /** What is left of a lease; 0 when its end has been decided upon. */
+  /** The remaining time of a lease; 0 once its expiry has been decided. */
   remainingMs(lease: Lease): number {
     const timed = this.#timed.get(lease.id);
     if (timed === undefined || this.#isEnding(lease)) return 0;

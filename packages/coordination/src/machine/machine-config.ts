@@ -2,9 +2,9 @@
 export interface CoordinationMachineConfig {
   /** Seconds of the shortest lease; the leader's is logged, and holds for all. At least 1. */
   readonly minLeaseTtlSeconds: number;
-  /** Time between two ticks of a leader that counts as standing still: no lease's time passes in it. Longer than two ticks. */
+  /** A gap between two ticks of a leader that counts as a pause, during which leases do not age. Longer than two ticks. */
   readonly standstillMs: number;
-  /** The most leases that one command ends, and about the most keys that hang on them. */
+  /** The most leases that one command expires, and roughly the most keys attached to them. */
   readonly expireBatch: number;
   /** The most records that one command purges. */
   readonly purgeBatch: number;
@@ -14,7 +14,7 @@ export interface CoordinationMachineConfig {
   readonly recentBytes: number;
   /** Bytes of a watch's piece, about; a revision that is larger is a piece by itself unless it may be cut. */
   readonly pieceBytes: number;
-  /** A watch that has nothing to tell says so this often. */
+  /** The interval of progress notifications on an idle watch. */
   readonly progressIntervalMs: number;
 }
 

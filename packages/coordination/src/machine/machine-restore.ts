@@ -9,7 +9,7 @@ export interface MachineRecordPair {
   readonly value: Uint8Array;
 }
 
-/** The records of which a dump was made, or which a dump from elsewhere stands for: what a new machine can begin with. */
+/** Converts a dump, of this machine or from elsewhere, into the records that a new machine can start with. */
 export async function* recordsOfDump(
   dump: AsyncIterable<coordinationpb.DumpPiece>,
 ): AsyncGenerator<readonly MachineRecordPair[]> {

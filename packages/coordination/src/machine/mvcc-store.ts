@@ -98,7 +98,7 @@ export class MvccStore {
     return this.#revision === initialRevision && this.leases.size === 0 && this.accounts.isNew;
   }
 
-  /** What servers share beside the data: alarms, and members that are to come. */
+  /** The state that servers share beside the data: alarms and planned members. */
   get server(): coordinationpb.ServerRecord {
     return this.#server;
   }

@@ -56,7 +56,10 @@ function checkDelete({ accounts }: GuardedStore, caller: Caller, request: etcdse
   if (request.prevKv) accounts.checkRange(caller, 'read', range);
 }
 
-/** Whichever branch is taken: whether the comparisons hold is told by the answer. */
+/**
+ * Checks both branches, whichever is taken, and read access to the compared keys: the answer reveals whether the
+ * comparisons hold.
+ */
 function checkTransaction(store: GuardedStore, caller: Caller, request: etcdserverpb.TxnRequest): void {
   const { accounts } = store;
   for (const { key, rangeEnd } of request.compare) accounts.checkRange(caller, 'read', textRangeOf(key, rangeEnd));
@@ -71,7 +74,10 @@ function checkTransaction(store: GuardedStore, caller: Caller, request: etcdserv
   }
 }
 
-/** Who ends a lease deletes its keys, and who hangs a key on it may have to. */
+/**
+ * Checks the caller's access to a lease's keys: revoking a lease deletes them, and a caller who attaches a key may have
+ * to revoke it.
+ */
 function checkLease({ accounts, leases }: GuardedStore, caller: Caller, id: bigint): void {
   for (const key of leases.get(id)?.keys ?? []) accounts.checkRange(caller, 'write', { start: key, end: undefined });
 }

@@ -11,7 +11,7 @@ export interface FoundKey {
 
 const { RangeRequestSortOrder: SortOrder, RangeRequestSortTarget: SortTarget } = etcdserverpb;
 
-/** A response's header. What else etcd has in it is for whoever speaks etcd's API. */
+/** A response header with the revision. The server of etcd's API fills in the other fields. */
 export function headerOf(revision: number): etcdserverpb.ResponseHeader {
   return { clusterId: 0n, memberId: 0n, revision: BigInt(revision), raftTerm: 0n };
 }
@@ -96,7 +96,7 @@ function renderAll(
   return kvs;
 }
 
-/** What an answer has of each key beside key and value, at the most. */
+/** The most bytes that an answer has for each key, beside key and value. */
 const keyOverheadBytes = 64;
 
 function render(store: MvccStore, { history, version }: FoundKey, keysOnly: boolean): mvccpb.KeyValue {

@@ -8,16 +8,16 @@ const leaseLetter = 0x6c;
 const stateLetter = 0x73;
 const accountLetter = 0x61;
 const serverLetter = 0x6e;
-/** Of what concerns all accounts, a user, and a role. */
+/** The kinds of account records: the state shared by all accounts, a user, and a role. */
 const accountKinds = { accounts: 0x73, user: 0x75, role: 0x72 } as const;
 
-/** The record of what other records do not tell. */
+/** The key of the state that cannot be derived from other records. */
 export const stateKey: Uint8Array = Uint8Array.of(0x6d, stateLetter);
 
-/** The record of what concerns all accounts. */
+/** The key of the state shared by all accounts. */
 export const accountsKey: Uint8Array = Uint8Array.of(0x6d, accountLetter, accountKinds.accounts);
 
-/** The record of what servers share. */
+/** The key of the state that servers share: alarms and planned members. */
 export const serverKey: Uint8Array = Uint8Array.of(0x6d, serverLetter);
 
 /** The record of a user: `m`, `a`, `u`, the name. */
@@ -30,7 +30,7 @@ export function roleKey(name: string): Uint8Array {
   return Buffer.concat([Uint8Array.of(0x6d, accountLetter, accountKinds.role), Buffer.from(name)]);
 }
 
-/** A record's place in the history: its revision, and the how-manieth of that revision it is. */
+/** A record's place in the history: its revision, and its position within that revision. */
 export interface RecordPlace {
   readonly revision: number;
   readonly sub: number;
@@ -62,7 +62,7 @@ export type ParsedRecordKey =
   | { readonly type: 'lease'; readonly id: bigint }
   | { readonly type: 'state' | 'server' | 'accounts' | 'user' | 'role' };
 
-/** What a key is of; `undefined` for one that the machine does not write. */
+/** Parses a record's key; `undefined` for a key that the machine does not write. */
 export function parseRecordKey(bytes: Uint8Array): ParsedRecordKey | undefined {
   const key = asBuffer(bytes);
   if (key[0] !== 0x6d) return undefined;

@@ -37,7 +37,7 @@ const codecs = {
   role: authpb.Role,
 } as const;
 
-/** What a record is of. @throws {WireError} and {MachineError} for what the machine could not load. */
+/** Checks a record and returns its kind. @throws {WireError} and {MachineError} for a record that the machine could not load. */
 function checkRecord(key: Uint8Array, value: Uint8Array): keyof typeof codecs {
   const parsed = parseRecordKey(key);
   if (parsed === undefined) throw new MachineError('Malformed');

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 
-/** A watch that cannot be: one piece that tells why, and the end. */
+/** A refused watch: sends one piece with the reason, then ends. */
 export class RefusedWatch implements MachineSubscription {
   #reason: string | undefined;
 

@@ -55,7 +55,7 @@ function checkOperations(request: etcdserverpb.TxnRequest, most: number): void {
   }
 }
 
-/** What the operations of a list, and of the transactions among them, may write. */
+/** The keys that a list of operations, nested transactions included, may write. */
 interface Writes {
   readonly puts: Set<KeyText>;
   readonly deletes: TextRange[];

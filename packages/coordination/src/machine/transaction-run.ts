@@ -22,10 +22,10 @@ export type PlannedOperation =
   | { readonly type: 'transaction'; readonly plan: TransactionPlan };
 
 /**
- * Compares, for a checked transaction and all within it, with the store as it is before any of it is done, and makes sure that
- * nothing of what is to be done can be refused.
+ * Evaluates the comparisons of a checked transaction, nested ones included, against the store before any operation
+ * runs, and checks that no chosen operation can be refused.
  *
- * @throws {MachineError} when it would be.
+ * @throws {MachineError} when an operation would be refused.
  */
 export function planTransaction(store: MvccStore, request: etcdserverpb.TxnRequest): TransactionPlan {
   const succeeded = request.compare.every((compare) => holds(store, compare));
@@ -49,8 +49,8 @@ function planOperation(store: MvccStore, operation: etcdserverpb.RequestOp): Pla
 }
 
 /**
- * Checks a put against the store. Where both are missing, the lease is named of a put that stands alone, and the key of one in a
- * transaction. Source: etcd.
+ * Checks a put against the store. If both lease and key are missing, a put that stands alone reports the lease, and a
+ * put in a transaction reports the key. Source: etcd.
  *
  * @throws {MachineError} when the put's lease is not there, or the key of which something is to be kept.
  */
@@ -128,7 +128,10 @@ export function runDelete(
   };
 }
 
-/** A comparison holds for a range when it holds for each key that is there; where none is, for one of zeros. */
+/**
+ * A comparison holds for a range when it holds for each existing key. An empty range is compared as one key whose
+ * numbers are zero; a comparison of its value fails.
+ */
 function holds(store: MvccStore, compare: etcdserverpb.Compare): boolean {
   let isAnyThere = false;
   let isTrue = true;

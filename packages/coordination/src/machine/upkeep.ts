@@ -9,7 +9,7 @@ export interface UpkeepHost {
   propose(command: Partial<coordinationpb.Command>): Promise<void>;
 }
 
-/** What a leader has done on its own beside ending leases: one command at a time. */
+/** The maintenance commands that a leader proposes by itself, other than lease expiry; one at a time. */
 export class Upkeep {
   readonly #config: CoordinationMachineConfig;
   readonly #host: UpkeepHost;

@@ -27,7 +27,7 @@ const keptPieces = 8;
 const maxScannedRecords = 10_000;
 const eventsTag = (11 << 3) | 2;
 
-/** What tells requests apart whose subscriptions cannot share pieces. */
+/** The name of a request's group. Subscriptions with different names cannot share pieces. */
 export function groupNameOf(request: etcdserverpb.WatchCreateRequest): string {
   const { filters, prevKv, fragment } = request;
   const flags = `${filters.includes(FilterType.NOPUT)},${filters.includes(FilterType.NODELETE)},${prevKv},${fragment}`;
@@ -36,7 +36,7 @@ export function groupNameOf(request: etcdserverpb.WatchCreateRequest): string {
 
 /** A subscription that has read all there is. */
 export interface WaitingWatch {
-  /** A revision has something of interest, and nothing before it had. */
+  /** Called with the first revision that has a matching event. */
   wake(revision: number): void;
 }
 
@@ -61,7 +61,7 @@ export class WatchGroup {
     this.#source = source;
   }
 
-  /** Whether the event is of interest, its key being so. */
+  /** Whether the group wants an event whose key is in its range. */
   wants(event: HistoryEvent): boolean {
     return !this.#request.filters.includes(event.version.version === 0 ? FilterType.NODELETE : FilterType.NOPUT);
   }

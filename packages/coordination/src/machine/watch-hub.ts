@@ -37,7 +37,7 @@ export class WatchHub {
     return this.#subscriptions.size;
   }
 
-  /** Opens a watch; one of what is no request ends with its first piece, which says so. */
+  /** Opens a watch. For a malformed request, the first piece reports the error and ends the watch. */
   subscribe(payload: Uint8Array): MachineSubscription {
     const request = decodeRequest(payload);
     if (request === undefined) return new RefusedWatch('the payload is not a request for a watch');
@@ -75,7 +75,7 @@ export class WatchHub {
     return subscription !== undefined;
   }
 
-  /** Some time has passed: watches that were quiet for long say that they live. */
+  /** Sends progress notifications on watches that have been idle for long. */
   tick(): void {
     const now = this.#options.clock.monotonicMs();
     const { progressIntervalMs } = this.#options;
@@ -86,19 +86,19 @@ export class WatchHub {
     for (const subscription of this.#subscriptions) subscription.remind(now - progressIntervalMs);
   }
 
-  /** Pieces that were made would be others now: there was a compaction, or time enough for all to have had them. */
+  /** Drops the cached pieces: after a compaction, or once all subscribers have had time to read them. */
   forgetPieces(): void {
     for (const group of this.#groups.values()) group.forgetPieces();
   }
 
-  /** The data have been replaced; to be called while the store still is the old one: whoever waits has seen all of it. */
+  /** Called when the data have been replaced, while the store is still the old one: waiting watches have seen all of it. */
   beginReset(): void {
     this.#generation += 1;
     this.forgetPieces();
     for (const subscription of this.#subscriptions) subscription.catchUp();
   }
 
-  /** The store is the new one: whoever waits looks whether it has more. */
+  /** Called once the store is the new one: waiting watches check it for new events. */
   endReset(): void {
     this.#generation += 1;
     this.forgetPieces();

@@ -74,7 +74,7 @@ export class WatchSubscription implements MachineSubscription {
     this.#resume();
   }
 
-  /** A revision has something of interest, and nothing before it had. */
+  /** Called with the first revision that has a matching event. */
   wake(revision: number): void {
     if (revision < this.#place.revision) return;
     this.#place = { revision, sub: 0 };
@@ -134,7 +134,7 @@ export class WatchSubscription implements MachineSubscription {
     return bytes;
   }
 
-  /** A piece without events: it has everything of interest up to its revision behind it. */
+  /** A piece without events: all matching events up to its revision have been sent. */
   #send(fields: Partial<etcdserverpb.WatchResponse>): Uint8Array {
     const { revision } = this.#host.store();
     this.#lastPieceMs = this.#host.nowMs();

@@ -22,7 +22,7 @@ import type { LogDisk, SegmentFiles } from './segment-files.ts';
 
 /** Bytes at which a record takes no further batch. */
 const groupBytes = 4 * 1024 * 1024;
-/** How much of what an old segment still holds is copied on with one record. */
+/** Bytes of an old segment's live data that are copied forward with one record. */
 const movedBytes = 64 * 1024;
 
 const defaultSizes: LogSizes = { segmentBytes: 32 * 1024 * 1024, extentBytes: 1024 * 1024 };
@@ -33,7 +33,7 @@ interface QueuedChange {
   readonly reject: (error: EngineError) => void;
 }
 
-/** Reads of an index, which changes or does not. */
+/** Reads through an index, either the live one or a frozen clone. */
 class PlaceReader implements EngineReader {
   readonly path: string | undefined;
   readonly #tree: () => PlaceTree;
@@ -119,12 +119,13 @@ class LogSnapshot extends PlaceReader implements EngineSnapshot {
 }
 
 /**
- * An engine for raft logs: many small batches that have to be durable at once, and of which little is read again and most is soon
- * deleted. Batches are appended to segment files, one synced write for all that have queued up; an index in memory knows
- * where each value lies. A segment is used again once nothing in it counts any more; what is left in an old one is copied on.
+ * An engine for raft logs: many small batches that have to be durable at once, and of which little is read again and
+ * most is soon deleted. Batches are appended to segment files, one synced write for all that have queued up; an index
+ * in memory knows where each value lies. A segment is used again once it holds no live data; live data in an old
+ * segment are copied forward.
  *
- * Every write is durable when it is done, with `sync` or without. Rejected: LevelDB, whose log file grows with each write, so that
- * every sync also has to write the file's metadata.
+ * Every write is durable when it is done, with `sync` or without. Rejected: LevelDB, whose log file grows with each
+ * write, so that every sync also has to write the file's metadata.
  */
 export class LogEngine extends PlaceReader implements Engine {
   readonly #files: SegmentFiles;
@@ -140,7 +141,7 @@ export class LogEngine extends PlaceReader implements Engine {
   #isClosed = false;
   /** Readers that need the segments to stay. */
   #pins = 0;
-  /** What the oldest segment still holds, while that is copied on. */
+  /** The live keys of the oldest segment, while they are being copied forward. */
   #moving: { readonly segment: Segment; readonly keys: Uint8Array[] } | undefined;
 
   /**
@@ -268,7 +269,7 @@ export class LogEngine extends PlaceReader implements Engine {
     }
   }
 
-  /** Copies some of what the oldest segment holds into the record, while the segments together hold much that is dead. */
+  /** Copies some live data of the oldest segment into the record, while the segments together hold much dead data. */
   #moveOn(): void {
     const [oldest] = this.#segments;
     if (oldest === undefined || this.#segments.length < 3) return;
@@ -301,7 +302,7 @@ export class LogEngine extends PlaceReader implements Engine {
     if (this.#isClosed) throw new EngineError('engineClosed', 'the engine is closed', this.path);
   }
 
-  /** What reached the disk is unknown, and what came behind a torn record would not be found again. */
+  /** Refuses writes after a failure: the disk's state is unknown, and records after a torn one would not be recovered. */
   #checkFailure(): void {
     if (this.#failure === undefined) return;
     const { message, cause } = this.#failure;

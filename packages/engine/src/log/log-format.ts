@@ -22,7 +22,7 @@ const recordHeaderBytes = 16;
 const operationHeaderBytes = 7;
 const kinds = { put: 0, delete: 1, deleteRange: 2 } as const;
 
-/** How much is searched at once; one that lies across two pieces is in the first, which reaches 7 bytes further. */
+/** Bytes searched at once. A match that spans two pieces is found in the first, which extends 7 bytes further. */
 const searchedBytes = 64 * 1024;
 const zeros = Buffer.alloc(searchedBytes + 7);
 

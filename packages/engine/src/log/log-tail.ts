@@ -10,7 +10,7 @@ export interface LogSizes {
   readonly extentBytes: number;
 }
 
-/** Files of segments that have served, kept for the next ones. */
+/** The most files of retired segments that are kept for reuse. */
 const maxSpares = 2;
 /** The most zeros that go out in one write, so that records need not wait long behind them. */
 const zeros = Buffer.alloc(1024 * 1024);
@@ -64,7 +64,7 @@ export class LogTail {
     return last;
   }
 
-  /** Sees in the background to what the next records will need. A failure is left to `prepare`, which meets it again. */
+  /** Prepares space for the next records in the background. A failure is left to `prepare`, which meets it again. */
   lookAhead(): void {
     const last = this.#segments.at(-1);
     if (last === undefined) return;

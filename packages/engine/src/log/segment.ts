@@ -10,7 +10,7 @@ export interface Segment {
   end: number;
   /** Up to where the file is known to hold zeros behind the records; 0 where nobody has looked since the log was opened. */
   zeroedTo: number;
-  /** Bytes of keys and values that are still to be found here. */
+  /** Bytes of live keys and values in this segment. */
   liveBytes: number;
 }
 

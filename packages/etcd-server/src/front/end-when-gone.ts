@@ -12,8 +12,8 @@ export interface ProbeTimes {
 const defaultTimes: ProbeTimes = { everyMs: 30_000, patienceMs: 20_000 };
 
 /**
- * Ends a connection whose client answers no more. A host that loses its power or its network says no farewell, and its watches would be
- * served for as long as this process runs.
+ * Ends a connection whose client answers no more. A host that loses its power or its network does not close its
+ * connections, and its watches would be served for as long as this process runs.
  */
 export function endWhenGone(connection: Http2Connection, timers: Timers, times: ProbeTimes = defaultTimes): void {
   const probes = timers.every(times.everyMs, () => {

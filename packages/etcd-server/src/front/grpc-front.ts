@@ -30,7 +30,7 @@ export class GrpcFront {
     this.#runtime = runtime;
   }
 
-  /** Takes over a connection, from its first byte on; `identity` is whose it is, on a port with certificates. */
+  /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   accept(socket: Socket, identity?: Identity): void {
     const { logger, timers } = this.#runtime;
     const connection = new Http2Connection(socket, {
@@ -143,7 +143,7 @@ const noBytes = new Uint8Array(0);
 const callerGone = new EtcdError(grpcCode.cancelled, 'context canceled');
 const done = Promise.resolve();
 
-/** The call that a stream brings; its signal is made only for who asks. */
+/** The call on a stream; its abort signal is created on first use. */
 class StreamCall implements Call {
   readonly identity: Identity | undefined;
   readonly #stream: Http2Stream;

@@ -10,7 +10,7 @@ export function frameOf(message: Uint8Array): Buffer {
   return frame;
 }
 
-/** What a stream of frames holds that is wrong. */
+/** An invalid frame in a stream of gRPC messages. */
 export class FrameError extends Error {
   readonly kind: 'compressed' | 'tooLarge';
   readonly size: number;
@@ -52,7 +52,7 @@ export class FrameReader {
     return messages;
   }
 
-  /** Has the first `length` bytes in the first chunk. */
+  /** Joins chunks so that the first one holds at least `length` bytes. */
   #join(length: number): Buffer {
     const [first] = this.#chunks;
     if (first !== undefined && first.length >= length) return first;

@@ -5,16 +5,16 @@ import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { methodAccess } from './method-access.ts';
 import type { Call, ServedMethod } from './served-method.ts';
 
-/** What calls are guarded by. */
+/** The dependencies of the permission checks. */
 export interface MethodGuardOptions {
-  /** What users may do who are known by a certificate. */
+  /** The permissions of users identified by a certificate. */
   readonly access: AccessList;
-  /** Whose a login is. @throws {EtcdError} when nobody has issued it. */
+  /** The user that a token belongs to. @throws {EtcdError} when the cluster has not issued the token. */
   readonly userOf: (token: string) => Promise<string>;
   readonly logger: Logger;
 }
 
-/** Methods for those who may use them, which write down whom they refuse. */
+/** Wraps methods in a permission check that logs refused callers. */
 export function guardMethods(methods: readonly ServedMethod[], options: MethodGuardOptions): ServedMethod[] {
   const audit = new Audit(options.logger);
   return methods.map((served) => {
@@ -67,7 +67,7 @@ async function check(
   throw etcdError('permissionDenied');
 }
 
-/** Who calls, for the log: whoever the token says, be it right or not. */
+/** The caller's name for the log; a name from a token is not verified. */
 export function nameOf({ identity, token }: Pick<Call, 'identity' | 'token'>): string {
   if (token === undefined) return describeIdentity(identity);
   const name = Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString();

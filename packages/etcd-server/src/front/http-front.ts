@@ -9,7 +9,7 @@ import { fromJson, JsonMessageError, toJson } from './json-message.ts';
 import { parseJson } from './parse-json.ts';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from './served-method.ts';
 
-/** A page that is no call: what it says, in which type, with which status. */
+/** A plain HTTP page: body, content type and status. */
 export interface Page {
   readonly status: number;
   readonly type: string;
@@ -17,10 +17,10 @@ export interface Page {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** What the gateway serves. */
+/** The options of the HTTP gateway. */
 export interface HttpFrontOptions {
   readonly methods: readonly ServedMethod[];
-  /** What users may do who are known by a certificate. */
+  /** The permissions of users identified by a certificate. */
   readonly access: AccessList;
   /** By path. */
   readonly pages: Readonly<Record<string, () => Promise<Page>>>;

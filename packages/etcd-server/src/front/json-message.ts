@@ -12,7 +12,7 @@ export class JsonMessageError extends Error {
 type AnyCodec = Codec<any>;
 type AnyMessage = Readonly<Record<string, unknown>>;
 
-/** What is looked up again and again of a message type. */
+/** The cached field descriptions of a message type. */
 interface Shape {
   readonly fields: readonly FieldDescription[];
   /** By both names that JSON may use. */

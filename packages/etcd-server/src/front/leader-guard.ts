@@ -21,7 +21,7 @@ export class LeaderGuard {
     this.#looking = timers.every(lookMs, () => this.#look());
   }
 
-  /** Has `fail` called once there is no leader for long; returns what takes that back. */
+  /** Calls `fail` once there has been no leader for too long. Returns a function that cancels this. */
   add(fail: (error: EtcdError) => void): () => void {
     this.#streams.add(fail);
     return () => this.#streams.delete(fail);

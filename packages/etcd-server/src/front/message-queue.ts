@@ -1,4 +1,4 @@
-/** What one side pushes and the other iterates over, once; a queue that is too long says so, for the sender to be held back. */
+/** A queue that one side pushes to and the other iterates over, once. `push` signals backpressure when the queue is too long. */
 export class MessageQueue<Message> implements AsyncIterable<Message> {
   readonly #longest: number;
   #messages: Message[] = [];

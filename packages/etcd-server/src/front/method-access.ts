@@ -3,7 +3,10 @@ import type { Demand } from '@flotilla/security';
 
 const { Auth, Cluster, KV, Lease, Maintenance, Watch } = etcdserverpb;
 
-/** What a call takes of a user who is known by a certificate; `open`: nothing. What it may do with which keys, the machine decides. */
+/**
+ * The permission that a call requires of a user identified by a certificate; `open` requires none. The machine checks
+ * access to keys.
+ */
 type MethodAccess = Demand | 'open';
 type AccessOf<Service> = Readonly<Record<keyof Service, MethodAccess>>;
 
@@ -15,7 +18,7 @@ const membership = { type: 'membership' } as const;
 /** Where gRPC's clients look for the service for health checks, whatever its package is called here. */
 export const healthCheckPath = '/grpc.health.v1.Health/Check';
 
-/** What each call of etcd's services takes, by its path. */
+/** The permission that each of etcd's methods requires, by path. */
 export const methodAccess: ReadonlyMap<string, MethodAccess> = new Map([
   ...entriesOf(KV, { range: keys, put: keys, deleteRange: keys, txn: keys, compact: admin }),
   ...entriesOf(Watch, { watch: keys }),

@@ -2,11 +2,11 @@ import { asBuffer, type CodedMethod, decodeLimited } from '@flotilla/protocol';
 import type { Identity } from '@flotilla/security';
 import type { EtcdError } from '../etcd-error.ts';
 
-/** Who calls, and for how long. */
+/** The credentials and the abort signal of a call. */
 export interface Call {
-  /** What the caller has logged in with. */
+  /** The caller's login token. */
   readonly token: string | undefined;
-  /** Whose certificate the caller has shown, where there are certificates. */
+  /** The identity in the caller's certificate, where there are certificates. */
   readonly identity?: Identity | undefined;
   /** Aborts when the caller has gone. */
   readonly signal: AbortSignal;
@@ -14,7 +14,7 @@ export interface Call {
 
 /** A call whose requests and responses come one after another. */
 export interface CallStream<Request, Response> extends Call {
-  /** Ends when the caller has said all; throws when the caller has gone. */
+  /** Ends after the caller's last request; throws when the caller has gone. */
   readonly requests: AsyncIterable<Request>;
   /** Resolves once there is room for another response. A caller who has gone gets nothing. */
   send(response: Response): Promise<void>;

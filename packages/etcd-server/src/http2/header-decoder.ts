@@ -28,7 +28,7 @@ type Field = readonly [name: string, value: string];
 
 const staticTable: readonly Field[] = staticNames.split(' ').map((name, at) => [name, staticValues[at + 1] ?? '']);
 
-/** What a client may have remembered at a time, and what one request's headers may come to. A field counts 32 bytes besides its text. */
+/** The size limits of HPACK's dynamic table, and of one request's headers. A field counts 32 bytes besides its text. */
 const tableBytes = 4_096;
 const maxHeaderBytes = 256 * 1024;
 const fieldBytes = 32;
@@ -41,7 +41,7 @@ const mostRememberedBytes = 4_096;
  * the table does not change, these mean the same, and are looked up.
  */
 export class HeaderDecoder {
-  /** The client's own fields, the oldest first. */
+  /** HPACK's dynamic table, the oldest field first. */
   #table: Field[] = [];
   #tableBytes = 0;
   #mostTableBytes = tableBytes;

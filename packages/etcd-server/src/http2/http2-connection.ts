@@ -15,11 +15,11 @@ import {
 import { Http2Stream, type StreamConnection } from './http2-stream.ts';
 import { ResponseHeaderWriter } from './response-headers.ts';
 
-/** How a connection serves. */
+/** The options of an HTTP/2 connection. */
 export interface Http2ConnectionOptions {
   /** Takes each request as soon as its headers are there. */
   readonly onStream: (stream: Http2Stream) => void;
-  /** Hears why a connection was ended that the client did not end. */
+  /** Called with the reason when a connection ends that the client did not close. */
   readonly onError: (error: Error) => void;
   readonly timers: Pick<Timers, 'after'>;
 }
@@ -31,7 +31,7 @@ const streamWindow = 1024 * 1024;
 const connectionWindow = 16 * 1024 * 1024;
 const defaultWindow = 65_535;
 const largestWindow = 2 ** 31 - 1;
-/** What a client remembers of headers, unless it says otherwise. */
+/** The size of a client's HPACK table, unless its settings say otherwise. */
 const defaultTableBytes = 4_096;
 const maxHeaderBlockBytes = 256 * 1024;
 /** Bytes that may wait for a client that asks for answers and reads none. */
@@ -39,7 +39,7 @@ const mostUnreadBytes = 64 * 1024 * 1024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
 
-/** Says what the client did wrong, and with which code it is told. */
+/** A protocol violation by the client, with the HTTP/2 error code to send. */
 class ProtocolError extends Error {
   readonly code: number;
 
@@ -61,7 +61,7 @@ export class Http2Connection implements StreamConnection {
   readonly #headers = new HeaderDecoder();
   readonly #answers = new ResponseHeaderWriter();
   readonly #streams = new TransientMap<number, Http2Stream>();
-  /** Streams whose answers wait for the client to give the connection room. */
+  /** Streams whose answers wait for the connection's flow-control window. */
   readonly #blocked = new Set<Http2Stream>();
   #received: Buffer = Buffer.alloc(0);
   #hasPreface = false;
@@ -70,7 +70,7 @@ export class Http2Connection implements StreamConnection {
   #block: { readonly stream: number; readonly flags: number; readonly parts: Buffer[]; bytes: number } | undefined;
   #sendWindow = defaultWindow;
   #initialSendWindow = defaultWindow;
-  /** Bytes that were taken in and not given back as room. */
+  /** Bytes received and not yet returned by a window update. */
   #taken = 0;
   #out: Buffer[] = [];
   #isFlushDue = false;

@@ -44,7 +44,7 @@ export function writeFrameHead(into: Buffer, at: number, { length, type, flags, 
   return at + frameHeadBytes;
 }
 
-/** What a frame says of itself. */
+/** The header of a frame. */
 export interface FrameHead {
   readonly length: number;
   readonly type: number;

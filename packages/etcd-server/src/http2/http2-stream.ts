@@ -1,7 +1,7 @@
 import type { RequestHeaders } from './header-decoder.ts';
 import { http2Error } from './http2-frame.ts';
 
-/** What a stream has its connection do. */
+/** The methods of the connection that a stream uses. */
 export interface StreamConnection {
   /** Whether what was written waits for the client to read it. */
   readonly isFull: boolean;
@@ -17,7 +17,7 @@ export type AnswerEnd = { readonly code: number; readonly message: string };
 
 const answerOk: AnswerEnd = { code: 0, message: '' };
 
-/** A request and its answer, as far as HTTP/2 goes: bytes come and go, within the room that each side gives the other. */
+/** One HTTP/2 stream: the bytes of a request and of its answer, under flow control. */
 export class Http2Stream {
   readonly id: number;
   readonly headers: RequestHeaders;
@@ -28,15 +28,15 @@ export class Http2Stream {
   onEnd: () => void = ignore;
 
   // What the connection keeps of it.
-  /** Bytes that the client takes on this stream. */
+  /** The client's flow-control window for this stream, in bytes. */
   sendWindow: number;
-  /** What is still to be sent. */
+  /** Chunks that have not been sent yet. */
   readonly pending: Buffer[] = [];
   end: AnswerEnd | undefined;
   hasStarted = false;
-  /** Whether the client has said all. */
+  /** Whether the client has sent the whole request. */
   isRequestOver = false;
-  /** Bytes of the request that were taken in and not given back as room. */
+  /** Bytes of the request that were consumed and not yet returned by a window update. */
   takenBytes = 0;
 
   #isClosed = false;
@@ -88,7 +88,7 @@ export class Http2Stream {
     if (!this.#isClosed) this.#connection.reset(this, code);
   }
 
-  /** Has the client stop, once it has used up the room that it was given. */
+  /** Stops the client from sending once it has used up its flow-control window. */
   pause(): void {
     this.#isPaused = true;
   }

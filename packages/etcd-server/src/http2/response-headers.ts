@@ -5,23 +5,23 @@ const status200 = Buffer.of(0x88);
 const emptyTable = Buffer.of(0x20);
 
 /**
- * Writes the headers and trailers of a connection's answers. There are three fields that nearly all of them have; the first answer has
- * the client remember them, and later ones name them by number.
+ * Writes the headers and trailers of a connection's answers. There are three fields that nearly all of them have; the
+ * first answer adds them to the client's HPACK table, and later ones name them by number.
  */
 export class ResponseHeaderWriter {
   #remembersType = false;
   #remembersOk = false;
-  /** Fields are written out each time, for a client that remembers less than usual. */
+  /** Whether fields are sent as literals each time, for a client whose HPACK table is smaller than usual. */
   #isPlain = false;
   #mustEmptyTable = false;
 
-  /** The client remembers nothing any more. */
+  /** Stops relying on the client's HPACK table. */
   forget(): void {
     this.#isPlain = true;
     this.#mustEmptyTable = true;
   }
 
-  /** What an answer begins with. */
+  /** The headers of a response. */
   start(): Buffer {
     if (this.#isPlain) return this.#plain(Buffer.concat([status200, literal(contentType, 'application/grpc')]));
     if (this.#remembersType) return this.#remembersOk ? startAfterOk : startAfterType;
@@ -29,7 +29,7 @@ export class ResponseHeaderWriter {
     return firstStart;
   }
 
-  /** What an answer that went well ends with. */
+  /** The trailers of a successful response. */
   ok(): Buffer {
     if (this.#isPlain) return this.#plain(statusFields(0, ''));
     if (this.#remembersOk) return laterOk;
@@ -37,7 +37,7 @@ export class ResponseHeaderWriter {
     return firstOk;
   }
 
-  /** What an answer ends with that failed; with `isWhole` nothing was sent before. */
+  /** The trailers of a failed response; with `isWhole` no headers were sent before. */
   failure(code: number, message: string, isWhole: boolean): Buffer {
     const status = statusFields(code, percentEncode(message));
     return isWhole ? Buffer.concat([this.start(), status]) : this.#plain(status);

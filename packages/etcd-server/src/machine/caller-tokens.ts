@@ -11,12 +11,12 @@ const lifetimeMs = 24 * 3_600_000;
 /** Checked tokens that are remembered, so that most calls cost a look-up. */
 const rememberedTokens = 1_000;
 
-/** Who nobody has said to be: the encoded default of `Caller`. */
+/** The anonymous caller: the encoded default of `Caller`. */
 const anonymous = new Uint8Array(0);
 
 /**
- * Issues tokens and tells who comes with one. A token says whose it is and until when, signed with a key that all members know:
- * any of them takes what another has issued.
+ * Issues and verifies login tokens. A token holds its user and its expiry, signed with a key that all members share, so
+ * any member accepts the tokens of another.
  */
 export class CallerTokens {
   readonly #machine: MachineAccess;
@@ -34,8 +34,9 @@ export class CallerTokens {
   }
 
   /**
-   * The caller as the machine wants to know it, encoded; `undefined` for nodes and for root's certificate. What follows from it the machine
-   * decides, which knows the accounts. A login says more than a certificate: whoever has one means to be that user.
+   * The encoded caller for the machine; `undefined` for nodes and for root's certificate. The machine, which has the
+   * accounts, checks the permissions. A token takes precedence over a certificate: a caller who logs in means to act as
+   * that user.
    */
   async callerOf({ identity, token }: Pick<Call, 'identity' | 'token'>): Promise<Uint8Array | undefined> {
     const isCertified = identity !== undefined && isBound(identity);
@@ -48,7 +49,7 @@ export class CallerTokens {
     return callerBytes({ user: login.user, loginRevision: login.revision, isCertified });
   }
 
-  /** Whose a token is. @throws {EtcdError} when nobody has issued it. */
+  /** The user that a token belongs to. @throws {EtcdError} when the cluster has not issued the token. */
   async userOf(token: string): Promise<string> {
     const login = await this.#loginOf(token);
     if (login === undefined) throw etcdError('invalidToken');

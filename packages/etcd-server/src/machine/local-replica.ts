@@ -9,7 +9,7 @@ export interface MachineKeys {
   readonly end: Uint8Array;
 }
 
-/** What this store's replica made of a call; `elsewhere`: nothing took effect, and another replica may answer. */
+/** The outcome of a call at this store's replica; `elsewhere`: nothing took effect, and another replica may answer. */
 export type LocalOutcome =
   | { readonly type: 'answered'; readonly answer: Uint8Array }
   | { readonly type: 'elsewhere' }

@@ -8,7 +8,7 @@ import { LocalReplica, type MachineKeys } from './local-replica.ts';
 /** As long as etcd gives a request, with its default election timeout. */
 const requestTimeoutMs = 7_000;
 
-/** What the way to the machine is made of. */
+/** The dependencies of `MachineAccess`. */
 export interface MachineAccessOptions {
   readonly store: RaftStoreHandle;
   readonly keys: MachineKeys;
@@ -16,7 +16,7 @@ export interface MachineAccessOptions {
   readonly client: MachineClient;
 }
 
-/** For how long an answer is wanted; asked for only when another store is. */
+/** The caller's abort signal; read only when the call goes to another store. */
 type Patience = Pick<Call, 'signal'>;
 
 /** The way to the coordination machine: this store's replica where it can answer, else another's. */
@@ -41,7 +41,7 @@ export class MachineAccess {
     return this.#ask(payload, { isRead: false, signal: call?.signal });
   }
 
-  /** Answers a query with everything in it that was written before. */
+  /** Answers a query linearizably. */
   async read(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
     const outcome = await this.replica.read(payload);
     if (outcome.type === 'answered') return outcome.answer;
@@ -96,7 +96,7 @@ export class MachineAccess {
   }
 }
 
-/** What a failure of the client is to etcd's clients; anything else is passed on as it is. */
+/** Converts a failure of the routing client to an etcd error; other errors pass unchanged. */
 function errorOf(cause: unknown): unknown {
   if (!(cause instanceof ClientError)) return cause;
   if (cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull')) {

@@ -38,7 +38,7 @@ const errorNames: ReadonlyMap<coordinationpb.ErrorCode, EtcdErrorName> = new Map
   [ErrorCode.Restoring, 'restoring'],
 ]);
 
-/** What the machine refuses, as etcd's clients know it. */
+/** A refusal by the machine, as an etcd error. */
 export class MachineRefusal extends EtcdError {
   readonly reason: coordinationpb.ErrorCode;
   /** With `Compacted`: the oldest revision that is left. */
@@ -54,7 +54,7 @@ export class MachineRefusal extends EtcdError {
   }
 }
 
-/** The encoded message within an answer of the machine. @throws {MachineRefusal} when the answer is one. */
+/** The encoded message within an answer of the machine. @throws {MachineRefusal} when the answer is a refusal. */
 export function answerBody(answer: Uint8Array): Uint8Array {
   const reader = Reader.create(answer);
   const field = reader.uint32() >>> 3;
@@ -63,7 +63,7 @@ export function answerBody(answer: Uint8Array): Uint8Array {
   return body;
 }
 
-/** The answer of the machine. @throws {MachineRefusal} when it is one. */
+/** The answer of the machine. @throws {MachineRefusal} when the answer is a refusal. */
 export function decodeAnswer(bytes: Uint8Array): coordinationpb.Answer {
   const answer = coordinationpb.Answer.decode(bytes);
   if (answer.error !== undefined) throw new MachineRefusal(answer.error);

@@ -5,7 +5,7 @@ import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';
 import type { ResponseHeaders } from './response-header.ts';
 
-/** What every service stands on. */
+/** The dependencies that all services share. */
 export interface ServiceContext {
   readonly machine: MachineAccess;
   readonly headers: ResponseHeaders;

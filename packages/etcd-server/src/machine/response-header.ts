@@ -1,6 +1,6 @@
 import { etcdserverpb, Reader, Writer } from '@flotilla/protocol';
 
-/** Who answers, and in which term. */
+/** The responding member and its raft term. */
 export interface HeaderSource {
   readonly clusterId: number;
   readonly memberId: number;

@@ -8,7 +8,7 @@ import { type Call, type ServedMethod, unary } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 
 const { Auth } = etcdserverpb;
-/** What a guess costs. Source: etcd. */
+/** The work factor of password hashes. Source: etcd. */
 const bcryptCost = 10;
 /** bcrypt knows no more of a password than this many bytes. */
 const mostPasswordBytes = 72;
@@ -89,7 +89,7 @@ export function createAuthService(
   ];
 }
 
-/** A change for the log: what it is, of whom; no key, no password. */
+/** Describes an account change for the log: its kind and its subject, without keys or passwords. */
 function describeChange(account: Partial<coordinationpb.AccountChange>): Readonly<Record<string, unknown>> {
   const [change = '', request = {}] = Object.entries(account).find(([, value]) => value !== undefined) ?? [];
   const { name, role, user } = request as { readonly name?: string; readonly role?: string; readonly user?: string };

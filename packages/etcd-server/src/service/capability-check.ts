@@ -8,7 +8,7 @@ const answerTimeoutMs = 1_000;
 /** The header of the page `/version` that tells what the store's machine knows beyond accounts and alarms. */
 export const knowledgeHeader = 'x-flotilla-knows';
 
-/** Stores that were seen to know something: none forgets. */
+/** Capabilities that stores are known to have; a store never loses one. */
 const capable = new Set<string>();
 
 /**

@@ -8,7 +8,7 @@ import { listStores, type StoreDirectory } from './cluster-members.ts';
 
 const { Cluster, Member } = etcdserverpb;
 
-/** What the service needs beside the machine. */
+/** The dependencies of the service, beside the machine. */
 export interface ClusterServiceOptions {
   readonly stores: StoreDirectory;
   readonly runtime: Runtime;

@@ -16,7 +16,7 @@ export interface Place {
   readonly createRevision: bigint;
   readonly lease: bigint;
   readonly header: etcdserverpb.ResponseHeader;
-  /** What the key holds, unless it was made just now. */
+  /** The existing key and value; `undefined` if the key was just created. */
   readonly existing: mvccpb.KeyValue | undefined;
 }
 
@@ -53,7 +53,7 @@ export class Contention {
     return { key, createRevision: existing?.createRevision ?? header.revision, lease, header, existing };
   }
 
-  /** Resolves when everybody ahead has left. A caller who goes, or whose key does, loses the place. */
+  /** Resolves when all contenders ahead have left. A caller loses its place if it disconnects or its key is deleted. */
   async awaitTurn(call: Call, name: Uint8Array, place: Place): Promise<etcdserverpb.ResponseHeader> {
     try {
       for (;;) {
@@ -138,7 +138,7 @@ export class Contention {
     return ID;
   }
 
-  /** Whoever waited longer than the lease lasted has no place any more. */
+  /** Checks that the contender's key still exists: its lease may have expired during the wait. */
   async #checkPlace(call: Call, place: Place): Promise<etcdserverpb.ResponseHeader> {
     const answer = await this.#calls.query(call, { range: RangeRequest.create({ key: place.key }) }, 'range');
     if (answer.kvs[0]?.createRevision !== place.createRevision) {
@@ -151,7 +151,7 @@ export class Contention {
 const none = new Uint8Array(0);
 const slash = 0x2f;
 
-/** What the keys of a line begin with. */
+/** The key prefix of a line of contenders. */
 function prefixOf(name: Uint8Array): Buffer {
   return Buffer.concat([name, Uint8Array.of(slash)]);
 }

@@ -6,7 +6,7 @@ import type { ServiceContext } from '../machine/machine-calls.ts';
 
 const { KV } = etcdserverpb;
 const callerField = 100;
-/** What an answer begins with that is a refusal. */
+/** The first byte of an answer that is a refusal. */
 const errorTag = 0x0a;
 
 /** Which field of `Command` or `Query` holds a request. */

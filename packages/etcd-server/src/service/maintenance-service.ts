@@ -13,13 +13,13 @@ const { Maintenance } = etcdserverpb;
 
 /** The version of etcd whose behaviour this server has. Clients decide by it what they may use. */
 export const etcdVersion = '3.4.23';
-/** Of a piece of a snapshot. Source: etcd. */
+/** The size of a snapshot chunk. Source: etcd. */
 const blobBytes = 32 * 1024;
 /** How long leadership may take to pass to another store. */
 const transferTimeoutMs = 7_000;
 const transferPauseMs = 20;
 
-/** What the service needs beside the machine. */
+/** The dependencies of the service, beside the machine. */
 export interface MaintenanceOptions {
   readonly runtime: Runtime;
   /** Where a snapshot is put together. */

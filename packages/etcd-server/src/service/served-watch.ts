@@ -3,19 +3,19 @@ import type { Runtime } from '@flotilla/runtime';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { revisionOf } from '../machine/response-header.ts';
 
-/** A watch that has nothing to tell says so this often, if it was asked to. Source: etcd. */
+/** The interval of progress notifications on an idle watch that asked for them. Source: etcd. */
 const progressIntervalMs = 600_000;
-/** Before a watch that was cut off is opened again. */
+/** The pause before a watch that was cut off is opened again. */
 const reopenPauseMs = 100;
 
-/** What a watch stands on. */
+/** The dependencies of a watch. */
 export interface ServedWatchOptions {
   readonly machine: MachineAccess;
   readonly runtime: Runtime;
   /** Sends the machine's bytes on; resolves once there is room for more. */
   readonly send: (piece: Uint8Array) => Promise<void>;
   readonly ended: () => void;
-  /** The watch was cut off within a revision, of which the caller has a part: only the end of the stream makes up for that. */
+  /** Called when the watch was cut off after the caller received part of a revision. The only remedy is to end the stream. */
   readonly torn: () => void;
 }
 
@@ -26,13 +26,13 @@ interface Reader {
 }
 
 /**
- * One watch: follows the machine from a revision on, wherever a replica can be followed, and passes on what it says. Each piece is
- * asked for when the one before has got away.
+ * One watch: follows the machine from a revision on, wherever a replica can be followed, and passes on what it says.
+ * The next piece is pulled only when the previous one has been sent.
  */
 export class ServedWatch {
   readonly #request: etcdserverpb.WatchCreateRequest;
   readonly #options: ServedWatchOptions;
-  /** Tells the machine whom a request for progress means. */
+  /** Identifies this watch to the machine in progress requests. */
   readonly #machineId: bigint;
   readonly #end = new AbortController();
   #stream: ReturnType<MachineAccess['follow']> | undefined;
@@ -144,7 +144,7 @@ const createdTag = 0x18;
 const canceledTag = 0x20;
 const fragmentTag = 0x38;
 
-/** What a piece of the machine's is: what tells it stands right behind the header. */
+/** The kind of a piece from the machine, read from the field right after the header. */
 function kindOf(piece: Uint8Array): 'created' | 'end' | 'events' | 'fragment' | 'progress' {
   const next = piece[2 + (piece[1] ?? 0)];
   if (next === undefined) return 'progress';

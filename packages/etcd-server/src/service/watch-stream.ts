@@ -7,7 +7,7 @@ import { ServedWatch } from './served-watch.ts';
 
 type Stream = CallStream<etcdserverpb.WatchRequest, etcdserverpb.WatchResponse>;
 
-/** What a stream of watches needs. */
+/** The dependencies of a stream of watches. */
 export interface WatchStreamOptions extends ServiceContext {
   readonly calls: MachineCalls;
   readonly stream: Stream;
@@ -94,7 +94,7 @@ export class WatchStream {
     await this.#send({ header: this.#options.headers.of(watch.revision), watchId, canceled: true });
   }
 
-  /** Tells a revision that all watches of the stream have reached: whoever hears it has everything before it. */
+  /** Sends a revision that all watches of the stream have reached, so the client has every event before it. */
   async #tellProgress(): Promise<void> {
     const { calls, stream } = this.#options;
     const { header } = await calls.query(

@@ -3,12 +3,12 @@
  * bucket, and one of the buckets. All numbers are little-endian. Source: bbolt's page.go, bucket.go and db.go.
  */
 export const pageBytes = 4_096;
-/** Before what a page holds: its number, kind, count of elements, and how many pages it goes on for. */
+/** The size of a page's header: its number, kind, count of elements, and count of overflow pages. */
 export const pageHeaderBytes = 16;
-/** Of each element; keys and values stand behind all of them. */
+/** The size of an element's header; keys and values follow all the headers. */
 export const elementBytes = 16;
 
-/** What a page holds. */
+/** The kinds of pages. */
 export const pageKind = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 } as const;
 /** An element of a leaf that is a bucket. */
 export const bucketFlag = 0x01;

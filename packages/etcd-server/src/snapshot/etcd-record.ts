@@ -35,7 +35,7 @@ export function historyKey({ revision, sub, isDeletion }: HistoryPlace): Buffer 
   return key;
 }
 
-/** What the key of a change tells; `undefined` for anything else. */
+/** Parses the key of a change; `undefined` for any other key. */
 export function parseHistoryKey(key: Buffer): HistoryPlace | undefined {
   const isDeletion = key.length === keyBytes + 1 && key[keyBytes] === deletionMark;
   if (key[8] !== separator || (key.length !== keyBytes && !isDeletion)) return undefined;

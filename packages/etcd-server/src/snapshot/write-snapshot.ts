@@ -41,7 +41,7 @@ export async function writeSnapshot(
   }
 }
 
-/** What a dump holds beside the history. */
+/** The contents of a dump other than the history. */
 interface DumpRest {
   readonly leases: coordinationpb.LeaseRecord[];
   readonly users: authpb.User[];

@@ -33,11 +33,11 @@ export interface ApplyWorkerOptions {
   readonly syncEveryBytes: number;
   readonly consistency: Pick<ConsistencyChecker, 'compute' | 'verify'>;
   readonly machines: Pick<RegionMachines, 'kinds' | 'attach' | 'detach'>;
-  /** The id of this store's peer of a region, whatever its state. */
+  /** The id of this store's peer of a region, in any state. */
   readonly peerIdOf: (regionId: number) => number | undefined;
-  /** Hears what was applied, as soon as readers of the engine see it. */
+  /** Receives the apply results as soon as readers of the engine can see the writes. */
   readonly onResults: (results: readonly ApplyResult[]) => void;
-  /** Has the worker take a message of its own: that the region's machine is loaded, or cannot be. */
+  /** Sends the worker a message that the region's machine has loaded, or has failed to load. */
   readonly onMachineSettled: (regionId: number) => void;
   /** Called when the database has refused a write that nobody waited for. */
   readonly onWriteFailure: (error: unknown) => void;
@@ -49,32 +49,34 @@ type BeginSnapshot = Extract<ApplyMessage, { type: 'beginSnapshot' }>;
 type Destroy = Extract<ApplyMessage, { type: 'destroy' }>;
 
 /**
- * Applies committed entries: one write batch of data and applied indexes together, and the answers as soon as the engine has it.
+ * Applies committed entries: one write batch of data and applied indexes together, and the answers as soon as the
+ * engine has it.
  *
- * The batch itself is written behind the answers: readers see it already, and the raft log has it. What others do next may rely on
- * a batch that changes more than data, such as deleting entries of the log after a compaction; those are waited for.
+ * The batch itself is written after the answers: readers see it already, and the raft log has it. The worker does wait
+ * for a batch that changes more than data, because later steps rely on it, such as deleting log entries after a
+ * compaction.
  *
- * Most batches are not synced: the raft log is, and a store that opens applies it again from `durableIndex` on. A power cut
- * may take any un-synced batch and leave a later one, so the applied index alone does not tell what survived; a synced
- * batch does, and moves `durableIndex`. A batch with a change of more than data is always synced: a compaction, so that the
- * log never loses what has to be applied again; a membership change, so that what is applied again are puts and deletes
- * under one epoch, which end in the same state; a tombstone. So is a batch to which a machine has added something: a call
- * applied again would count twice.
+ * Most batches are not synced: the raft log is, and a store that opens applies it again from `durableIndex` on. A power
+ * cut may take any un-synced batch and leave a later one, so the applied index alone does not tell what survived; a
+ * synced batch does, and moves `durableIndex`. A batch with a change of more than data is always synced: a compaction,
+ * so that the log never loses what has to be applied again; a membership change, so that what is applied again are puts
+ * and deletes under one epoch, which end in the same state; a tombstone. So is a batch to which a machine has added
+ * something: a call applied again would count twice.
  *
- * A region whose machine is being loaded, which may take long, has its messages wait; those of others go on.
+ * While a region's machine is loading, which may take long, that region's messages wait; other regions go on.
  */
 export class ApplyWorker implements ActorHandler<ApplyMessage> {
   readonly #options: ApplyWorkerOptions;
   readonly #appliers = new Map<number, RegionApplier>();
   #batch: WriteBatch;
   #mustSync = false;
-  /** Whether the batch has to be written before anybody hears of it. */
+  /** Whether the batch must be written before its results are reported. */
   #mustWait = false;
   #bytesSinceSync = 0;
   readonly #writes: TrailingWrites;
   /** Appliers whose state the batch has to carry. */
   readonly #touched = new Set<RegionApplier>();
-  /** Machines that have yet to hear that what they added can be read. */
+  /** Machines that have not been told yet that their writes are readable. */
   readonly #unwritten = new Set<MachineReplica>();
   #inHand: readonly ApplyMessage[] = [];
   /** Messages in their order, of regions whose machine is being loaded. */
@@ -83,7 +85,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
   readonly #regionsInBatch = new Set<number>();
   #results: ApplyResult[] = [];
   #answers: (readonly [Proposal, CommandResult])[] = [];
-  /** When what the batch holds was committed, for each message. */
+  /** The commit time of each message in the batch. */
   #committedAtMs: number[] = [];
 
   constructor(options: ApplyWorkerOptions) {
@@ -229,7 +231,10 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     return applier.machine === undefined && this.#options.machines.kinds.ofRegion(applier.region) !== undefined;
   }
 
-  /** A split has left the region what belongs to a machine, or the machine has replaced its records. */
+  /**
+   * Attaches a machine to the region: after a split has left it exactly a machine's range, or after the machine has
+   * replaced its records.
+   */
   async #gainMachine(applier: RegionApplier): Promise<void> {
     this.#touched.add(applier);
     await this.#flush();
@@ -253,7 +258,10 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     consistency.compute(applier.region, applier.peerId, applier.state.appliedIndex);
   }
 
-  /** A split has to write its new regions, unless this store knows better. */
+  /**
+   * Adds a change's effects on other regions to the batch: the tombstone of a merged region, or the new regions of a
+   * split, except those of which this store has, or had, another peer.
+   */
   #followChange(change: ApplyChange): ApplyChange {
     if (change.type === 'merge' && change.source !== undefined) this.#buryMerged(change.source, change.region);
     if (change.type !== 'split') return change;
@@ -346,7 +354,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     this.#options.machines.detach(regionId);
   }
 
-  /** Hands the engine what was gathered, then answers: a read that follows an answer finds the write. */
+  /** Hands the batch to the engine, then answers its commands, so that a read after an answer sees the write. */
   async #flush(): Promise<void> {
     const sync = this.#mustSync || this.#bytesSinceSync >= this.#options.syncEveryBytes;
     for (const applier of this.#touched) applier.saveState(this.#batch, sync);

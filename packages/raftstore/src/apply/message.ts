@@ -14,7 +14,7 @@ export type ApplyMessage =
       readonly region: metapb.Region;
       readonly applyState: raft_serverpb.RaftApplyState;
       readonly merge: raft_serverpb.MergeState | undefined;
-      /** Whether the data are those of the apply state, and not on their way in. */
+      /** Whether the data match the apply state; false while a snapshot is still being installed. */
       readonly hasData: boolean;
     }
   /** Committed entries in log order; `proposals` is aligned with them. */
@@ -23,7 +23,7 @@ export type ApplyMessage =
       readonly regionId: number;
       readonly entries: readonly Entry[];
       readonly proposals: readonly (Proposal | undefined)[] | undefined;
-      /** Given back with the result: what the core is told once the entries are applied. */
+      /** Messages for the raft core once the entries are applied; returned with the result. */
       readonly responses: readonly Message[];
       /** When the first of them was known to be committed, by the monotonic clock. */
       readonly committedAtMs: number;
@@ -49,7 +49,7 @@ export type ApplyMessage =
       readonly regionId: number;
       readonly peerId: number;
       readonly region: metapb.Region;
-      /** The epoch in which it is a member no more, when others told it. */
+      /** The epoch in which the peer is no longer a member, if it learned of its removal from others. */
       readonly finalEpoch: metapb.RegionEpoch | undefined;
     };
 
@@ -57,12 +57,12 @@ export type ApplyMessage =
 export type ApplyChange =
   | {
       readonly type: 'confChange';
-      /** For the core. */
+      /** The change as the raft core takes it. */
       readonly confChange: ConfChange;
       /** The region as the change has made it. */
       readonly region: metapb.Region;
     }
-  /** A membership change that cannot be made now; the core has to hear of it all the same. */
+  /** A membership change that was refused at apply. The raft core must still be told. */
   | { readonly type: 'confChangeRefused' }
   | { readonly type: 'compactLog'; readonly truncated: raft_serverpb.RaftTruncatedState }
   | RegionSplit

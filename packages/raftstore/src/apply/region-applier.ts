@@ -43,13 +43,13 @@ export interface AppliedEntry {
 export class RegionApplier {
   readonly regionId: number;
   readonly peerId: number;
-  /** The region's machine, while its range is one's. */
+  /** The region's state machine, if the region's range is that of a machine. */
   machine: MachineReplica | undefined;
   readonly #kinds: MachineKinds;
   #region: metapb.Region;
   #state: raft_serverpb.RaftApplyState;
   #merge: raft_serverpb.MergeState | undefined;
-  /** The other parts of the last split: who comes with an older epoch finds his key in one of them. */
+  /** The other regions of the last split. A request with an older epoch finds its key in one of them. */
   #siblings: readonly metapb.Region[] = [];
 
   constructor(
@@ -71,7 +71,7 @@ export class RegionApplier {
     return this.#region;
   }
 
-  /** How far the region is on its way into its neighbour. */
+  /** The state of the region's merge into its neighbour. */
   get merge(): raft_serverpb.MergeState | undefined {
     return this.#merge;
   }
@@ -80,7 +80,7 @@ export class RegionApplier {
     return this.#state;
   }
 
-  /** Whether an applied entry removed this store's peer: what follows in the log is not for it. */
+  /** Whether an applied entry removed this store's peer. Later entries of the log are not for that peer. */
   get isRemoved(): boolean {
     return findPeer(this.#region, this.peerId) === undefined;
   }
@@ -195,7 +195,7 @@ export class RegionApplier {
     return { result, change: { type: 'compactLog', truncated } };
   }
 
-  /** Takes a step of a merge; what a commit means for the other region's records is the apply worker's to write. */
+  /** Applies a step of a merge. On a commit, the apply worker updates the source region's records. */
   #mergeStep(entry: Entry, epoch: metapb.RegionEpoch, admin: raft_cmdpb.AdminRequest, batch: WriteBatch): AppliedEntry {
     const change = planMergeStep(this.#region, this.#merge, { epoch, admin, index: entry.index });
     if (change.type === 'refused') return this.#refuse(entry, change.error);
@@ -208,7 +208,7 @@ export class RegionApplier {
     return { result: succeeded(entry.term, { adminResponse }), change };
   }
 
-  /** Gives the region what is left of the first key; the new regions are the apply worker's to write. */
+  /** Shrinks the region to the keys before the first split key. The apply worker writes the new regions. */
   #split(
     entry: Entry,
     epoch: metapb.RegionEpoch,

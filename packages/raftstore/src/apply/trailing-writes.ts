@@ -30,7 +30,7 @@ export class TrailingWrites {
   #underWay = 0;
   #bytes = 0;
   #last: Promise<void> = Promise.resolve();
-  /** When what is held back has to be written. */
+  /** Resolves when the delayed batches must be written. */
   #due: Promise<void> | undefined;
 
   constructor(options: TrailingWritesOptions) {
@@ -77,7 +77,7 @@ export class TrailingWrites {
     return this.#last;
   }
 
-  /** Writes end in their order, so that the next one counts from here. */
+  /** Writes finish in order, so the next write is timed from here. */
   #ended(byteLength: number, count: number): void {
     const { metrics, slowWrites } = this.#options;
     this.#underWay -= 1;

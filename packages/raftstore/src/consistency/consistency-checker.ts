@@ -15,7 +15,7 @@ export interface ConsistencyCheckerOptions {
   readonly metrics: StoreMetrics;
   /** Hashes that may be computed at once: each keeps a snapshot of the whole database. */
   readonly maxChecks: number;
-  /** Hears of a hash of this store, for the leader to have the others compare theirs. */
+  /** Called with each hash that this store computes, so that a leader can ask the other replicas to compare theirs. */
   readonly onComputed: (regionId: number, index: number, hash: Uint8Array) => void;
   readonly onInconsistency: (found: Inconsistency) => void;
 }

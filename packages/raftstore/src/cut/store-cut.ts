@@ -28,9 +28,9 @@ export interface CutPairs {
 export interface StoreCut {
   /** The regions that this store led when writes began to wait. */
   readonly regions: readonly flotillapb.RegionStatus[];
-  /** Keeps regions as they are now; resolves with the reason when one of them is not as it has to be. Called once. */
+  /** Takes a snapshot of the regions; resolves with the error if one of them fails its check. Called once. */
   take(regionIds: readonly number[]): Promise<errorpb.Error | undefined>;
-  /** Lets writes go on; whether they have waited all the time. */
+  /** Releases the held writes. Returns whether they were held without interruption. */
   releaseWrites(): boolean;
   /** Reads the pairs that were kept, once: the store forgets what has been read. */
   read(): AsyncIterable<CutPairs>;
@@ -50,7 +50,10 @@ export interface StoreCutOptions {
 
 /** Regions that are brought up to date at once. */
 const maxReadsAtOnce = 256;
-/** Ranges that are kept for themselves. Each write looks at all of them; where there would be more, one that covers all is kept. */
+/**
+ * The most ranges that are kept separately. Each write checks all of them; beyond this number, one range that covers
+ * all is kept.
+ */
 const maxRanges = 16;
 const pairsPerRead = 1024;
 
@@ -122,7 +125,7 @@ class OpenStoreCut implements StoreCut {
     await Promise.allSettled(kept.map(({ pages }) => pages.return?.()));
   }
 
-  /** Waits until the leader here has applied everything that anybody was told of. */
+  /** Waits until the local leader has applied everything that any client has seen. */
   async #catchUp({ region, term }: flotillapb.RegionStatus): Promise<errorpb.Error | undefined> {
     const { CmdType, RaftCmdRequest, Request } = raft_cmdpb;
     const key = region?.startKey ?? new Uint8Array(0);
@@ -139,7 +142,7 @@ class OpenStoreCut implements StoreCut {
     return response.header?.currentTerm === term ? undefined : staleCommand();
   }
 
-  /** In the turn in which the regions were found to be as they have to be. */
+  /** Must run in the same event-loop turn in which the regions were checked. */
   #keep(): void {
     const joined = joinedRanges([...this.#taken.entries()].map(({ region }) => region));
     const last = joined.at(-1);

@@ -10,8 +10,8 @@ export interface WriteHold {
 }
 
 /**
- * Holds commands that write back while a cut through the cluster is taken. Commands of the store itself pass, because none of them depends
- * on what was read in another region.
+ * Holds back write commands while a cut through the cluster is taken. Commands of the store itself pass, because none
+ * of them depends on what was read in another region.
  */
 export class WriteGate {
   readonly #timers: Timers;
@@ -27,7 +27,7 @@ export class WriteGate {
     return this.#holds.size > 0 && request.requests.some(isWrite);
   }
 
-  /** Has a command sent once the gate is open. */
+  /** Queues a command to be sent once the gate opens. */
   keep(send: () => void): void {
     this.#waiting.push(send);
   }
@@ -48,7 +48,7 @@ export class WriteGate {
     return hold;
   }
 
-  /** Lets everything go: the store is about to end. */
+  /** Releases all held commands, because the store is closing. */
   close(): void {
     for (const hold of [...this.#holds]) hold.release();
   }

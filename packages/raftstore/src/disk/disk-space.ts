@@ -9,7 +9,7 @@ export interface DiskRoom {
   readonly availableBytes: number;
 }
 
-/** Tells the room that a store has; rejects when nobody can tell. */
+/** Measures a store's disk space; rejects when it cannot be determined. */
 export interface DiskSpace {
   measure(): Promise<DiskRoom>;
 }
@@ -30,7 +30,7 @@ export interface FileSystemFigures {
 /** Asks the system about the file system that a path is on. */
 export interface FileSystemProbe {
   figures(path: string): Promise<FileSystemFigures>;
-  /** Its capacity in bytes by another way, which costs a process; rejects where there is none. */
+  /** The file system's capacity in bytes, found by running a process; rejects where that is not possible. */
   capacityBytes(path: string): Promise<number>;
 }
 

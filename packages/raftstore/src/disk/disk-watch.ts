@@ -48,7 +48,7 @@ export class DiskWatch {
     }
   }
 
-  /** A quarter more than the least is wanted before writes are taken again, so that the store does not waver. */
+  /** Writes resume only at a quarter above the minimum of free space, so that the store does not flap. */
   #judge(availableBytes: number): void {
     const minFreeDiskBytes = this.#minFreeBytes;
     const isFull = availableBytes < (this.#isFull ? minFreeDiskBytes * 1.25 : minFreeDiskBytes);

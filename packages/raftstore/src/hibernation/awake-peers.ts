@@ -36,7 +36,7 @@ export class AwakePeers {
     this.#asleep.delete(peer);
   }
 
-  /** Follows a peer that has handled something. */
+  /** Updates whether a peer counts as awake, after it has handled a message. */
   settle(peer: Peer): void {
     const { isAsleep } = peer.idleness;
     if (isAsleep === this.#asleep.has(peer)) return;

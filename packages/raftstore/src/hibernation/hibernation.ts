@@ -107,7 +107,7 @@ function othersAlive({ context, meta, region }: Replica): metapb.Peer[] | undefi
   return liveMembersOf(region, meta.id, (storeId) => context.liveness.isSilent(storeId));
 }
 
-/** A machine lives by its ticks; and a region that spans one is to be split. */
+/** Such a region stays awake: a machine needs ticks, and a region that overlaps a machine's range has yet to be split. */
 function hasMachine({ context, region }: Replica): boolean {
   return context.machines.kinds.overlaps(region);
 }
@@ -135,7 +135,7 @@ function mayFollowToSleep(peer: Replica, from: metapb.Peer, extra: raft_serverpb
   return !peer.isLeader && peer.node.leader === from.id && isOfThisState(peer, extra) && isAtRest(peer);
 }
 
-/** A leader that has proved to have caught up every member that is asked. */
+/** Whether the peer is a leader at rest that knows all of `members` to have caught up, so that it may ask them to sleep. */
 function mayLeadToSleep(peer: Replica, members: readonly metapb.Peer[]): boolean {
   if (!peer.isLeader || !isAtRest(peer) || !peer.sizeEstimate.isSettled) return false;
   const status = peer.node.status();

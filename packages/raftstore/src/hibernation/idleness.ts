@@ -31,7 +31,7 @@ export class Idleness {
     return this.#isAsleep;
   }
 
-  /** Somebody uses the region. */
+  /** Records a use of the region. */
   noteUse(): void {
     this.#idleTicks = 0;
     this.#agreed = undefined;
@@ -58,7 +58,10 @@ export class Idleness {
     this.#agreed = new Set();
   }
 
-  /** A member agrees; says whether all of `memberIds` do. A word that nobody has asked for counts for nothing. */
+  /**
+   * Records that a member agrees to sleep; returns whether all of `memberIds` have. An agreement that was not requested
+   * is ignored.
+   */
   agree(fromId: number, memberIds: readonly number[]): boolean {
     const agreed = this.#agreed?.add(fromId);
     return agreed !== undefined && memberIds.every((id) => agreed.has(id));
@@ -72,9 +75,9 @@ export class Idleness {
   }
 
   /**
-   * Sleep that ends before it has lasted as long as the time awake before it was not worth its while: the next time the
-   * region is to be idle for twice as long. So one that is woken again and again, by its use or by a member that is cut off
-   * from its leader, costs no more than one that is kept awake.
+   * Wakes the replica. If it slept for less time than it had been awake before, it must be idle for twice as long next
+   * time. So a region that is woken again and again, by use or by a member cut off from its leader, costs no more than
+   * one that stays awake.
    */
   wake(nowMs: number): void {
     const isShort = nowMs - this.#sleptAtMs < this.#config.hibernateAfterMs * this.#patience;

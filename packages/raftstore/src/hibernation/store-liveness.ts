@@ -15,17 +15,18 @@ export interface StoreLivenessOptions {
   readonly heartbeatTicks: number;
   /** Tells another store that this one is alive. */
   readonly sendAlive: (storeId: number) => void;
-  /** Hears that a store has fallen silent, or was started anew: its peers are not what they were. */
+  /** Called when a store has fallen silent or has restarted, so that the known state of its peers is out of date. */
   readonly onLost: (storeId: number) => void;
-  /** Hears that a store that was silent is heard again. */
+  /** Called when a store that was silent is heard again. */
   readonly onFound: (storeId: number) => void;
 }
 
 /**
- * Which of the other stores are alive, for regions that hibernate: their peers send nothing by which the others could tell.
- * One message for each pair of stores stands for the heartbeats of all regions between them.
+ * Which of the other stores are alive, for regions that hibernate: their peers send nothing by which the others could
+ * tell. One message for each pair of stores stands for the heartbeats of all regions between them.
  *
- * Silence is counted in ticks, of which a process that got no time has none: its own pause is not the others' silence.
+ * Silence is counted in ticks. A paused process does not tick, so it does not mistake its own pause for the others'
+ * silence.
  */
 export class StoreLiveness {
   readonly #options: StoreLivenessOptions;

@@ -52,7 +52,7 @@ export function wakeFor(peer: Replica, message: PeerMessage): void {
 
 const { MessageType } = eraftpb;
 
-/** Late answers to a leader's last heartbeats change nothing; what members say about sleeping, they handle asleep. */
+/** Late responses to a leader's last heartbeats do not wake a peer, and hibernation messages are handled without waking. */
 function isWaking(peer: Replica, { extra, message }: raft_serverpb.RaftMessage): boolean {
   if (message === undefined) return extra === undefined;
   const { msgType, reject, term } = message;

@@ -1,6 +1,6 @@
 import type { MachineSubscription } from './region-machine.ts';
 
-/** A subscription that its store can end as well as its machine, so that whoever reads it knows to go on elsewhere. */
+/** A subscription that the store, not only the machine, can end, so that the subscriber knows to continue at another replica. */
 export class CutSubscription implements MachineSubscription {
   readonly #inner: MachineSubscription;
   readonly #onClose: () => void;
@@ -13,7 +13,7 @@ export class CutSubscription implements MachineSubscription {
     this.#onClose = () => onClose(this);
   }
 
-  /** Whether the replica ended it, and not the machine: another replica may serve what follows. */
+  /** Whether the replica, not the machine, ended the subscription; another replica may then continue it. */
   get isCutOff(): boolean {
     return this.#isCutOff;
   }

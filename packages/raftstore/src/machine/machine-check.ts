@@ -4,8 +4,8 @@ import { invalidRequest, serverIsBusy } from '../region-error.ts';
 import type { MachineKinds } from './machine-kinds.ts';
 
 /**
- * Why a command does not get at the keys that it names: those of a machine are reached by calls of it alone, and only where
- * its region is split off.
+ * The error for a command that may not access its keys. A machine's keys are reached only by calls of that machine, and
+ * only once its region is split off.
  */
 export function checkMachineKeys(
   operations: readonly Operation[],
@@ -37,7 +37,10 @@ export function machineNotSplitOff(name: string): errorpb.Error {
   return serverIsBusy(`the region of the machine ${name} is yet to be split off`);
 }
 
-/** Why the region is not split at the keys, or in the middle without any: what a machine has stays in one region. */
+/**
+ * The error for a split, at the keys or without keys in the middle, that would divide a machine's range: that range
+ * stays in one region.
+ */
 export function checkMachineSplit(
   splitKeys: readonly Uint8Array[],
   region: metapb.Region,

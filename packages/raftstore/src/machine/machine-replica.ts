@@ -56,7 +56,7 @@ export class MachineReplica {
     return this.#isLoaded && !this.#isClosed;
   }
 
-  /** Whether nobody knows yet if its state can be loaded. */
+  /** Whether the machine's state is still loading. */
   get isLoading(): boolean {
     return this.#isLoading;
   }

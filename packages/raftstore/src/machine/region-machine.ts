@@ -28,7 +28,7 @@ export interface MachineReader {
   }): AsyncIterable<readonly { readonly key: Uint8Array; readonly value: Uint8Array }[]>;
 }
 
-/** Where a machine puts what an entry changes, keys of its range alone; it reaches the database with the applied index, synced. */
+/** The batch for an entry's changes, limited to the machine's range. It is written together with the applied index, and synced. */
 export interface MachineBatch {
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
@@ -40,7 +40,10 @@ export interface RegionMachineHost {
   readonly reader: MachineReader;
   /** For what a leader does on its own, such as ending leases; what is applied never depends on it. */
   readonly runtime: Runtime;
-  /** Puts a call of the machine's own into the log; the answer, or `undefined` when it was not taken or nobody knows. */
+  /**
+   * Proposes a call on the machine's own behalf. Resolves with the answer, or `undefined` if the call was refused or
+   * its outcome is unknown.
+   */
   propose(payload: Uint8Array): Promise<Uint8Array | undefined>;
 }
 
@@ -69,8 +72,8 @@ export interface RegionMachine {
    */
   apply(payload: Uint8Array, index: number, batch: MachineBatch): Uint8Array;
   /**
-   * Whether a call has left records that the state in memory does not tell: another machine loads them before the next entry. Calls behind
-   * it in the same entry still come here, and have to be refused.
+   * Whether a call has written records that the in-memory state does not reflect. A new machine then loads them before
+   * the next entry. Later calls of the same entry still reach this machine, which must refuse them.
    */
   readonly isReplaced?: boolean;
   /** Everything applied so far is in the database. */

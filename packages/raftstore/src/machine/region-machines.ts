@@ -40,7 +40,7 @@ export class RegionMachines {
     return this.#replicas.get(regionId);
   }
 
-  /** Makes the machine of a region whose data are in place, if its range is one's, and begins to load it. */
+  /** Creates the machine of a region whose data are in place, if the region's range is a machine's, and starts loading it. */
   attach(region: metapb.Region): MachineReplica | undefined {
     const kind = this.kinds.ofRegion(region);
     if (kind === undefined) return undefined;
@@ -81,7 +81,7 @@ export class RegionMachines {
     for (const regionId of [...this.#replicas.keys()]) this.detach(regionId);
   }
 
-  /** A machine's region is never split, so the epoch that it was made with stays its version. */
+  /** A machine's region is never split, so the epoch version that the machine was created with stays valid. */
   async #propose(region: metapb.Region, kind: RegionMachineKind, payload: Uint8Array): Promise<Uint8Array | undefined> {
     const call = raft_cmdpb.CallRequest.create({ key: kind.range.start, payload });
     const { id: regionId, regionEpoch } = region;

@@ -17,7 +17,7 @@ const { ExtraMessageType } = raft_serverpb;
  * applied the preparation, or gives the merge up; whoever has the target's leader on its store hands it the commit.
  */
 
-/** A tick of the replica: says again what may have been lost. */
+/** Called at each tick: repeats merge messages that may have been lost. */
 export function tickMerge(peer: Replica): void {
   if (peer.merge === undefined) return;
   const { mergeProgress } = peer;
@@ -26,7 +26,7 @@ export function tickMerge(peer: Replica): void {
   if (mergeProgress.retry.pass()) advanceMerge(peer);
 }
 
-/** Does what is to be done next. Called as soon as a step has been applied, and every few ticks. */
+/** Takes the next step of the merge. Called as soon as a step has been applied, and every few ticks. */
 export function advanceMerge(peer: Replica): void {
   const { merge, mergeProgress } = peer;
   if (merge === undefined) return;

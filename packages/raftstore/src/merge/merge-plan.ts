@@ -55,7 +55,7 @@ export function isTakenWhileMerging({ cmdType }: raft_cmdpb.AdminRequest): boole
   }
 }
 
-/** The error for whoever wants something of a region that is being merged. */
+/** The error for a request to a region that is being merged. */
 export function mergeUnderWay(): errorpb.Error {
   return serverIsBusy('the region is being merged into its neighbour');
 }

@@ -2,12 +2,12 @@ import type { RaftStoreConfig } from '../config.ts';
 import { Countdown } from '../peer/countdown.ts';
 
 /**
- * What a replica of the source remembers of a merge that has been prepared. All of it may be lost at any time: the next leader
- * gathers again, and commands are repeated until one has taken effect.
+ * The in-memory state of a prepared merge at a replica of the source. It may be lost at any time: the next leader
+ * collects the confirmations again, and commands are repeated until one has taken effect.
  */
 export class MergeProgress {
   readonly retry: Countdown;
-  /** Ticks for which this replica has led and gathered. */
+  /** Ticks for which this replica, as leader, has been collecting confirmations. */
   gatheredTicks = 0;
   /** Ticks since the scheduler was asked whether the merge was committed elsewhere. */
   ticksSinceAsk = 0;

@@ -14,7 +14,7 @@ type Applied = Extract<ApplyResult, { type: 'applied' }>;
 type ConfChanged = Extract<ApplyChange, { type: 'confChange' }>;
 type LogCompacted = Extract<ApplyChange, { type: 'compactLog' }>;
 
-/** Follows what has been applied: changes first, then the core is told, then the reads that waited for it run. */
+/** Handles an apply result: follows its changes, then tells the raft core, then runs the reads that waited for it. */
 export function handleApplied(peer: AppliedReplica, result: Applied): void {
   peer.appliedIndex = result.index;
   peer.appliedTerm = result.term;
@@ -78,7 +78,10 @@ function followConfChange(peer: AppliedReplica, { confChange, region }: ConfChan
   }
 }
 
-/** A learner never asks for votes, and a voter is not told of the commit: it would be long until they found out. */
+/**
+ * Tells a peer that it was removed. It would take long to find out by itself: a learner never asks for votes, and a
+ * removed voter is not told of the commit.
+ */
 function sayFarewell(peer: AppliedReplica, gone: metapb.Peer): void {
   const { context, meta, region, regionId } = peer;
   context.send(tombstoneNotice({ regionId, fromPeer: gone, toPeer: meta }, region.regionEpoch));

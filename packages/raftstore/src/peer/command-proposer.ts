@@ -18,7 +18,7 @@ import type { Replica } from './replica.ts';
 
 const { AdminCmdType } = raft_cmdpb;
 
-/** Takes a command: a read waits for a ReadIndex round, a write goes into the log, whatever cannot be is answered at once. */
+/** Handles a command: a read waits for a ReadIndex round, a write is proposed, and a refused command is answered at once. */
 export function handleCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: Reply): void {
   peer.idleness.noteUse();
   const error = takeCommand(peer, request, reply);
@@ -87,12 +87,13 @@ function joinsCalls({ context, node, region }: Replica): boolean {
 }
 
 /**
- * Entries that a leader has on their way to a majority at most while further writes could still share one. Each entry costs three stores
- * a sync and several messages, so that many small ones are slower than a few that begin a little later.
+ * With this many uncommitted entries, a leader holds back further writes that can still share an entry. Each entry
+ * costs three stores a sync and several messages, so that many small ones are slower than a few that begin a little
+ * later.
  */
 const maxUncommitted = 2;
 
-/** Proposes, at the end of a turn, what has gathered, unless the next commit is near and brings this peer another turn. */
+/** Proposes the gathered writes at the end of a turn, unless a commit is expected soon, which gives this peer another turn. */
 export function proposeGathered(peer: Replica): void {
   const { isLeader, node, writes } = peer;
   if (isLeader && node.lastIndex - node.commit >= maxUncommitted && !writes.isFull) return;

@@ -11,7 +11,7 @@ export interface KeptLog {
 
 type Limits = Pick<RaftStoreConfig, 'logGcThreshold' | 'logGcMaxEntries' | 'logGcMaxBytes' | 'maxPeerDownMs'>;
 
-/** Whether more of the log is kept than is kept for anybody. */
+/** Whether the log exceeds the limits on what is kept for a slow follower. */
 export function isLogTooLong(entries: number, bytes: number, limits: Limits): boolean {
   return entries >= limits.logGcMaxEntries || bytes >= limits.logGcMaxBytes;
 }

@@ -9,7 +9,7 @@ export class Countdown {
     this.#leftTicks = firstTicks;
   }
 
-  /** Lets `ticks` pass and says whether it is due: so it stays, tick after tick, until `restart` is called. */
+  /** Advances by `ticks` and returns whether the countdown is due. It stays due until `restart` is called. */
   pass(ticks = 1): boolean {
     this.#leftTicks -= ticks;
     return this.#leftTicks <= 0;

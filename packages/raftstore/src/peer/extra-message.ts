@@ -1,7 +1,7 @@
 import { type metapb, raft_serverpb } from '@flotilla/protocol';
 import type { Replica } from './replica.ts';
 
-/** Tells another peer of the region something beside raft; `index` is the end of the log unless it is given. */
+/** Sends another peer of the region a message outside the raft protocol; `index` defaults to the end of the log. */
 export function sendExtra(
   peer: Replica,
   toPeer: metapb.Peer,

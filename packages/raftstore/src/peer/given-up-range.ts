@@ -3,8 +3,9 @@ import { compareKeys, isInitialized } from '@flotilla/region';
 import type { Replica } from './replica.ts';
 
 /**
- * Deletes the data behind the region's end that it had before it was given a snapshot from after a split: nobody on this
- * store has that range now. Queued before anybody can claim it, so that it cannot delete what comes after.
+ * Deletes the data beyond the region's new end, after a snapshot from after a split has shrunk the region: no peer on
+ * this store owns that range now. The deletion is queued before the range can be claimed, so it cannot delete later
+ * data.
  */
 export function deleteGivenUp(peer: Replica, before: metapb.Region): void {
   const { context, region } = peer;

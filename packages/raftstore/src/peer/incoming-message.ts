@@ -11,11 +11,11 @@ import { answerSnapshotRequest, takeReplacement } from './snapshot-request.ts';
 import { tombstoneNotice } from './tombstone-notice.ts';
 
 /**
- * Takes a message from the region's peer on another store, unless it comes from, or is meant for, one that is no more. `members` are
- * those that the scheduler knows, when it was asked about the sender.
+ * Takes a message from the region's peer on another store, unless it comes from, or is meant for, a peer that was
+ * removed. `members` are those that the scheduler knows, when it was asked about the sender.
  *
- * Nobody is believed because of what it says of itself: a sender that is not known as a member, and a later peer that this one
- * is said to have been replaced by, are the scheduler's to confirm.
+ * A sender's claims are not trusted: the scheduler must confirm a sender that is not a known member, and a later peer
+ * that is said to replace this one.
  */
 export function handleRaftMessage(
   peer: Replica,

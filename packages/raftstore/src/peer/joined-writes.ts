@@ -29,7 +29,7 @@ export class JoinedWrites {
   #requests: raft_cmdpb.Request[] = [];
   #writers: Writer[] = [];
   #bytes = 0;
-  /** Writers behind the first of each entry that is under way. */
+  /** The number of writers in pending entries, not counting the first writer of each. */
   #behind = 0;
 
   /** Commands that wait for an answer and are not counted by their entries. */

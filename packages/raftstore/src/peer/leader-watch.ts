@@ -31,7 +31,7 @@ export class LeaderWatch {
     return this.#ticksSinceAsk >= this.#patientTicks;
   }
 
-  /** Somebody says that the peer is no member. Whether that is true or not, it costs a few asks and no more. */
+  /** Records another peer's claim that this peer is no member. True or not, it costs only a few requests to the scheduler. */
   doubt(): void {
     this.#doubts = doubtfulAsks;
   }

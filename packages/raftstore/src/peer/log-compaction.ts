@@ -5,7 +5,10 @@ import { handleCommand } from './command-proposer.ts';
 import { compactionIndexOf, isLogTooLong } from './compaction-index.ts';
 import type { Replica } from './replica.ts';
 
-/** Compacts the log now if that is worth a command, and says whether it does: a region that hibernates does not come to it. */
+/**
+ * Compacts the log now if that is worth a command, and returns whether it does. A hibernating region has no ticks to do
+ * so later.
+ */
 export function compactBeforeSleep(peer: Replica): boolean {
   const { lastIndex } = peer.node;
   proposeCompaction(peer);
@@ -32,7 +35,7 @@ export function proposeCompaction(peer: Replica): void {
   handleCommand(peer, request, ignoreReply);
 }
 
-/** Has a log that has become too long considered at the next tick: an interval may see more than the limit. */
+/** Schedules a compaction check for the next tick if the log is too long: more than the limit may be written in one interval. */
 export function compactSoonIfTooLong(peer: Replica): void {
   if (!peer.isLeader) return;
   const { storage } = peer;
@@ -40,7 +43,7 @@ export function compactSoonIfTooLong(peer: Replica): void {
   if (isLogTooLong(keptEntries, storage.logBytes, peer.context.config)) peer.timetable.logGc.hurry();
 }
 
-/** Has the entries deleted that an applied compaction has given up; asked again while the worker's queue is full. */
+/** Schedules the deletion of the entries that an applied compaction has dropped; retried while the worker's queue is full. */
 export function collectLog(peer: Replica): void {
   const { timetable } = peer;
   const endIndex = peer.storage.firstIndex();

@@ -6,7 +6,7 @@ import type { Replica } from './replica.ts';
 /** Why no command is taken while nothing can be committed. */
 export const stallReason = 'no quorum takes entries';
 
-/** Size and room, checked last: everything before costs nothing to answer. */
+/** Checks the entry's size and the room in the queues. Done last, since the earlier checks are cheap. */
 export function checkRoom(peer: Replica, entryBytes: number): errorpb.Error | undefined {
   const { applyQueue, config } = peer.context;
   if (entryBytes > config.maxEntryBytes) return raftEntryTooLarge(peer.regionId, entryBytes, config.maxEntryBytes);

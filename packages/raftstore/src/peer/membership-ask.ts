@@ -7,8 +7,8 @@ export function askWhetherMember(peer: Replica): void {
 }
 
 /**
- * Somebody says that the peer is no member: asks the scheduler, though the peer may hear from a leader, and some times more, since
- * a member that was just removed may be told so before the scheduler is.
+ * Handles a claim that the peer is no member. Asks the scheduler, even if the peer hears from a leader, and repeats
+ * that a few times: a removed member may learn of its removal before the scheduler does.
  */
 export function doubtMembership(peer: Replica): void {
   peer.leaderWatch.doubt();

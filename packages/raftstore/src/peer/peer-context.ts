@@ -63,8 +63,8 @@ export interface PeerContext {
   /** Bytes of entries that the apply worker has not applied. */
   readonly applyQueue: { bytes: number };
   /**
-   * Ticks for which a peer that is made now refuses votes: the store may have run before and have forgotten which leaders
-   * its peers heard, who may hold leases. 0 once it has been open for an election timeout.
+   * Ticks for which a peer created now refuses votes. A restarted store has forgotten which leaders its peers followed,
+   * and those leaders may hold leases. 0 once the store has been open for an election timeout.
    */
   quietTicks(): number;
   send(message: raft_serverpb.RaftMessage): void;
@@ -85,8 +85,8 @@ export interface PeerContext {
   /** The peer is gone and its tombstone durable: forget it. */
   peerGone(regionId: number): void;
   /**
-   * Begins the peer again from what is on disk, with a snapshot half taken in: as after a crash, and as safe, because
-   * nothing that the core holds back has been answered.
+   * Restarts the peer from its state on disk, with a snapshot half installed. This is as safe as a restart after a
+   * crash, because nothing that the core holds back has been answered.
    */
   reloadPeer(regionId: number, install: SnapshotInstall): void;
   readonly clusterId: number;

@@ -91,7 +91,7 @@ export class Peer implements AppliedReplica {
   readonly snapshotSource: SnapshotSource;
   /** Other members that the scheduler has told of, before the region lists them here. */
   readonly introduced = new Map<number, metapb.Peer>();
-  /** The latest conf_ver of those who sent messages here while the region was not known: this peer is a member in it. */
+  /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   introducedConfVer = 0;
   appliedIndex: number;
   /** The term of the entry applied last since the start; 0 before the first. */
@@ -321,8 +321,8 @@ export class Peer implements AppliedReplica {
   }
 
   /**
-   * Begins the end of this peer: the tombstone first, then the log, then the data. `finalEpoch` is the epoch in which it is a
-   * member no more, when it learned that from others.
+   * Starts destroying this peer: the tombstone first, then the log, then the data. `finalEpoch` is the epoch in which
+   * it is a member no more, when it learned that from others.
    */
   destroy(reason: string, finalEpoch?: metapb.RegionEpoch): void {
     if (this.isDestroying) return;
@@ -408,12 +408,12 @@ export class Peer implements AppliedReplica {
     this.outstanding.abandon();
   }
 
-  /** Whether the peer waits for a snapshot that a start found half taken in; the core does not know. */
+  /** Whether the peer is resuming a snapshot installation that a restart interrupted. The raft core does not know of it. */
   get isResuming(): boolean {
     return this.install !== undefined && this.install.message === undefined;
   }
 
-  /** A region of one peer elects itself at once; others wait for whoever is quickest. */
+  /** The only peer of a region campaigns at once; in larger regions the first peer to time out does. */
   #start(): void {
     if (this.install?.needsNewFiles === true) askForSnapshot(this);
     else if (this.install !== undefined) resumeInstall(this);

@@ -10,7 +10,7 @@ import { pendingPeersOf, regionHeartbeatOf } from './region-report.ts';
 import type { Replica } from './replica.ts';
 import { stepAside } from './step-aside.ts';
 
-/** What a replica does from time to time; an idle region costs a few additions a tick. When each is due: see `Timetable`. */
+/** Runs a replica's periodic duties; an idle region costs a few additions a tick. `Timetable` says when each is due. */
 export function doPeriodicDuties(peer: Replica): void {
   const { boundaries, timetable } = peer;
   for (const retry of timetable.takeRetries()) retry();
@@ -49,7 +49,7 @@ export function heartbeat(peer: Replica): void {
   leaveJointSoon(peer);
 }
 
-/** Tells everybody who waits that the outcome is unknown when nothing has been committed for too long. */
+/** Fails all pending commands with `outcomeUnknown` when nothing has been committed for too long. */
 function watchCommits(peer: Replica): void {
   const change = peer.commitWatch.tick(peer.node);
   if (change === undefined) return;
@@ -61,7 +61,7 @@ function watchCommits(peer: Replica): void {
   for (const { reply } of peer.proposals.drain()) reply(failed(outcomeUnknown(stallReason), peer.term));
 }
 
-/** Time for the machine of the region; its subscribers are sent to other replicas when this one has lost touch. */
+/** Ticks the region's machine. Its subscribers are sent to other replicas when this replica has lost touch with the leader. */
 function tickMachine(peer: Replica): void {
   const machine = peer.context.machines.get(peer.regionId);
   if (machine === undefined) return;

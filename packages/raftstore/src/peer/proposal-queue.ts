@@ -58,7 +58,7 @@ export class ProposalQueue {
     return taken;
   }
 
-  /** Takes every proposal, or those up to `index`, for whoever knows how to answer them. */
+  /** Removes and returns all proposals, or those up to `index`. The caller answers them. */
   drain(upToIndex: number = Number.POSITIVE_INFINITY): Proposal[] {
     const left = this.#waiting.slice(this.#head);
     const drained = left.filter((proposal) => proposal.index <= upToIndex);

@@ -54,7 +54,7 @@ export function retryReads(peer: Replica): void {
   reads.restart();
 }
 
-/** Answers every read that waits with who leads, as far as it is known. */
+/** Fails every pending read, naming the leader if one is known. */
 export function failReads(peer: Replica): void {
   for (const read of peer.reads.drain()) read.reply(failed(notLeader(peer.regionId, peer.leader), peer.term));
 }

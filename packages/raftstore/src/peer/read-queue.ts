@@ -92,7 +92,7 @@ export class ReadQueue {
     return taken;
   }
 
-  /** Takes every read, for whoever answers them. */
+  /** Removes and returns all reads. The caller answers them. */
   drain(): PendingRead[] {
     const drained = [...this.#rounds.flatMap((round) => round.reads), ...this.#waiting];
     this.#rounds = [];

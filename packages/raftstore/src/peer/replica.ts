@@ -44,11 +44,11 @@ export interface Replica {
   readonly appliedIndex: number;
   /** The term of the entry applied last since the start; 0 before the first. */
   readonly appliedTerm: number;
-  /** The snapshot that is being taken in. */
+  /** The snapshot that is being installed. */
   readonly install: SnapshotInstall | undefined;
-  /** How far the region is on its way into its neighbour; `undefined` when it is not to be merged. */
+  /** The state of the region's merge into its neighbour; `undefined` when no merge is under way. */
   readonly merge: raft_serverpb.MergeState | undefined;
-  /** Whether the peer waits for a snapshot that a start found half taken in; the core does not know. */
+  /** Whether the peer is resuming a snapshot installation that a restart interrupted. The raft core does not know of it. */
   readonly isResuming: boolean;
   /** Whether the peer is to go: then it takes part in nothing any more. */
   readonly isDestroying: boolean;
@@ -71,7 +71,7 @@ export interface Replica {
   readonly mergeProgress: MergeProgress;
   /** Other members that the scheduler has told of, before the region lists them here. */
   readonly introduced: Map<number, metapb.Peer>;
-  /** The latest conf_ver of those who sent messages here while the region was not known: this peer is a member in it. */
+  /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   readonly introducedConfVer: number;
   /** Whether nobody else has a vote: without this replica the region's data are gone. */
   readonly isSoleVoter: boolean;
@@ -89,7 +89,7 @@ export interface Replica {
   append(message: Message): void;
   /** Answers the reads whose index is applied. */
   runReads(): void;
-  /** Begins the end of this peer; see `Peer.destroy`. */
+  /** Starts destroying this peer; see `Peer.destroy`. */
   destroy(reason: string, finalEpoch?: metapb.RegionEpoch): void;
 }
 

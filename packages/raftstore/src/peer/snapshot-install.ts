@@ -16,7 +16,7 @@ import type { HardState, Message } from '@flotilla/raft';
  */
 export type InstallStep = 'drain' | 'begin' | 'resetLog' | 'replaceData' | 'finish';
 
-/** A snapshot on its way into a peer. */
+/** A snapshot that is being installed in a peer. */
 export interface SnapshotInstall {
   step: InstallStep;
   readonly region: metapb.Region;

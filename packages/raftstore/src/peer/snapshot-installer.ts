@@ -7,7 +7,7 @@ import { deleteGivenUp } from './given-up-range.ts';
 import type { AppliedReplica } from './replica.ts';
 import type { InstallStep, SnapshotInstall } from './snapshot-install.ts';
 
-/** Begins to take in the snapshot of an append. */
+/** Starts installing the snapshot that an append carries. */
 export function beginInstall(peer: AppliedReplica, message: Message): void {
   const { snapshot, term, vote, commit } = message;
   assert(snapshot !== undefined && message.entries.length === 0, 'a snapshot comes alone', { regionId: peer.regionId });
@@ -34,7 +34,7 @@ export function beginInstall(peer: AppliedReplica, message: Message): void {
 }
 
 /**
- * Goes on with a snapshot whose taking in was cut off by the end of the process, at the step `replaceData`: the log was
+ * Resumes a snapshot installation that the end of the process interrupted, at the step `replaceData`: the log was
  * emptied when the region was loaded.
  */
 export function resumeInstall(peer: AppliedReplica): void {
@@ -85,7 +85,7 @@ export function failInstall(peer: AppliedReplica, result: Extract<RegionTaskResu
   });
 }
 
-/** The files are damaged, and nothing has been deleted: lets go of them, and of what the core holds back behind them. */
+/** Handles damaged files, before any data were deleted: discards the files, and what the core holds back behind them. */
 export function discardInstall(peer: AppliedReplica, result: Extract<RegionTaskResult, { type: 'damaged' }>): void {
   const { install, context, regionId } = peer;
   const { index, term, code, message: reason } = result;

@@ -8,14 +8,15 @@ import { resumeInstall } from './snapshot-installer.ts';
 import { tombstoneNotice } from './tombstone-notice.ts';
 
 /**
- * How a peer comes by its data again when the files of the snapshot that it was taking in turn out to be damaged.
+ * Requests a new snapshot when the files of the one being installed turn out to be damaged.
  *
- * Its log already ends at that snapshot and its vote counts, so for raft it lacks nothing and no leader would send it
- * another. So it asks beside raft, every election timeout, all members, of whom the leader answers, for a snapshot of at
- * least the same index. A snapshot of the same index fills in the files; a later one takes the usual way through the core.
+ * The peer's log already ends at that snapshot and its vote counts, so for raft it lacks nothing and no leader would
+ * send it another. So every election timeout it asks all members, outside the raft protocol, for a snapshot of at least
+ * the same index, and the leader answers. A snapshot of the same index fills in the files; a later one takes the usual
+ * way through the core.
  *
- * Until it has its data the peer votes for nobody, and the others may be too few to elect a leader without it. So whoever knows
- * of none answers too: what a member has applied is committed, whoever leads.
+ * Until it has its data the peer votes for nobody, and the others may be too few to elect a leader without it. So a
+ * member that knows no leader answers too: what a member has applied is committed, whoever leads.
  */
 export function askForSnapshot(peer: Replica): void {
   const { install, context, meta, regionId } = peer;

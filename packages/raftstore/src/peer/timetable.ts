@@ -39,7 +39,10 @@ export class Timetable {
     this.stepAside = new Countdown(config.electionTicks * 2, 1);
   }
 
-  /** Has the scheduler told at the next tick: the leader or the members have changed. The region keeps its turn. */
+  /**
+   * Schedules a heartbeat to the scheduler for the next tick, because the leader or the members have changed. The
+   * regular heartbeats keep their schedule.
+   */
   heartbeatSoon(): void {
     this.isHeartbeatWanted = true;
   }

@@ -16,7 +16,7 @@ export interface LogWriterOptions {
   readonly clock: Clock;
   readonly metrics: StoreMetrics;
   readonly slowWrites: SlowWriteWatch;
-  /** Hears of each part once it is durable, in the order they were added. */
+  /** Called with the parts that are durable, in the order they were added. */
   readonly onPersisted: (effects: readonly LogEffect[]) => void;
   readonly onFailure: (cause: unknown) => void;
 }

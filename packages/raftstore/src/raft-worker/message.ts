@@ -38,7 +38,7 @@ export type PeerMessage =
   | { readonly type: 'snapshotStatus'; readonly toPeerId: number; readonly outcome: SnapshotSendOutcome }
   /** A message to that peer could not be sent. */
   | { readonly type: 'unreachable'; readonly toPeerId: number }
-  /** Snapshots of this region that nobody is using: the peer says which ones nobody will. */
+  /** Snapshots of this region that are not in use. The peer decides which of them can be deleted. */
   | { readonly type: 'gcSnapshot'; readonly keys: readonly SnapshotKey[] }
   | { readonly type: 'regionTaskDone'; readonly result: RegionTaskResult }
   | { readonly type: 'applied'; readonly result: ApplyResult }

@@ -17,7 +17,7 @@ export interface RaftWorkerOptions {
   readonly logWriter: LogWriter;
   /** Takes a message for a region that has no peer here, for the store worker to look at. */
   readonly onUnrouted: (regionId: number, message: PeerMessage) => void;
-  /** Has what was sent in this loop leave at once: the log write that follows may hold up the thread. */
+  /** Sends this loop's messages at once, because the log write that follows may block the thread. */
   readonly flushMessages: () => void;
   /** Called at each tick, after the peers have had theirs. */
   readonly onTick: () => void;
@@ -90,7 +90,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     this.#announce();
   }
 
-  /** Waits, when more than enough is gathered behind the write under way: then the mailbox fills and says so. */
+  /** Waits when too many log bytes are queued behind the current write. The mailbox then fills up, which pushes back on senders. */
   handleBatch(messages: readonly RaftWorkerMessage[]): void | Promise<void> {
     const { config, flushMessages, logWriter, onLoopEnd } = this.#options;
     this.#inHand = messages;

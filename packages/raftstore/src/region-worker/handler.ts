@@ -89,7 +89,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     }
   }
 
-  /** What a snapshot of the region holds. A region that a merge makes larger in between is copied with the next attempt. */
+  /** The key ranges that a snapshot of the region holds. If a merge enlarges the region meanwhile, the next attempt copies it. */
   #rangesOf(regionId: number): KeyRange[] {
     const region = readRegionState(this.#engine, regionId)?.region;
     const data = region === undefined ? [] : dataRanges(region.startKey, region.endKey);

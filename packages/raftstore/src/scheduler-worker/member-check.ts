@@ -9,7 +9,7 @@ export interface MemberAsk {
   readonly peerId: number;
   /** The latest conf_ver of the region in which the peer knows itself to be a member. */
   readonly confVer: number;
-  /** Of a peer whose region was to be merged into one that is not on this store: a key of it, and its version. */
+  /** For a peer whose region was to merge into a target that is not on this store: a key of the peer's region, and its version. */
   readonly merged?: { readonly key: Uint8Array; readonly version: number };
 }
 
@@ -17,7 +17,7 @@ export interface MemberAsk {
 export interface MemberCheckOptions {
   readonly client: SchedulerClient;
   readonly runtime: Runtime;
-  /** Hears of a peer that is a member no more as of `epoch`. */
+  /** Called for a peer that is a member no more as of `epoch`. */
   readonly onNoMember: (ask: MemberAsk, epoch: metapb.RegionEpoch) => void;
 }
 
@@ -36,7 +36,7 @@ export class MemberCheck {
     this.#options = options;
   }
 
-  /** Asks, unless many are asking; nothing that goes wrong here matters, but that it is asked again later. */
+  /** Asks the scheduler, unless too many requests are under way. Failures do no harm, since the peer asks again later. */
   async ask(ask: MemberAsk): Promise<void> {
     if (this.#isClosed || this.#underWay.size >= maxAsks) return;
     const { client, onNoMember, runtime } = this.#options;
@@ -80,7 +80,7 @@ export type MemberVerdict =
   /** The scheduler has not heard of the region, or not of changes that the peer knows. */
   | { readonly type: 'unknown' };
 
-/** Judges by the scheduler's picture: only one that is later than the peer's own can tell that it is a member no more. */
+/** Decides by the scheduler's view of the region. Only a view newer than the peer's own can prove that the peer was removed. */
 export function judgeMember(
   ask: MemberAsk,
   found: RegionWithLeader | undefined,

@@ -19,7 +19,7 @@ export interface SchedulerWorkerOptions {
   readonly mayWrite: () => boolean;
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** Hears that the store was removed, or lives on elsewhere: this process must not go on as it. */
+  /** Called when the store was removed, or runs elsewhere: this process must stop acting as that store. */
   readonly onDismissed: (cause: SchedulerError) => void;
   /** Gives a command to this store's peer; nobody waits for the answer, the scheduler asks again until it sees it done. */
   readonly onCommand: (request: raft_cmdpb.RaftCmdRequest) => void;
@@ -27,7 +27,7 @@ export interface SchedulerWorkerOptions {
   readonly onSplit: (request: raft_cmdpb.RaftCmdRequest, reply: Reply) => void;
   /** Has this store's peer split its region at the keys, in the middle without any. */
   readonly onSplitOrder: (regionId: number, epoch: metapb.RegionEpoch | undefined, keys: readonly Uint8Array[]) => void;
-  /** Hears of a peer of this store that is a member no more as of `epoch`. */
+  /** Called for a peer of this store that is a member no more as of `epoch`. */
   readonly onNoMember: (ask: MemberAsk, epoch: metapb.RegionEpoch) => void;
   /** Takes a raft message again whose sender the scheduler knows as one of `members`. */
   readonly onVouched: (message: raft_serverpb.RaftMessage, members: readonly metapb.Peer[]) => void;

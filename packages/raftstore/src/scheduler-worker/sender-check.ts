@@ -14,11 +14,11 @@ export interface SenderCheckOptions {
 
 /** An answer that takes longer than this has failed; whoever is a member sends again. */
 const askTimeoutMs = 5000;
-/** Asks under way. Members that are new to this store are few; of nonsense there may be any amount. */
+/** The most requests under way. Real new members are few, but there may be any number of bogus messages. */
 const maxAsks = 16;
 /** Senders whose refusals are counted, so that the log tells of each only now and then. */
 const maxCounted = 1024;
-/** A new member may write before the scheduler has heard of it; this often it does not. */
+/** A new member may send messages before the scheduler knows it, but not this many times. */
 const patience = 8;
 
 /**
@@ -93,7 +93,7 @@ export class SenderCheck {
 export interface SenderVerdict {
   /** The region's members, when sender and receiver are among them. */
   readonly members: readonly metapb.Peer[] | undefined;
-  /** Whether the picture is at least as late as the message, so that a refusal will stay one. */
+  /** Whether the scheduler's view of the region is at least as new as the message, so that a refusal is final. */
   readonly isFinal: boolean;
 }
 

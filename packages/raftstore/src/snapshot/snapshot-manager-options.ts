@@ -18,7 +18,7 @@ export interface SnapshotManagerOptions {
   readonly transport: Transport;
   readonly directory: SnapshotDirectory;
   readonly disk: DiskWatch;
-  /** Hears what became of a snapshot that was sent. */
+  /** Called with the outcome of a snapshot that was sent. */
   readonly onSent: (regionId: number, toPeerId: number, outcome: SnapshotSendOutcome) => void;
   /** Takes the message of a snapshot whose files are here. */
   readonly onReceived: (message: raft_serverpb.RaftMessage) => void;

@@ -8,10 +8,11 @@ import type { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 
 /**
- * The snapshots of a store: how many are on their way, which files somebody uses, and which nobody will.
+ * Manages a store's snapshots: counts transfers, and tracks which files are in use and which are no longer needed.
  *
- * Sending and receiving have limits of their own, so that two stores that send to each other cannot wait for each other.
- * Invariant: a file that is in use is never removed; one that is being applied stays in use until the region has it all.
+ * Sending and receiving have limits of their own, so that two stores that send to each other cannot wait for each
+ * other. Invariant: a file that is in use is never removed; one that is being applied stays in use until the region has
+ * it all.
  */
 export class SnapshotManager {
   readonly #options: SnapshotManagerOptions;
@@ -131,7 +132,7 @@ export class SnapshotManager {
     return byRegion;
   }
 
-  /** Of the idle snapshots of a region, those that nobody will need now that its log begins after `truncatedIndex`. */
+  /** The idle snapshots of a region that are no longer needed now that its log begins after `truncatedIndex`. */
   useless(keys: readonly SnapshotKey[], truncatedIndex: number): SnapshotKey[] {
     const { config, runtime } = this.#options;
     const oldestMs = runtime.clock.wallMs() - config.sentSnapshotMaxAgeMs;
@@ -163,7 +164,7 @@ export class SnapshotManager {
     void this.#remove(key).then(() => this.#letGo(name));
   }
 
-  /** The list goes first: what is left without it counts as nothing. */
+  /** Removes the file list first: without it, the remaining files do not count as a snapshot. */
   async #remove(key: SnapshotKey): Promise<void> {
     const { directory, logger } = this.#options;
     try {

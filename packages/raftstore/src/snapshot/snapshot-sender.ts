@@ -25,8 +25,9 @@ interface SnapshotFiles {
 const maxBackoffMs = 10_000;
 
 /**
- * Sends snapshots to other stores: so many at once, so many bytes a second over all of them. A transfer that fails, or
- * finds no room here or there, is tried again with the same files after a pause, in which it takes up no room.
+ * Sends snapshots to other stores, with limits on concurrent transfers and on their total bytes a second. A transfer
+ * that fails, or finds no room here or there, is tried again with the same files after a pause, in which it takes up no
+ * room.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;

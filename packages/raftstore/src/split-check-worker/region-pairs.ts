@@ -24,7 +24,7 @@ export async function* readPairs(reader: EngineReader, range: KeyRange): AsyncGe
   }
 }
 
-/** Everything up to where one of the two has to be read on. */
+/** Merges the loaded pairs of two column families, until one of them has to load more. */
 function mergeLoaded(left: FamilyPairs, right: FamilyPairs): BoundedPair[] {
   const merged: BoundedPair[] = [];
   while ((!left.isEmpty || left.hasEnded) && (!right.isEmpty || right.hasEnded)) {

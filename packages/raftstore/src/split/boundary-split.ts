@@ -3,8 +3,8 @@ import type { Replica } from '../peer/replica.ts';
 import { prepareSplit } from './split-preparation.ts';
 
 /**
- * Has a region split that spans where the keys of a state machine begin or end, whatever its size, unless a split there is under
- * way. Only a leader does.
+ * Splits a region, whatever its size, that spans a boundary of a state machine's range, unless such a split is under
+ * way. Only a leader does this.
  */
 export function splitAtBoundaries(peer: Replica): void {
   const { boundaries, context, region } = peer;

@@ -1,6 +1,6 @@
 import type { metapb } from '@flotilla/protocol';
 
-/** What a replica knows of the places inside its region where the keys of a state machine begin or end. */
+/** Tracks the boundaries of state machines' ranges that lie inside a replica's region. */
 export class BoundaryWatch {
   /** Whether a split at them is under way. */
   isUnderWay = false;

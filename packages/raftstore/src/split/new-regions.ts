@@ -18,9 +18,9 @@ export interface PartHost extends PeerContext {
 }
 
 /**
- * Starts this store's peer of a region that a split has made. A peer may be here already, made by a message of the region's
- * leader on another store: one that knows nothing but the same id gives its place, and its vote counts; any other stays, and
- * so does the tombstone of one that was removed.
+ * Starts this store's peer of a region that a split has made. A peer may be here already, made by a message of the
+ * region's leader on another store: an uninitialised peer with the same id is replaced, and its vote is kept; any other
+ * peer stays, and so does the tombstone of one that was removed.
  */
 export function addPart(host: PartHost, part: NewPart): void {
   const { region } = part;
@@ -47,7 +47,7 @@ function isPlaceholder(existing: Peer, meta: metapb.Peer): boolean {
   return existing.meta.id === meta.id && !existing.isInitialized && !existing.isDestroying;
 }
 
-/** Takes back what the apply worker wrote, where it could not know better, and deletes the data that nobody has now. */
+/** Undoes the state that the apply worker wrote for a superseded new region, and deletes the data that no region owns now. */
 function skipNewRegion(host: PartHost, part: NewPart, meta: metapb.Peer, existing: Peer | undefined): void {
   const { id: regionId, startKey, endKey } = part.region;
   host.logger.info('a new region is left out: this store has, or had, a later peer of it', {

@@ -5,8 +5,8 @@ import { initialTerm } from '../initial-state.ts';
 const maxRegions = 1024;
 
 /**
- * First votes that were asked for regions of which this store has no peer yet, because the region they are split from has
- * not come so far here. Once it has, the vote is given; otherwise the new region would wait for a second election.
+ * Requests for a region's first vote that arrive before this store has applied the split that creates the region. They
+ * are replayed after the split; otherwise the new region would wait for a second election.
  */
 export class PendingVotes {
   readonly #votes = new Map<number, raft_serverpb.RaftMessage>();

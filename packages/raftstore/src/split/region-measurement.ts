@@ -4,14 +4,14 @@ import { failed, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { SplitCheckTask } from '../split-check-worker/message.ts';
 
-/** Has the region measured; says whether the split-check worker had room for that. */
+/** Schedules a measurement of the region; returns whether the split-check worker accepted it. */
 export function measure(peer: Replica): boolean {
   if (!peer.context.scheduleSplitCheck(taskOf(peer, 'size'))) return false;
   peer.sizeEstimate.begin();
   return true;
 }
 
-/** Has the key looked for that halves the region. `reply` hears of the split there. */
+/** Starts the search for the key that halves the region. `reply` receives the outcome of the split at that key. */
 export function findMiddle(peer: Replica, reply: Reply): void {
   if (peer.sizeEstimate.middleReply !== undefined) {
     reply(failed(serverIsBusy('another split in the middle is under way'), peer.term));

@@ -4,8 +4,9 @@ import type { Reply } from '../reply.ts';
 import { type RegionSize, share } from './region-size.ts';
 
 /**
- * What a replica knows about the size of its region, and whether that is worth measuring again: the size is unknown, or was found
- * too large, or an eighth of a part has been written since.
+ * A replica's estimate of its region's size. The region is worth measuring when its size is unknown, or was found too
+ * large, or an eighth of `regionSplitBytes` has been written since. Under heavy writes the measurement may wait: see
+ * `canWait`.
  */
 export class SizeEstimate {
   /** When the leader considers measuring. */

@@ -57,7 +57,7 @@ export function followSplitCheck(peer: Replica, result: SplitCheckResult): void 
   }
 }
 
-/** Answers who waits for a split in the middle, because the peer goes or, for `reason`, the store closes. */
+/** Fails a pending request to split in the middle, because the peer is removed or, with `reason`, the store closes. */
 export function abandonSplit(peer: Replica, reason?: string): void {
   const error = reason === undefined ? regionNotFound(peer.regionId) : serverIsBusy(reason);
   takeMiddleReply(peer)(failed(error));

@@ -5,9 +5,9 @@ import { share } from './region-size.ts';
 import type { RegionSplit } from './split-plan.ts';
 
 /**
- * Follows a split that has been applied: the range tree, the regions, the peers and what they remember change in one go,
- * before anything else is handled. So does a peer that is going, whose data would otherwise take the new regions' with
- * them.
+ * Follows a split that has been applied: the range tree, the regions, the peers and what they remember change in one
+ * go, before anything else is handled. A peer that is being destroyed does this too, or deleting its data would delete
+ * those of the new regions.
  */
 export function followSplit(peer: AppliedReplica, split: RegionSplit): void {
   const { context } = peer;

@@ -4,7 +4,7 @@ import { epochNotMatch, invalidRequest, keyNotInRegion } from '../region-error.t
 
 const { AdminCmdType } = raft_cmdpb;
 
-/** A logged split: the region keeps what is left of the first key, and each key begins a new region. */
+/** A logged split: the region keeps the keys before the first split key, and each key begins a new region. */
 export interface RegionSplit {
   readonly type: 'split';
   /** All parts in key order; the first is the region that was split. */

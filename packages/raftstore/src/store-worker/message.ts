@@ -1,6 +1,6 @@
 import type { metapb, raft_serverpb } from '@flotilla/protocol';
 
-/** What happens to a store rather than to one of its regions. */
+/** A message that concerns the store rather than one of its regions. */
 export type StoreMessage =
   /** A message for a region that has no peer here, or had none when it arrived. */
   | {
@@ -11,5 +11,5 @@ export type StoreMessage =
     }
   | { readonly type: 'storeTick'; readonly tick: StoreTick };
 
-/** What a store does from time to time. */
+/** The periodic tasks of a store. */
 export type StoreTick = 'diskCheck' | 'storeHeartbeat' | 'snapshotGc';

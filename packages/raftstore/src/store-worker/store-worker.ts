@@ -78,7 +78,10 @@ export class StoreWorker implements ActorHandler<StoreMessage> {
     options.redispatch(message, members);
   }
 
-  /** Whether the message is from the time of a peer that has been removed; who asks for votes is told, having missed it. */
+  /**
+   * Whether the message dates from a peer that has been removed. A sender that asks for votes has missed the removal,
+   * and is told of it.
+   */
   #isForTombstone(message: raft_serverpb.RaftMessage): boolean {
     const { kvEngine, send, storeId } = this.#options;
     const state = readRegionState(kvEngine, message.regionId);

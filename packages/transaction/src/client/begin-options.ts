@@ -19,7 +19,7 @@ export interface LockOptions {
   readonly waitMs?: number | undefined;
 }
 
-/** @throws {TransactionError} with code `invalidArgument` for a time that is none; `undefined` stands for the configured one. */
+/** @throws {TransactionError} with code `invalidArgument` for an invalid duration; `undefined` stands for the configured one. */
 export function checkMs(field: string, ms: number | undefined): void {
   // Endless is a time, too.
   if (ms === undefined || (typeof ms === 'number' && ms >= 0)) return;

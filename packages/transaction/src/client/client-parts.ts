@@ -4,7 +4,7 @@ import type { TransactionConfig } from './config.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
 
-/** Somebody who reads a snapshot; without a version, no more. */
+/** A reader of a snapshot; it has no version once it has finished reading. */
 export interface Reader {
   readonly snapshotVersion: bigint | undefined;
 }
@@ -20,8 +20,8 @@ export interface ClientParts {
   readonly runtime: Runtime;
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
-  /** Hears of each transaction that reads nothing any more. */
+  /** Called for each transaction that reads nothing any more. */
   readonly onEnd: (transaction: Reader) => void;
-  /** Work that goes on behind the caller's back; what it fails of, others make good. */
+  /** Runs work in the background. If the work fails, other clients complete it. */
   readonly inBackground: (work: () => Promise<unknown>) => void;
 }

@@ -123,7 +123,10 @@ export class Committer {
     return this.#parts.requests.group(mutations, request, patience.options);
   }
 
-  /** The decision has fallen: the other keys follow in the background, or whoever meets their locks takes them along. */
+  /**
+   * The transaction is committed: commits the secondary keys in the background. A client that meets their locks first
+   * resolves them.
+   */
   #commitRest(mutations: readonly PlacedMutation[], commit: bigint): void {
     if (mutations.length === 0) return;
     const { config, inBackground, requests, runtime } = this.#parts;
@@ -141,9 +144,11 @@ export class Committer {
   }
 
   /**
-   * A request that may have committed the transaction has no answer: asks what became of it, which ends it if nothing had.
+   * Finds out the outcome after a request that may have committed the transaction got no answer. If the transaction was
+   * not committed, this rolls it back.
    *
-   * @throws {TransactionError} with code `conflict` when it certainly was not committed, `outcomeUnknown` when nobody could be asked.
+   * @throws {TransactionError} with code `conflict` when it certainly was not committed, `outcomeUnknown` when nobody
+   * could be asked.
    */
   async #findOut(cause: unknown): Promise<void> {
     const { config, resolver, runtime } = this.#parts;

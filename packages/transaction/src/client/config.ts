@@ -13,7 +13,8 @@ export interface TransactionConfig {
   readonly retryInitialMs: number;
   readonly retryMaxMs: number;
   /**
-   * After so many lost runs, the next run of a closure first locks what the last one wrote: others wait then, instead of being first.
+   * After this many failed attempts, the next run of a closure first locks the keys that the last run wrote, so that
+   * other transactions wait instead of winning again.
    */
   readonly lockAheadAfter: number;
   /** How long a transaction is taken for alive without a sign of its client. Others wait for a client that has died this long. */
@@ -32,7 +33,7 @@ export interface TransactionConfig {
   readonly onePhaseCommit: boolean;
   /** Pairs that one request of a scan asks for. */
   readonly scanPagePairs: number;
-  /** A transaction that lives longer has its snapshot kept by telling the collector of it. */
+  /** A transaction that lives longer than this registers a hold, which keeps its snapshot from garbage collection. */
   readonly holdAfterMs: number;
 }
 

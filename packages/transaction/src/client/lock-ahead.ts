@@ -17,8 +17,8 @@ interface PlacedKey extends Placed {
 }
 
 /**
- * Locks keys, whatever was written to them before, and waits for their holders. All who do so take them in ascending order: nobody
- * waits in a circle. The first key is the primary.
+ * Locks keys, whatever was written to them before, and waits for their holders. Every transaction does so in ascending
+ * key order, so these waits cannot deadlock. The first key is the primary.
  */
 export async function lockAhead(
   keys: readonly Uint8Array[],

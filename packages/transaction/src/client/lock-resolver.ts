@@ -5,16 +5,16 @@ import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
 import type { RegionRequests } from './region-requests.ts';
 
-/** The outcome of a transaction; the end of one is for ever. */
+/** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =
   | { readonly type: 'committed'; readonly commit: bigint }
   | { readonly type: 'rolledBack' }
-  /** It goes on; `mayPass` tells that it will commit after the asker's snapshot. */
+  /** The transaction is still running; `mayPass` means that it will commit after the reader's snapshot. */
   | { readonly type: 'alive'; readonly mayPass: boolean };
 
-/** Fates that are remembered, so that each lock of a large transaction costs no question. */
+/** The most cached outcomes, so that not every lock of a large transaction costs a status request. */
 const maxKnownFates = 2_048;
-/** Locks of one transaction that are ended one by one; then all of a region are at once. */
+/** The most locks of one transaction that are resolved singly; after that all its locks in a region are resolved at once. */
 const maxSingleResolutions = 16;
 
 const { TinyKv } = tinykvpb;
@@ -51,8 +51,8 @@ export class LockResolver {
   }
 
   /**
-   * Ends one's own transaction, whose outcome is in doubt: rolls it back, unless it turns out to be committed. As others would do it
-   * after its ttl, so that all come to the same end.
+   * Settles the client's own transaction when its outcome is in doubt: rolls it back, unless it turns out to be
+   * committed. Other clients would do the same after its ttl, so all reach the same outcome.
    */
   async finish(start: bigint, primary: Uint8Array, options: CallOptions): Promise<TransactionFate> {
     const lock = kvrpcpb.LockInfo.create({ primaryLock: primary, lockVersion: start });
@@ -145,7 +145,7 @@ export class LockResolver {
     return this.#settle({ ...lock, key: primaryLock }, { type: 'committed', commit }, options);
   }
 
-  /** Writes down at the primary what its transaction's keys have decided. */
+  /** Records at the primary key the outcome that the transaction's keys have decided. */
   async #settle(lock: kvrpcpb.LockInfo, fate: TransactionFate, options: CallOptions): Promise<TransactionFate> {
     await this.resolve({ ...lock, key: lock.primaryLock }, fate, options);
     return fate;

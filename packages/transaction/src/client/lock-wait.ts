@@ -34,8 +34,8 @@ export async function awaitUnlock(lock: kvrpcpb.LockInfo, parts: ClientParts, pa
 /**
  * Makes way for a writer: ends the lock of a transaction that has ended, and waits for one that goes on.
  *
- * @throws {TransactionError} with code `lockTimeout` when the patience is at its end, `deadlock` when the holder, or one that it waits
- *   for, waits for this transaction.
+ * @throws {TransactionError} with code `lockTimeout` when the time to wait is over, `deadlock` when the holder, or one
+ * that it waits for, waits for this transaction.
  */
 export async function yieldTo(
   lock: kvrpcpb.LockInfo,

@@ -3,7 +3,7 @@ import type { Clock } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
-/** Of callers that never give up; making one for each call costs more than looking at a region's records. */
+/** A shared signal for callers that never abort; creating one for each call costs more than reading a region's records. */
 export const neverAborted: AbortSignal = new AbortController().signal;
 
 /** How long an operation waits for others' locks, and what its requests are sent with. */
@@ -35,7 +35,7 @@ export class Patience {
     return this.#clock.monotonicMs() - this.#startMs;
   }
 
-  /** For the next request, which gets its time also from a caller that waits for no lock. */
+  /** The options of the next request, which gets its own timeout even if the caller does not wait for locks. */
   get options(): CallOptions {
     return { signal: this.signal, timeoutMs: this.#requestTimeoutMs };
   }

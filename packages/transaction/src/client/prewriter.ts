@@ -17,13 +17,13 @@ export interface CommitPlan {
   readonly start: bigint;
   readonly primary: Uint8Array;
   readonly mutations: readonly PlacedMutation[];
-  /** Whether it began and is committed in one go, within one call: then it may take place when it began. */
+  /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
   readonly isOneGo: boolean;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
   readonly ttlMs: () => number;
 }
 
-/** How much of the protocol can be saved. */
+/** The shortcuts of the commit protocol that a prewrite may take. */
 export interface PrewriteMode {
   /** Committed once all keys are locked. */
   readonly isAsync: boolean;
@@ -39,7 +39,7 @@ export interface PrewriteResult {
   readonly hasLocks: boolean;
 }
 
-/** Locks the keys of a transaction, with what becomes of them, in all regions at once. */
+/** Prewrites a transaction: locks its keys, with their mutations, in all regions at once. */
 export class Prewriter {
   /** Whether one request with all keys has met a conflict. A store locks all keys of a request or none, and a late copy meets the same conflict. */
   isRefusedWhole = false;
@@ -106,7 +106,7 @@ export class Prewriter {
     });
   }
 
-  /** Waits for the locks that are in the way, unless something else is, which does not pass. */
+  /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
   async #makeWay(errors: readonly kvrpcpb.KeyError[], patience: Patience): Promise<void> {
     for (const error of errors) {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
@@ -128,8 +128,8 @@ async function allEnded(prewrites: readonly Promise<void>[]): Promise<void> {
 }
 
 /**
- * A key that was locked for update is so no more: others have undone the transaction, or an earlier request, whose answer was lost, has
- * committed it.
+ * A pessimistic lock is gone: other clients have rolled the transaction back, or an earlier request, whose answer was
+ * lost, has committed it.
  */
 export class LockLostError extends Error {}
 

@@ -30,7 +30,8 @@ export class ReadSet {
   }
 
   /**
-   * Makes sure that everything read at `start` is still so at `commit`, and that nobody can commit before it what would change that.
+   * Checks that everything read at `start` is unchanged at `commit`, and that no write to it can still commit before
+   * `commit`.
    *
    * @throws {TransactionError} with code `conflict`.
    */

@@ -72,7 +72,7 @@ export class SnapshotReader {
   /**
    * Deals with what was in the way of a read: afterwards it may be tried again.
    *
-   * @throws {TransactionError} with code `snapshotExpired`, or `lockTimeout` when the patience is at its end.
+   * @throws {TransactionError} with code `snapshotExpired`, or `lockTimeout` when the time to wait is over.
    */
   async settle(errors: readonly kvrpcpb.KeyError[], patience: Patience): Promise<void> {
     patience.check();
@@ -140,7 +140,7 @@ export class SnapshotReader {
   }
 }
 
-/** A key before `end` with no region's bound between the two: they are never as long. */
+/** A key before `end` with no region boundary between the two: no boundary is as long as this key. */
 function keyBefore(end: Uint8Array): Uint8Array {
   const last = end.at(-1) as number;
   const head = end.subarray(0, -1);

@@ -20,7 +20,7 @@ import { type Collection, collectVersions } from './version-collector.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions {
-  /** Finds regions and stores, and gives out timestamps; stays the caller's to close. */
+  /** Finds regions and stores, and gives out timestamps. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
   readonly config?: Partial<TransactionConfig> | undefined;
@@ -245,7 +245,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     }
   }
 
-  /** Longer after each run, and different for each client, so that those that met do not meet again. */
+  /** Backs off, longer after each attempt and with jitter, so that conflicting transactions do not collide again. */
   async #pause(attempt: number, patience: Patience): Promise<void> {
     const { config, runtime } = this.#parts;
     const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(attempt - 1, 30));

@@ -73,7 +73,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #reads: ReadSet | undefined;
   #view: ViewReader<Data>;
   #start: bigint;
-  /** What its snapshot shows: the start, unless keys were locked ahead. */
+  /** The timestamp of the snapshot: the start timestamp, unless keys were locked ahead. */
   #version: bigint;
   #startMs: number;
   #primary: Uint8Array | undefined;
@@ -231,7 +231,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       : this.#mutations().map(({ mutation }) => mutation.key);
   }
 
-  /** What it has failed of. */
+  /** The error with which the transaction has failed. */
   get error(): TransactionError | undefined {
     return this.#state.type === 'failed' ? this.#state.error : undefined;
   }
@@ -246,7 +246,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     });
   }
 
-  /** @throws {TransactionError} when the transaction has ended, with what it has failed of. */
+  /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
   #use(): void {
     this.#calls += 1;
     if (this.#state.type === 'failed') throw this.#state.error;
@@ -361,7 +361,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     });
   }
 
-  /** Gives up, once, what the transaction has in the cluster. */
+  /** Rolls back the transaction's locks in the cluster, once. */
   async #undo(): Promise<void> {
     this.#heartBeat?.stop();
     const primary = this.#primary;

@@ -5,7 +5,7 @@ import { neverAborted, Patience } from './patience.ts';
 import type { GroupAnswer, GroupRequest, Placed, RegionResponse } from './region-requests.ts';
 import { placed } from './write-buffer.ts';
 
-/** A transaction that gives up. */
+/** A transaction that is being rolled back. */
 export interface GivenUp {
   readonly start: bigint;
   readonly primary: Uint8Array;

@@ -48,8 +48,8 @@ export async function* findCollectable(
 }
 
 /**
- * Leads readers past what is about to go: the records that stay are chained to each other. The key is latched, but it may have
- * been committed to since it was looked at; older records never change.
+ * Unlinks the versions that are about to be deleted, by chaining the remaining records to each other. The key is
+ * latched, but it may have been committed to since it was looked at; older records never change.
  */
 export function unlinkCollectable(found: CollectableKey, safePoint: bigint, reader: RecordReader): RecordChange[] {
   const { clusterKey, kept } = found;
@@ -80,7 +80,7 @@ export function unlinkCollectable(found: CollectableKey, safePoint: bigint, read
   return changes;
 }
 
-/** The records themselves, which no reader comes to any more. */
+/** Deletes the unlinked records, which no reader can reach any more. */
 export function deleteCollectable({ clusterKey, collectable }: CollectableKey): RecordChange[] {
   return collectable.flatMap(({ at, write: { kind, start, value } }) => {
     const write: RecordChange = { family: 'write', key: versionKeyOf(clusterKey, at), value: undefined };

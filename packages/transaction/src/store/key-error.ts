@@ -27,7 +27,7 @@ export function abortError(abort: string): kvrpcpb.KeyError {
   return kvrpcpb.KeyError.create({ abort });
 }
 
-/** What the request needs has been collected, or would have to be. */
+/** The versions that the request needs lie before the safe point, and may have been collected. */
 export function collectedError(timestamp: bigint, safePoint: bigint): kvrpcpb.KeyError {
   return abortError(`the snapshot is too old: ${timestamp} is before ${safePoint}, up to which versions are collected`);
 }

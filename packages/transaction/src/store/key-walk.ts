@@ -21,14 +21,14 @@ export interface WalkedKey {
   readonly picked: Version | undefined;
 }
 
-/** Which keys are passed, and what of them is wanted. */
+/** The range of a walk, and the version to pick of each key. */
 export interface WalkOptions {
-  /** Of the cluster. */
+  /** A key of the cluster, not a user's key. */
   readonly start: Uint8Array;
   readonly end: Uint8Array;
   readonly isReverse: boolean;
   readonly pagePairs: number;
-  /** Hears of every write record of a key; the newest that it wants is picked. */
+  /** Called for every write record of a key; the newest that it wants is picked. */
   readonly wants: (version: Version) => boolean;
 }
 

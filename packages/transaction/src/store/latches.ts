@@ -7,7 +7,7 @@ export interface HeldKeys {
 }
 
 interface Waiting {
-  /** Keys at which others are still before it. */
+  /** The number of keys on which earlier requests are still ahead of this one. */
   behind: number;
   readonly names: readonly string[];
   readonly proceed: () => void;

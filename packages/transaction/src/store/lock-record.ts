@@ -9,12 +9,15 @@ export interface Lock {
   /** The transaction's start timestamp, which names it. */
   readonly start: bigint;
   readonly primary: Uint8Array;
-  /** How long the transaction lives without a sign, in milliseconds from its start. */
+  /** The transaction's time to live without a heartbeat, in milliseconds from its start. */
   readonly ttl: number;
   readonly forUpdate: bigint;
   /** The earliest commit; 0 for any. */
   readonly min: bigint;
-  /** Given, the transaction is committed once all its keys are locked; on the primary these are its other keys. */
+  /**
+   * Set for async commit, where the transaction is committed once all its keys are locked. On the primary, lists the
+   * other keys.
+   */
   readonly secondaries: readonly Uint8Array[] | undefined;
   /** The value of a put, when it is short enough to live here. */
   readonly value: Uint8Array | undefined;

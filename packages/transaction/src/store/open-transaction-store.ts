@@ -9,7 +9,7 @@ import { TransactionStore } from './transaction-store.ts';
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions {
   readonly store: Required<RaftStoreHandle>;
-  /** Tells new leaders the time; stays the caller's to close. */
+  /** Gives new leaders a timestamp and the safe point. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
 }

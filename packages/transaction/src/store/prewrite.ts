@@ -21,7 +21,7 @@ interface Step {
   readonly held: Lock | undefined;
 }
 
-/** What was found of a key that needs no change. */
+/** The state of a key that needs no change. */
 interface Unchanged {
   /** When the transaction is committed on the key, or the earliest that it may be. */
   readonly commit: bigint;
@@ -37,10 +37,11 @@ type Finding =
 const { Op } = kvrpcpb;
 
 /**
- * Locks all keys of a request, with what is to become of them, or none.
+ * Locks all keys of a request, with their mutations, or none.
  *
- * `maxReadTs` is the largest timestamp at which the region was read: a commit timestamp that is computed here lies after it.
- * Without it, while a new leader does not know it yet, nothing is computed and the prewrite is an ordinary one.
+ * `maxReadTs` is the largest timestamp at which the region was read: a commit timestamp that is computed here lies
+ * after it. Without it, while a new leader does not know it yet, nothing is computed and the prewrite is an ordinary
+ * one.
  */
 export function prewrite(
   request: kvrpcpb.PrewriteRequest,
@@ -74,7 +75,7 @@ function ordinary(response: kvrpcpb.PrewriteResponse): PrewriteOutcome {
   return { response, computed: 0n };
 }
 
-/** The earliest commit that no reader has missed or was told of; 0 when the client does not allow one as late as that. */
+/** The earliest commit timestamp that no reader has missed or was told of; 0 when the client does not allow one that late. */
 function commitAfter(request: kvrpcpb.PrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
   const { forUpdateTs, maxCommitTs, minCommitTs, startVersion } = request;
   const afterReads = laterOf(maxReadTs, laterOf(startVersion, forUpdateTs)) + 1n;

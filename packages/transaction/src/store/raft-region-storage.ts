@@ -51,8 +51,8 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
   };
 
   /**
-   * Waits until the fate of a write is in the region's data: another write after it has gone through the log, or another term has
-   * begun, whose leader applies everything of earlier ones before it is looked through.
+   * Waits until the fate of a write is in the region's data: another write after it has gone through the log, or
+   * another term has begun, whose leader applies everything of earlier ones before it offers a view.
    */
   async function untilSettled(context: kvrpcpb.Context, term: number, { key }: RecordChange): Promise<void> {
     // A key that no record has, in the same region as long as the written one is.

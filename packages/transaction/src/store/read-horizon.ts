@@ -23,7 +23,7 @@ export class ReadHorizon {
     return this.#maxReadTs;
   }
 
-  /** Something is read, or was read elsewhere, as of a timestamp; the latest state has none that counts. */
+  /** Records a read, here or elsewhere, at a timestamp. Reads of the latest state (`maxTimestamp`) do not count. */
   raise(timestamp: bigint): void {
     if (timestamp !== maxTimestamp) this.#maxReadTs = laterOf(this.#maxReadTs, timestamp);
   }
@@ -39,13 +39,13 @@ export class ReadHorizon {
     done.then(end, end);
   }
 
-  /** The lock that a reader of a key has to wait for. */
+  /** Resolves when the pending writes that a reader of the key must see have ended; `undefined` if there are none. */
   beforeKey(key: Uint8Array, version: bigint): Promise<unknown> | undefined {
     if (this.#intents.size === 0) return undefined;
     return this.#await(version, (one) => compareKeys(one, key) === 0);
   }
 
-  /** What a reader of a range has to wait for; an empty end is the end of all keys. */
+  /** As `beforeKey`, for a range; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
     if (this.#intents.size === 0) return undefined;
     return this.#await(version, (one) => {

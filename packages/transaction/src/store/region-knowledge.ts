@@ -20,17 +20,20 @@ interface Knowledge {
   /** Whether the leader knows what its predecessors read and collected. */
   isComplete: boolean;
   learning: Promise<void> | undefined;
-  /** Whether nothing was written since all that can ever be collected was; a new leader does not know, and says no. */
+  /**
+   * Whether everything collectable has been collected, and nothing was written since. False for a new leader, which
+   * cannot know.
+   */
   isClean: boolean;
 }
 
-/** A request goes on without what could not be learned in this time. */
+/** The longest that a request waits for the leader to fetch timestamp and safe point; then it goes on without them. */
 const maxLearningMs = 500;
 
 /**
- * What a leader has to know of its region beside the data: up to where versions are collected, and that no earlier leader has
- * read later than it believes. Learned anew with each term, and with each split and merge: a
- * neighbour that the region has taken in was read elsewhere.
+ * The state that a leader needs beside its region's data: the safe point, and an upper bound on the timestamps at which
+ * earlier leaders served reads. Learned anew with each term, split and merge: a merged neighbour served its reads
+ * elsewhere.
  */
 export class RegionKnowledge {
   readonly #time: ClusterTime | undefined;

@@ -6,7 +6,7 @@ export interface RecordReader {
   get(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
 }
 
-/** One region as its leader has applied it, for as long as the caller waits for nothing. */
+/** One region as its leader has applied it, valid until the caller's next `await`. */
 export interface RegionView extends RecordReader {
   readonly regionId: number;
   /** The leader's term. */

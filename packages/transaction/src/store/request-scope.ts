@@ -26,7 +26,7 @@ export function distinctKeys(keys: readonly Uint8Array[]): Uint8Array[] {
   return [...new Map(keys.map((key) => [keyText(key), key])).values()];
 }
 
-/** Of items with the same key the last one alone, in its place. */
+/** Keeps only the last of the items with the same key, at that item's position. */
 export function lastOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): Item[] {
   if (items.length < 2) return [...items];
   const last = new Map<string, Item>();

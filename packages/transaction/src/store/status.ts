@@ -7,7 +7,7 @@ import type { RequestScope } from './request-scope.ts';
 
 const { Action } = kvrpcpb;
 
-/** Tells by the primary key what became of a transaction, and ends one that has given no sign for too long. */
+/** Reports a transaction's status by its primary key, and rolls back a transaction whose ttl has expired. */
 export function checkTxnStatus(
   request: kvrpcpb.CheckTxnStatusRequest,
   scope: RequestScope,

@@ -26,7 +26,7 @@ type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients
 
 const { Action } = kvrpcpb;
 
-/** Counts what requests came to, by their answers. */
+/** Counts the outcomes of requests, by their responses. */
 export class TransactionCounts {
   readonly #counts: Record<Counter, number> = {
     prewrites: 0,

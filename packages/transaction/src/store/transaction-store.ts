@@ -203,7 +203,10 @@ export class TransactionStore {
     return this.#withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) => scanLocks(snapshot, request));
   }
 
-  /** Whether what a transaction has read is still so at `version`; from then on nobody can commit before it what it read. */
+  /**
+   * Checks that a transaction's reads are unchanged at `version`. Afterwards no write to those keys can commit before
+   * `version`.
+   */
   async validateReads(request: kvrpcpb.ValidateReadsRequest): Promise<kvrpcpb.ValidateReadsResponse> {
     const { keys, ranges, version } = request;
     this.#horizon.raise(version);
@@ -289,7 +292,7 @@ export class TransactionStore {
     return regionError ?? this.#delete(request, deleteCollectable(found));
   }
 
-  /** Deletes records that nobody can come to, and so without latches. */
+  /** Deletes unreachable records, which needs no latches. */
   async #delete(
     request: { readonly context: kvrpcpb.Context | undefined },
     changes: readonly RecordChange[],
@@ -305,7 +308,7 @@ export class TransactionStore {
     return undefined;
   }
 
-  /** The region as it is, once its leader knows what it has to. */
+  /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
   async #prepared(context: kvrpcpb.Context): Promise<RegionOutcome<RegionView>> {
     const view = this.#storage.view(context);
     if (view.type === 'refused') return view;

@@ -5,14 +5,15 @@ import type { Clock } from '@flotilla/runtime';
 const entryLifeMs = 5_000;
 
 interface Entry {
-  /** Whom the transaction waits for; `undefined` while it only lives. */
+  /** The transaction that this one waits for; `undefined` if the entry only marks it as alive. */
   readonly holder: kvrpcpb.TxnName | undefined;
   readonly untilMs: number;
 }
 
 /**
- * Which transaction waits for which, as far as their primary keys are led from here, and which live though nothing of them is there
- * yet. Clients follow the entries from store to store to find cycles. Kept in memory only: who still waits tells it again.
+ * The wait-for edges of transactions whose primary keys are led from this store, and live transactions that have no
+ * records yet. Clients follow the entries from store to store to find deadlocks. Kept in memory only: a transaction
+ * that still waits reports it again.
  */
 export class WaitTable {
   readonly #clock: Clock;
@@ -22,7 +23,7 @@ export class WaitTable {
     this.#clock = clock;
   }
 
-  /** Notes whom a transaction waits for; a holder without a start is nobody. */
+  /** Records which transaction `waiter` waits for; a holder without a start timestamp means none. */
   note(waiter: bigint, holder: kvrpcpb.TxnName): void {
     this.#set(waiter, holder.startVersion === 0n ? undefined : holder);
   }

@@ -21,7 +21,7 @@ export function findEtcd(path: string): string | undefined {
 
 /** Three etcd processes, durable as by default. */
 export interface EtcdCluster {
-  /** Those that run; others once a member was killed and started again. */
+  /** The running processes; a member that was killed and restarted has a new one. */
   readonly processes: readonly Child[];
   /** Where the members serve clients. */
   readonly addresses: readonly string[];

@@ -6,7 +6,7 @@ import type { Workshop } from './workshop.ts';
 
 /** Three storage nodes with default settings, each a process that also runs a member of the scheduler. */
 export interface FlotillaCluster {
-  /** Those that run; the first node is another once it was killed and started again. */
+  /** The running processes; the first node has a new one after it was killed and restarted. */
   readonly processes: readonly Child[];
   readonly schedulerAddress: string;
   /** Where the nodes serve clients, the first one before the others. */

@@ -8,7 +8,7 @@ export interface LoadedStore {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
   /** Rejects when the key is not there. */
   get(key: Uint8Array): Promise<void>;
-  /** Puts all keys at once; without a value, raises the counters that they are. */
+  /** Puts all keys in one transaction; without a value, increments them as counters. */
   transact?(keys: readonly Uint8Array[], value: Uint8Array | undefined): Promise<void>;
   close(): Promise<void>;
 }

@@ -17,12 +17,12 @@ export interface LoadPlan {
   readonly seed: number;
 }
 
-/** Puts that begin at a steady pace, whatever becomes of them: what shows how long nothing is answered. */
+/** Puts that start at a steady pace whatever their outcome, to measure how long the cluster answers nothing. */
 export interface ProbePlan extends Pick<LoadPlan, 'connections' | 'keys' | 'valueBytes' | 'measureMs' | 'seed'> {
   readonly everyMs: number;
 }
 
-/** What a run of load measured. */
+/** The result of a run of load. */
 export interface LoadResult {
   readonly operations: number;
   /** Length of the measurement. */
@@ -35,13 +35,13 @@ export interface LoadResult {
   readonly timeline: readonly Slot[];
 }
 
-/** Where the load generator finds what it drives. */
+/** The cluster that the load generator connects to. */
 export type LoadTarget =
   | { readonly type: 'etcd'; readonly addresses: readonly string[] }
   /** `certs` is the directory of root's certificates, for a cluster that has them. */
   | { readonly type: 'flotilla'; readonly schedulerAddress: string; readonly certs?: string | undefined };
 
-/** What the benchmark asks of its processes; each is answered by one message, a load and a probe by two. */
+/** A request from the benchmark to one of its processes. Each gets one reply; a load and a probe get two. */
 export type BenchRequest =
   /** Puts every key once. The load generator needs a target, a storage node is its own. */
   | { readonly type: 'fill'; readonly target?: LoadTarget; readonly plan: LoadPlan }
@@ -53,7 +53,7 @@ export type BenchRequest =
   | { readonly type: 'handOver'; readonly toStoreId: number }
   | { readonly type: 'stop' };
 
-/** What a storage node says of itself. */
+/** The state that a storage node reports. */
 export interface NodeState {
   readonly storeId: number;
   /** Peers here. */
@@ -63,9 +63,9 @@ export interface NodeState {
   readonly fewestPeers: number;
 }
 
-/** What the processes answer. */
+/** A reply from a process to the benchmark. */
 export type BenchReply =
-  /** The process serves; where. */
+  /** The process is serving at `address`. */
   | { readonly type: 'ready'; readonly address: string }
   | { readonly type: 'filled' }
   /** The warm-up is over. */

@@ -2,21 +2,21 @@ import { parseArgs } from 'node:util';
 
 /** The systems that can be measured, in the order of a round. */
 export const systems = ['etcd', 'grpc', 'embedded'] as const;
-/** Those of the cluster suite. */
+/** The systems of the cluster suite. */
 const clusterSystems = ['etcd', 'grpc', 'tls', 'embedded'] as const;
 /**
- * What does the work: etcd, the cluster over the network, another cluster over encrypted connections, the cluster with the client in the
- * leader's process, or the cluster driven by etcd's client.
+ * The system under test: etcd, the cluster over the network, another cluster over encrypted connections, the cluster
+ * with the client in the leader's process, or the cluster driven by etcd's client.
  */
 export type SystemName = (typeof clusterSystems)[number] | 'etcdClient';
 
-/** What clients can do. */
+/** The operations that clients can run. */
 export const operations = ['put', 'get'] as const;
-/** What etcd's client can do beside. */
+/** The operations that etcd's client can run. */
 export const etcdOperations = [...operations, 'txn', 'watch', 'lease'] as const;
 /**
- * Transactions of so many keys: `write` puts keys that hardly anybody else writes at the time; `count` reads and raises counters of which
- * all clients have a hundred.
+ * Transactions of 1, 4 or 16 keys: `write` puts keys with hardly any contention; `count` reads and increments counters,
+ * out of a hundred that all clients share.
  */
 export const transactionOperations = ['write1', 'write4', 'write16', 'count1', 'count4', 'count16'] as const;
 /**
@@ -25,10 +25,10 @@ export const transactionOperations = ['write1', 'write4', 'write16', 'count1', '
  */
 export type OperationName = (typeof etcdOperations)[number] | (typeof transactionOperations)[number];
 
-/** What can be measured: operations, and how long a cluster answers nothing once its leader is killed. */
+/** The available measurements: operations, and how long a cluster answers nothing once its leader is killed. */
 const measures = [...operations, 'failover'] as const;
 
-/** What is measured, and how long. */
+/** The options of the cluster benchmark. */
 export interface ClusterBenchOptions {
   /** Measurements of each system in each setting; the median counts. */
   readonly rounds: number;
@@ -60,7 +60,7 @@ export class UsageError extends Error {
   }
 }
 
-/** What the arguments mean, for people. */
+/** The usage text. */
 export const clusterUsage = `npm run bench -- [cluster] [options]
 
   --rounds N          measurements of each system in each setting; medians count (5)
@@ -98,7 +98,7 @@ export function parseTransactionOptions(args: readonly string[]): ClusterBenchOp
   return parseOptions(given, { systems, measures: ['put', ...transactionOperations] });
 }
 
-/** What a suite can measure. */
+/** The choices that a suite offers. */
 interface Choice {
   readonly systems: readonly SystemName[];
   readonly measures: readonly (OperationName | 'failover')[];

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** What a process has used since it began. */
+/** The CPU time and memory that a process has used since it began. */
 export interface ProcessUsage {
   /** Seconds of CPU, user and system. */
   readonly cpuSeconds: number;

@@ -32,7 +32,7 @@ export interface FailoverRow {
   readonly ratio: number | undefined;
 }
 
-/** What a process used while its own system was measured. */
+/** The resources that a process used while its own system was measured. */
 export interface ProcessRow {
   readonly name: string;
   readonly cpuSeconds: number;
@@ -177,7 +177,7 @@ export function renderSummary({ rows, failovers, processes }: Summary): string {
     .join('\n\n');
 }
 
-/** The systems as people are told of them. */
+/** The display names of the systems. */
 export const systemNames: Readonly<Record<SystemName, string>> = {
   etcd: 'etcd',
   grpc: 'Flotilla, gRPC',

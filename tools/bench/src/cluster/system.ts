@@ -8,13 +8,13 @@ import type { LoadPlan, LoadTarget } from './message.ts';
 import type { ClusterBenchOptions, SystemName } from './options.ts';
 import type { Workshop } from './workshop.ts';
 
-/** What a run needs beside its options. */
+/** The dependencies of a run. */
 export interface ClusterBenchParts {
   readonly workshop: Workshop;
   readonly timers: Timers;
   /** Where etcd is; without it the other systems are measured alone. */
   readonly etcdCommand: string | undefined;
-  /** Says what is going on. */
+  /** Reports progress. */
   readonly note: (text: string) => void;
 }
 
@@ -24,21 +24,21 @@ export interface System {
   /** The process that runs the load. */
   readonly driver: Child;
   readonly servers: readonly Child[];
-  /** What the driver is to load; `undefined` when it is its own. */
+  /** Returns the driver's target; `undefined` when the driver loads its own process. */
   prepare(): Promise<LoadTarget | undefined>;
   /** How its leader is killed; `undefined` where the load would end with the leader. */
   readonly failover: Failover | undefined;
 }
 
-/** The way to kill a cluster's leader, and back. */
+/** Kills a cluster's leader, and restarts it. */
 export interface Failover {
-  /** What a client is told that has to find the next leader. */
+  /** The target for a client that has to find the next leader. */
   readonly target: LoadTarget;
   killLeader(): Promise<void>;
   restore(): Promise<void>;
 }
 
-/** What is started of the systems. */
+/** The options that decide which systems are started, and how. */
 export type SystemOptions = Pick<ClusterBenchOptions, 'systems' | 'profileDirectory'>;
 
 const fillClients = 128;

@@ -12,7 +12,7 @@ export interface LoadSizes {
   readonly instances: number;
 }
 
-/** What a load came to. */
+/** The result of a load. */
 export interface LoadResult {
   readonly load: LoadName;
   readonly operations: number;
@@ -26,7 +26,7 @@ export const loadNames = ['put', 'watch', 'register', 'renew', 'discover', 'upda
 /** A load's name. */
 export type LoadName = (typeof loadNames)[number];
 
-/** Between two updates that watchers are told of. */
+/** The pause between two updates that watchers are told of. */
 const updatePauseMs = 10;
 const discoveries = 20;
 const leaseTtlMs = 600_000;
@@ -34,7 +34,10 @@ const value = new Uint8Array(256).fill(0x61);
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const instanceKey = (index: number): Uint8Array => bytes(`/services/one/${String(index).padStart(6, '0')}`);
 
-/** What registry, locks and configuration do to a backend, in pure form. One after another on one fresh backend. */
+/**
+ * The backend operations behind registry, locks and configuration, in isolation. The loads run one after another on one
+ * fresh backend.
+ */
 export class CoordinationLoad {
   readonly #backend: CoordinationBackend;
   readonly #sizes: LoadSizes;

@@ -4,7 +4,7 @@ import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { RegionMachine } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 
-/** What the machine does without raft, disk and calls around it. */
+/** The performance of the machine alone, without raft, disk and calls. */
 export interface MachineFigures {
   readonly putsPerSecond: number;
   readonly transactionsPerSecond: number;
@@ -71,5 +71,5 @@ function apply(machine: RegionMachine, payload: Uint8Array, index: number): void
   machine.written();
 }
 
-/** What is written is not read again while it is recent, and the measurements are shorter than that. */
+/** A batch that drops its writes. Recent changes are not read from the database, and they stay recent for a whole measurement. */
 const discard = { put: () => {}, delete: () => {} };

@@ -7,13 +7,13 @@ import { type CoordinationSystem, openSystem, type SystemName } from './system.t
 export interface CoordinationMeasurement extends LoadResult {
   readonly system: SystemName;
   readonly round: number;
-  /** Of this process, where the callers are, and of the server if that is another one. */
+  /** The CPU time of this process, where the callers are, and of the server if that is another process. */
   readonly cpuSeconds: number;
   /** Heap and buffers of this process, the callers' own included; the server's peak if that is another process. */
   readonly memoryBytes: number;
 }
 
-/** What is to be measured. */
+/** The plan of a coordination benchmark. */
 export interface CoordinationPlan {
   readonly systems: readonly SystemName[];
   readonly rounds: number;

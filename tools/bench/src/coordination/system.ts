@@ -5,7 +5,7 @@ import type { Child } from '../cluster/child.ts';
 import { freePorts } from '../cluster/free-ports.ts';
 import type { Workshop } from '../cluster/workshop.ts';
 
-/** What is measured: one node each. */
+/** The systems under test, each with one node. */
 export type SystemName = 'etcd' | 'directory' | 'memory';
 
 /** A system that runs. */

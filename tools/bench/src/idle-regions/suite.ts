@@ -7,7 +7,7 @@ interface Course {
 }
 
 interface Figures {
-  /** Of a core, for each store. */
+  /** CPU use of each store, in percent of a core. */
   readonly cpuPercent: number;
   readonly messagesPerSecond: number;
   readonly regionHeartbeatsPerSecond: number;

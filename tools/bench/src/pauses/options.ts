@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { type SystemName, systems, UsageError } from '../cluster/options.ts';
 
-/** How much is put, by whom, and where the picture goes. */
+/** The options of the pauses suite: the load, and the path of the picture. */
 export interface PausesOptions {
   readonly puts: number;
   readonly clients: number;

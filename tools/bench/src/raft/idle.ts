@@ -1,7 +1,7 @@
 import type { RawNode } from '@flotilla/raft';
 import { createNode, createStorage } from './group.ts';
 
-/** What groups cost that do nothing. */
+/** The cost of idle raft groups. */
 export interface IdleCost {
   readonly groups: number;
   /** Nanoseconds of one tick of one group. */
