@@ -211,7 +211,9 @@ class OpenClusterCut implements ClusterCut {
     const { signal } = this.#closing;
     const outcome = await channels.attempt(storeId, Backups.readCut, { cutId }, signal, config.requestTimeoutMs);
     if (outcome.type === 'answered') return { part, page: outcome.response };
-    throw new UnavailableError(`store ${storeId} has gone, and its part of the cut with it`, { cause: outcome.cause });
+    throw new UnavailableError(`store ${storeId} was lost together with its snapshot for the backup`, {
+      cause: outcome.cause,
+    });
   }
 }
 

@@ -114,7 +114,8 @@ export class DirectCalls {
     else if (mayMatter) {
       const text = reason === 'closed' ? 'the client was closed' : 'the store did not answer in time';
       reject(new OutcomeUnknownError(`${name}: ${text}; it may or may not have taken effect`));
-    } else if (name !== 'get') reject(new DeadlineExceededError(`${name}: the store took nothing in time`));
+    } else if (name !== 'get')
+      reject(new DeadlineExceededError(`${name}: the request could not be sent to the store in time`));
     if (reason === 'closed') return;
     this.#avoid(region);
     if (name === 'get') this.#repeat(call);

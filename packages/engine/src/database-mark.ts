@@ -70,7 +70,7 @@ async function writeMark(engine: Engine, name: string, mayBeNew: boolean): Promi
   if (!mayBeNew) {
     throw new EngineError(
       'engineCorrupted',
-      `the ${name} database has lost its mark, and so what it held`,
+      `the ${name} database has lost its mark, so its contents are lost too`,
       engine.path,
     );
   }

@@ -32,5 +32,8 @@ export function checkCluster(headers: Metadata, clusterId: number): void {
 export function requireCluster(headers: Metadata, clusterId: number): void {
   checkCluster(headers, clusterId);
   if (headers.get(clusterIdHeader).length > 0) return;
-  throw new RequestError('failedPrecondition', `cluster: a store has to name its own in the header ${clusterIdHeader}`);
+  throw new RequestError(
+    'failedPrecondition',
+    `cluster: a store has to name its cluster in the header ${clusterIdHeader}`,
+  );
 }

@@ -154,7 +154,10 @@ class FollowStream {
         if (piece === undefined) {
           this.#followed.delete(id);
           const isOver = !stream.isCutOff;
-          this.#tellEnd(id, isOver ? undefined : new RequestError('unavailable', 'the stream may go on elsewhere'));
+          this.#tellEnd(
+            id,
+            isOver ? undefined : new RequestError('unavailable', 'the stream can be resumed at another store'),
+          );
           return;
         }
         followed.wanted -= 1;

@@ -80,7 +80,7 @@ export class ServedStreams {
     }
     if (call.cancelled) throw new RequestError('cancelled', 'the reader has gone');
     if (this.#isDraining) throw new RequestError('unavailable', 'the store is shutting down');
-    if (stream.isCutOff) throw new RequestError('unavailable', 'the stream may go on elsewhere');
+    if (stream.isCutOff) throw new RequestError('unavailable', 'the stream can be resumed at another store');
   }
 }
 

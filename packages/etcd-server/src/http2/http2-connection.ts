@@ -318,7 +318,7 @@ export class Http2Connection implements StreamConnection {
         this.#takeSettings(payload);
         return;
       case frameType.ping:
-        if (payload.length !== 8) throw new ProtocolError(http2Error.frameSize, 'a ping has eight bytes');
+        if (payload.length !== 8) throw new ProtocolError(http2Error.frameSize, 'a PING frame must have eight bytes');
         if ((flags & frameFlag.ack) !== 0) {
           this.#pings.shift()?.();
           return;
@@ -330,7 +330,7 @@ export class Http2Connection implements StreamConnection {
         this.#takeWindow(id, payload);
         return;
       case frameType.pushPromise:
-        throw new ProtocolError(http2Error.protocol, 'a client pushes nothing');
+        throw new ProtocolError(http2Error.protocol, 'a client must not send PUSH_PROMISE');
       default:
         // Priorities, farewells, and whatever is new.
         return;
@@ -393,7 +393,7 @@ export class Http2Connection implements StreamConnection {
 
   #takeContinuation(flags: number, payload: Buffer): void {
     const block = this.#block;
-    if (block === undefined) throw new ProtocolError(http2Error.protocol, 'headers go on that have not begun');
+    if (block === undefined) throw new ProtocolError(http2Error.protocol, 'a CONTINUATION frame came without HEADERS');
     block.parts.push(payload);
     block.bytes += payload.length;
     if (block.bytes > maxHeaderBlockBytes || block.parts.length > maxHeaderBlockBytes / 1_024) {
@@ -449,7 +449,8 @@ export class Http2Connection implements StreamConnection {
   }
 
   #takeWindow(id: number, payload: Buffer): void {
-    if (payload.length !== 4) throw new ProtocolError(http2Error.frameSize, 'a window has four bytes');
+    if (payload.length !== 4)
+      throw new ProtocolError(http2Error.frameSize, 'a WINDOW_UPDATE frame must have four bytes');
     const bytes = payload.readUInt32BE(0) & largestWindow;
     if (id !== 0) {
       const stream = this.#streams.get(id);

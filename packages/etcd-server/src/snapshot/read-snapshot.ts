@@ -48,7 +48,7 @@ async function checkHash(file: FileHandle): Promise<void> {
     hash.update(buffer.subarray(0, bytesRead));
   }
   const { buffer } = await file.read(Buffer.alloc(hashBytes), 0, hashBytes, end);
-  if (!buffer.equals(hash.digest())) throw new SnapshotError('damaged', 'the snapshot is not what its SHA-256 is of');
+  if (!buffer.equals(hash.digest())) throw new SnapshotError('damaged', 'the snapshot does not match its SHA-256');
 }
 
 async function* piecesOf(reader: BoltReader): AsyncGenerator<coordinationpb.DumpPiece> {

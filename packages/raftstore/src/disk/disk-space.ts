@@ -86,7 +86,7 @@ const systemProbe: FileSystemProbe = {
     // POSIX: one line of headings, then name, size, used, available, share and place, in KiB.
     const { stdout } = await promisify(execFile)('df', ['-P', '-k', '--', path], { timeout: patienceMs });
     const size = /\s(\d+)\s+\d+\s+-?\d+\s+\S+\s+\/.*\n?$/.exec(stdout)?.[1];
-    if (size === undefined) throw new Error('df told no size');
+    if (size === undefined) throw new Error('the output of df holds no size');
     return Number(size) * 1_024;
   },
 };

@@ -53,9 +53,9 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   const field = 'adminRequest.transferLeader.peer';
   const member = findPeer(peer.region, targetId);
   if (member === undefined) return invalidRequest(field, `region ${peer.regionId} has no peer ${targetId}`);
-  if (!mayLead(member)) return invalidRequest(field, `peer ${targetId} is no voter, or will be none soon`);
+  if (!mayLead(member)) return invalidRequest(field, `peer ${targetId} is not a voter, or is about to lose its vote`);
   const progress = peer.node.status().progress.find(({ id }) => id === targetId);
-  if (progress === undefined) return serverIsBusy(`peer ${targetId} is not followed yet`);
+  if (progress === undefined) return serverIsBusy(`peer ${targetId} has not answered this leader yet`);
   if (!isAlive(peer, progress)) return serverIsBusy(`peer ${targetId} has not been heard of lately`);
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
   const lag = peer.node.lastIndex - progress.match;

@@ -27,7 +27,8 @@ export function parseCommand(request: raft_cmdpb.RaftCmdRequest, config: RaftSto
   for (let position = 0; position < length; position += 1) {
     const operation = operationOf(requests[position] as raft_cmdpb.Request);
     if (operation === undefined) return malformed(`requests[${position}]`, 'not an operation on a known column family');
-    if (operation.type === 'call' && length > 1) return malformed('requests', 'a call is a command of its own');
+    if (operation.type === 'call' && length > 1)
+      return malformed('requests', 'a call of a state machine cannot share a command with other operations');
     operations[position] = operation;
     if (isRead(operation)) reads += 1;
     if (reads > 0 && reads <= position) return malformed(`requests[${position}]`, 'a command either reads or writes');

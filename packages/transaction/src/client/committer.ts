@@ -105,9 +105,13 @@ export class Committer {
       // A reader has pushed the transaction ahead of its snapshot.
       if (response.error.commitTsExpired === undefined) throw refusalOf(response.error);
       if (patience.remainingMs <= 0) {
-        throw new TransactionError('lockTimeout', 'readers have kept the transaction from its commit', {
-          other: start,
-        });
+        throw new TransactionError(
+          'lockTimeout',
+          'readers kept pushing the commit timestamp ahead until the time ran out',
+          {
+            other: start,
+          },
+        );
       }
     }
   }

@@ -48,7 +48,7 @@ serveRequests(async (request, reply) => {
       reply({ type: 'handedOver' });
       return;
     case 'probe':
-      throw new Error('a node that is to be killed cannot tell how long it was gone');
+      throw new Error('failover cannot be measured from inside the node that is killed');
     case 'stop':
       await store.close();
       await node.close();
