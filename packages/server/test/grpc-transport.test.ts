@@ -415,7 +415,7 @@ it('takes nothing from a stream that names no cluster, or another one', async ()
     const unnamed = openStream(method as typeof tinykvpb.TinyKv.raft, {});
     await expect(unnamed.answer).rejects.toMatchObject({
       code: status.FAILED_PRECONDITION,
-      details: 'cluster: a store has to name its own in the header flotilla-cluster-id',
+      details: 'cluster: a store has to name its cluster in the header flotilla-cluster-id',
     });
     const foreign = openStream(method as typeof tinykvpb.TinyKv.raft, { 'flotilla-cluster-id': '8' });
     await expect(foreign.answer).rejects.toMatchObject({

@@ -55,7 +55,8 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
   if (member === undefined) return invalidRequest(field, `region ${peer.regionId} has no peer ${targetId}`);
   if (!mayLead(member)) return invalidRequest(field, `peer ${targetId} is not a voter, or is about to lose its vote`);
   const progress = peer.node.status().progress.find(({ id }) => id === targetId);
-  if (progress === undefined) return serverIsBusy(`peer ${targetId} has not answered this leader yet`);
+  if (progress === undefined)
+    return serverIsBusy(`peer ${targetId} is not among the members that this leader replicates to yet`);
   if (!isAlive(peer, progress)) return serverIsBusy(`peer ${targetId} has not been heard of lately`);
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
   const lag = peer.node.lastIndex - progress.match;

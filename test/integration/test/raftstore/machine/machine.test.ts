@@ -88,7 +88,7 @@ describe('a region with a machine', () => {
     expect(errorOf(await cluster.execute(beside.node, unknown))?.invalidRequest?.reason).toMatch(/no machine/);
     const twice = counterCall({ region }, '1');
     const both = { ...twice, requests: [...twice.requests, ...twice.requests] };
-    expect(errorOf(await cluster.execute(node, both))?.invalidRequest?.reason).toMatch(/a command of its own/);
+    expect(errorOf(await cluster.execute(node, both))?.invalidRequest?.reason).toMatch(/cannot share a command/);
     expect(await callCounter(cluster, 'sum', true)).toBe('0');
   });
 

@@ -42,7 +42,7 @@ describe('a learner', () => {
     const learner = await addLearner(cluster, spare);
     const leader = await cluster.awaitLeader();
     const command = transferLeaderCommand(headerOf(cluster.regionOn(leader)), learner);
-    expect(errorOf(await cluster.execute(leader, command))?.invalidRequest?.reason).toContain('no voter');
+    expect(errorOf(await cluster.execute(leader, command))?.invalidRequest?.reason).toContain('not a voter');
     const asked = new Set<number>();
     cluster.network.filter = ({ message }, from) => {
       const { MsgPreVote, MsgRequestVote } = eraftpb.MessageType;
