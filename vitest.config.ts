@@ -1,18 +1,28 @@
-import { defineConfig } from 'vitest/config';
+import { dirname, resolve, sep } from 'node:path';
+import { defineConfig, type Plugin } from 'vitest/config';
+
+/** Test helpers that are borrowed from another package get that package as it is built, too: else each of its classes would exist twice. */
+const builtNeighbours: Plugin = {
+  name: 'built-neighbours',
+  enforce: 'pre',
+  resolveId(specifier, importer) {
+    if (importer === undefined || !/^\..*\/src\/.*\.ts$/.test(specifier)) return undefined;
+    const built = resolve(dirname(importer), specifier.replace('/src/', '/dist/').replace(/\.ts$/, '.js'));
+    return built.startsWith(process.cwd() + sep) ? undefined : built;
+  },
+};
 
 /**
- * One configuration for every package: `vitest run --config ../../vitest.config.ts --root .`.
- * Workspace packages resolve to their sources; a worker thread's entry resolves to `dist`.
+ * One configuration for every package, used from the package's folder: `vitest run --config ../../vitest.config.ts --root .`.
+ * A package's tests run its sources. Node loads other workspace packages from their `dist`, which nx builds first: they need no
+ * transformation then, and run faster.
  */
-const conditions = ['@flotilla/source', 'node', 'import', 'module', 'default'];
-const nodeConditions = ['@flotilla/source', 'node', 'default'];
-
 export default defineConfig({
-  resolve: { conditions },
-  // Node itself is started with these. With 'import' among them, its `require` would load the modules that are for `import`.
-  ssr: { resolve: { conditions: nodeConditions, externalConditions: nodeConditions } },
+  plugins: [builtNeighbours],
   test: {
+    server: { deps: { external: [/\/dist\//] } },
     include: ['test/**/*.test.ts'],
+    exclude: process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : [],
     reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }]],
     // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,

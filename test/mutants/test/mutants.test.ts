@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { builtModuleUrl } from '../src/built-module.ts';
 import { checkOf } from '../src/complaint.ts';
-import { hunt, objectionTo } from '../src/hunt.ts';
+import { objectionTo } from '../src/hunt.ts';
 import { edited, type Mutant } from '../src/mutant.ts';
-import { findMutant, mutants } from '../src/mutants.ts';
+import { mutants } from '../src/mutants.ts';
 import { MutantsOptionsError, parseMutantsOptions } from '../src/options.ts';
 import { seedCpuLimitMs } from '../src/player-message.ts';
 
@@ -47,21 +47,6 @@ describe('mutants', () => {
     expect(() => edited('xyz', edit)).toThrow(/does not hold/);
     expect(() => edited('xaya', edit)).toThrow(/more than once/);
     expect(edited('xay', edit)).toBe('xby');
-  });
-});
-
-describe('a hunt', () => {
-  const quiet = { onFailedControl: () => {}, onProgress: () => {} };
-
-  it('catches a bug by a seed that passes without it', { timeout: 300_000 }, async () => {
-    const mutant = findMutant('delete-not-applied-by-followers');
-    const result = await hunt(mutant, { from: 1, seeds: 20, ...quiet }, () => {});
-    expect(result).toMatchObject({ type: 'caught', mutant });
-  });
-
-  it('catches nothing where nothing is planted', { timeout: 300_000 }, async () => {
-    const harmless = { ...findMutant('delete-not-applied-by-followers'), id: 'none' };
-    await expect(hunt(harmless, { from: 1, seeds: 1, ...quiet }, () => {})).rejects.toThrow(/there is no mutant none/);
   });
 });
 
