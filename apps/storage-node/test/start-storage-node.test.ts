@@ -109,18 +109,22 @@ test('closing hands leadership on and lets go of directory and ports', async () 
   const { scheduler } = first.addresses;
   const second = await start('two', { scheduler });
   const third = await start('three', { scheduler });
-  const leads = async (node: StorageNode): Promise<boolean> => {
-    const status = JSON.parse((await page(node, '/status')).body) as StatusPage;
-    return status.regions[0]?.role === 3;
-  };
-  await until(async () => {
-    const status = JSON.parse((await page(third, '/status')).body) as StatusPage;
-    return voters(status) === 3 && third.readiness().isReady;
-  });
+  // Each store lists its regions in the order in which it got them.
+  const regionId = first.store.status()[0]?.region?.id;
+  const replicaOn = (node: StorageNode) => node.store.status().find(({ region }) => region?.id === regionId);
+  const leads = (node: StorageNode): boolean => replicaOn(node)?.role === flotillapb.RaftRole.Leader;
+  await until(() =>
+    [first, second, third].every((node) => {
+      const whole = node.store
+        .status()
+        .filter(({ region }) => region?.peers.filter(({ role }) => role === 0).length === 3);
+      return whole.length === 3;
+    }),
+  );
   // The scheduler lives in the first node, so leadership is brought to another one before that is closed.
   const signal = new AbortController().signal;
   await until(async () => {
-    for (const node of [second, third]) if (await leads(node)) await node.store.transferLeadershipAway(signal);
+    for (const node of [second, third]) if (leads(node)) await node.store.transferLeadershipAway(signal);
     return leads(first);
   });
   await second.close();
@@ -128,7 +132,7 @@ test('closing hands leadership on and lets go of directory and ports', async () 
   expect(again.storeId).toBe(second.storeId);
   await until(() => again.readiness().isReady);
   await first.close();
-  await until(async () => (await leads(again)) || (await leads(third)));
+  await until(() => leads(again) || leads(third));
   expect(logger.messages('error')).toEqual([]);
 });
 
