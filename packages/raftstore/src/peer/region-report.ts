@@ -4,14 +4,16 @@ import type { Replica } from './replica.ts';
 
 /** The heartbeat by which a leader reports its region to the scheduler. Reads and writes are counted in one heartbeat only. */
 export function regionHeartbeatOf(peer: Replica): schedulerpb.RegionHeartbeatRequest {
+  const { size } = peer.sizeEstimate;
   return schedulerpb.RegionHeartbeatRequest.create({
     header: { clusterId: peer.context.clusterId },
     region: peer.region,
     leader: peer.meta,
     pendingPeers: pendingPeersOf(peer),
     downPeers: downPeersOf(peer),
-    approximateSize: peer.sizeEstimate.size?.bytes ?? 0,
-    approximateKeys: peer.sizeEstimate.size?.keys ?? 0,
+    // The scheduler takes 0 for an unknown size and would never merge an empty region.
+    approximateSize: size === undefined ? 0 : Math.max(1, size.bytes),
+    approximateKeys: size?.keys ?? 0,
     term: peer.term,
     neverMerges: peer.context.machines.kinds.overlaps(peer.region),
     flow: peer.flow.take(peer.context.runtime.clock.monotonicMs()),
