@@ -130,8 +130,8 @@ export class StoreWiring {
       onSplit: (request, reply) => this.route(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply }),
       onSplitOrder: (regionId, regionEpoch, splitKeys) =>
         this.route(regionId, { type: 'splitRegion', regionEpoch, splitKeys, reply: ignoreReply }),
-      onNoMember: ({ regionId, peerId }, epoch) =>
-        this.raftWorker.complete([{ regionId, message: { type: 'noMember', peerId, epoch } }]),
+      onNoMember: ({ regionId, peerId, starts }, epoch) =>
+        this.raftWorker.complete([{ regionId, message: { type: 'noMember', peerId, epoch, starts } }]),
       onVouched: (message, members) => {
         this.raftWorker.complete([{ regionId: message.regionId, message: { type: 'raftMessage', message, members } }]);
       },

@@ -6,6 +6,7 @@ import { sendExtra } from '../peer/extra-message.ts';
 import type { Replica } from '../peer/replica.ts';
 import { ignoreReply } from '../reply.ts';
 import { covers, mayTakeSource } from './merge-plan.ts';
+import { possibleStarts } from './possible-starts.ts';
 
 type MergeState = raft_serverpb.MergeState;
 
@@ -107,8 +108,8 @@ function askWhetherMerged(peer: Replica): void {
   if (peer.mergeProgress.ticksSinceAsk < peer.context.config.electionTicks) return;
   peer.mergeProgress.ticksSinceAsk = 0;
   const { meta, region, regionId } = peer;
-  const { confVer, version } = epochOf(region);
-  const ask = { regionId, peerId: meta.id, confVer, merged: { key: region.startKey, version } };
+  const { confVer } = epochOf(region);
+  const ask = { regionId, peerId: meta.id, confVer, starts: possibleStarts(peer) };
   peer.context.scheduler.send({ type: 'askMembership', ask });
 }
 

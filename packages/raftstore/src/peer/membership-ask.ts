@@ -1,4 +1,5 @@
 import { epochOf } from '@flotilla/region';
+import { possibleStarts } from '../merge/possible-starts.ts';
 import type { Replica } from './replica.ts';
 
 /** Asks the scheduler whether the peer is still a member, unless the peer hears from a leader or has asked a moment ago. */
@@ -30,5 +31,6 @@ function ask(peer: Replica): void {
   leaderWatch.noteAsked();
   const confVer = peer.isInitialized ? epochOf(peer.region).confVer : peer.introducedConfVer;
   peer.logger.warn('asking the scheduler whether this is still a member', { confVer, missingTicks });
-  context.scheduler.send({ type: 'askMembership', ask: { regionId, peerId: meta.id, confVer } });
+  const ask = { regionId, peerId: meta.id, confVer, starts: possibleStarts(peer) };
+  context.scheduler.send({ type: 'askMembership', ask });
 }

@@ -18,6 +18,7 @@ import { wake, wakeFor } from '../hibernation/waking.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';
 import { tickMerge } from '../merge/merge-driver.ts';
 import { MergeProgress } from '../merge/merge-progress.ts';
+import { hasSameStarts } from '../merge/possible-starts.ts';
 import type { PeerMessage } from '../raft-worker/message.ts';
 import { epochNotMatch, failed, outcomeUnknown, regionNotFound, serverIsBusy } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
@@ -238,7 +239,7 @@ export class Peer implements AppliedReplica {
         if (!this.isDestroying) handleHashComputed(this, message.index, message.hash);
         return;
       case 'noMember':
-        handleNoMember(this, message.peerId, message.epoch);
+        if (hasSameStarts(this, message.starts)) handleNoMember(this, message.peerId, message.epoch);
         return;
       case 'rangeContested':
         if (!this.isDestroying) askWhetherMember(this);

@@ -1,6 +1,7 @@
 import type { metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import type { Message } from '@flotilla/raft';
 import type { ApplyResult } from '../apply/message.ts';
+import type { RegionStart } from '../merge/region-start.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
 import type { Reply } from '../reply.ts';
 import type { SnapshotKey } from '../snapshot/snapshot-key.ts';
@@ -49,7 +50,12 @@ export type PeerMessage =
   /** The log has been replaced by the snapshot under way. */
   | { readonly type: 'logReset'; readonly peerId: number }
   /** The scheduler knows that the peer is a member no more as of `epoch`. */
-  | { readonly type: 'noMember'; readonly peerId: number; readonly epoch: metapb.RegionEpoch }
+  | {
+      readonly type: 'noMember';
+      readonly peerId: number;
+      readonly epoch: metapb.RegionEpoch;
+      readonly starts: readonly RegionStart[];
+    }
   /** A region that is not here yet wants a part of this one's range: one of the two is out of date. */
   | { readonly type: 'rangeContested' }
   /** Nothing of the peer is left in the raft database. */

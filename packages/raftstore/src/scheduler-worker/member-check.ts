@@ -2,6 +2,7 @@ import type { metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
 import { type Runtime, unreachable } from '@flotilla/runtime';
 import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
+import type { RegionStart } from '../merge/region-start.ts';
 
 /** A peer that has been without a leader for long and wants to know whether it is still a member. */
 export interface MemberAsk {
@@ -9,8 +10,8 @@ export interface MemberAsk {
   readonly peerId: number;
   /** The latest conf_ver of the region in which the peer knows itself to be a member. */
   readonly confVer: number;
-  /** Of a peer whose region was to be merged into one that is not on this store: a key of it, and its version. */
-  readonly merged?: { readonly key: Uint8Array; readonly version: number };
+  /** The keys at which the region may begin, by which a region that was merged away is recognized. */
+  readonly starts: readonly RegionStart[];
 }
 
 /** The dependencies of checking memberships. */
@@ -45,10 +46,11 @@ export class MemberCheck {
     const timer = runtime.timers.after(askTimeoutMs, () => controller.abort());
     try {
       const found = await client.getRegionById(ask.regionId, controller.signal);
-      const { merged } = ask;
-      const successor =
-        found === undefined && merged !== undefined ? await client.getRegion(merged.key, controller.signal) : undefined;
-      const verdict = judgeMember(ask, found, successor);
+      const successors: (RegionWithLeader | undefined)[] = [];
+      if (found === undefined) {
+        for (const { key } of ask.starts) successors.push(await client.getRegion(key, controller.signal));
+      }
+      const verdict = judgeMember(ask, found, successors);
       switch (verdict.type) {
         case 'noMember':
           if (!this.#isClosed) onNoMember(ask, verdict.epoch);
@@ -84,13 +86,17 @@ export type MemberVerdict =
 export function judgeMember(
   ask: MemberAsk,
   found: RegionWithLeader | undefined,
-  successor?: RegionWithLeader,
+  successors: readonly (RegionWithLeader | undefined)[] = [],
 ): MemberVerdict {
   if (found === undefined) {
     // No two regions that ever held a key share a version: a later one has taken the place of the peer's region.
-    const isMerged = successor !== undefined && epochOf(successor.region).version > (ask.merged?.version ?? Infinity);
+    const isTaken = ({ version }: RegionStart, position: number): boolean => {
+      const region = successors[position]?.region;
+      return region !== undefined && region.id !== ask.regionId && epochOf(region).version > version;
+    };
+    const isMerged = ask.starts.length > 0 && ask.starts.every(isTaken);
     // The merged region's last epoch is not known: one later than the peer's own.
-    const epoch = { version: ask.merged?.version ?? 0, confVer: ask.confVer + 1 };
+    const epoch = { version: ask.starts[0]?.version ?? 0, confVer: ask.confVer + 1 };
     return isMerged ? { type: 'noMember', epoch } : { type: 'unknown' };
   }
   if (found.region.peers.some(({ id }) => id === ask.peerId)) return { type: 'member' };

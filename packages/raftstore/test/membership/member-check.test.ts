@@ -2,7 +2,7 @@ import { metapb } from '@flotilla/protocol';
 import { describe, expect, it } from 'vitest';
 import { judgeMember } from '../../src/scheduler-worker/member-check.ts';
 
-const ask = { regionId: 1, peerId: 5, confVer: 7 };
+const ask = { regionId: 1, peerId: 5, confVer: 7, starts: [] };
 
 function found(confVer: number, ...ids: readonly number[]) {
   const peers = ids.map((id) => metapb.Peer.create({ id, storeId: id }));
@@ -16,5 +16,18 @@ describe('a peer that asks whether it is still a member', () => {
     expect(judgeMember(ask, found(6, 1, 2))).toEqual({ type: 'unknown' });
     expect(judgeMember(ask, undefined)).toEqual({ type: 'unknown' });
     expect(judgeMember(ask, found(9, 1, 5))).toEqual({ type: 'member' });
+  });
+
+  it('is told that its region is gone only when later regions hold every key at which the region may begin', () => {
+    const starts = ['m', 'c'].map((key) => ({ key: Buffer.from(key), version: 4 }));
+    const holder = (id: number, version: number) => {
+      return { region: metapb.Region.create({ id, regionEpoch: { confVer: 1, version } }), leader: undefined };
+    };
+    const judge = (second?: ReturnType<typeof holder>) =>
+      judgeMember({ ...ask, starts }, undefined, [holder(2, 5), second]).type;
+    expect(judge(holder(3, 5))).toBe('noMember');
+    expect(judge(holder(3, 4))).toBe('unknown');
+    expect(judge(holder(ask.regionId, 5))).toBe('unknown');
+    expect(judge(undefined)).toBe('unknown');
   });
 });
