@@ -38,6 +38,7 @@ export { RegisterClient } from './cluster/register-client.ts';
 export { awaitEqualReplicas, replicaHashes } from './cluster/replica-data.ts';
 export { SchedulerLink } from './cluster/scheduler-link.ts';
 export { SimulatedClient, type TextPair } from './cluster/simulated-client.ts';
+export { storedPeers } from './cluster/stored-peers.ts';
 export { type TaskFate, TaskLife } from './cluster/task-life.ts';
 export {
   type CrashOptions,

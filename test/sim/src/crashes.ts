@@ -62,7 +62,7 @@ export async function start(context: FaultContext, node: TestNode): Promise<void
   if (node.store !== undefined || opening.has(node) || losses.isLost(node)) return;
   opening.add(node);
   try {
-    while (node.store === undefined) {
+    while (node.store === undefined && !losses.isLost(node)) {
       trace.note(`${node.name} starts`);
       node.fatal = undefined;
       const error: unknown = await cluster.restart(node).then(

@@ -25,6 +25,12 @@ export async function calm(context: FaultContext): Promise<void> {
   calmNetwork(cluster);
   cancelOrders(cluster);
   cluster.scheduler.available = true;
+  await calmStores(context);
+}
+
+/** Ends the faults of the stores' processes, and starts every store that is down. */
+export async function calmStores(context: FaultContext): Promise<void> {
+  const { cluster } = context;
   for (const node of [...cluster.nodes]) {
     node.clockRate = 1;
     node.taskFate = undefined;

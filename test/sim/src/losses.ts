@@ -29,6 +29,13 @@ export class Losses {
     return this.#lostNodes.has(node);
   }
 
+  /** Takes a node out for good, and leaves the repair of its regions to a real scheduler. */
+  abandon(node: TestNode): void {
+    this.#trace.note(`${node.name}, store ${node.storeId}, is lost for good`);
+    this.#lostNodes.add(node);
+    this.#cluster.lose(node);
+  }
+
   isDamaged(node: TestNode): boolean {
     return this.#damaged === node;
   }

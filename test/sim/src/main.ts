@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { parseSimOptions, type SimOptions, SimOptionsError, usage } from './options.ts';
-import { describePlan, drawPlan } from './plan.ts';
-import { playSeed } from './play-seed.ts';
+import { describeSeed, playSeed } from './play-seed.ts';
 import { playSeeds } from './seed-pool.ts';
 import type { SimulationOutcome } from './simulation.ts';
 
@@ -67,7 +66,7 @@ function firstMissing(played: ReadonlySet<number>, from: number): number {
 
 function printFailure({ seed, failure, traceHash }: SimulationOutcome, profile: string): void {
   if (failure === undefined) return;
-  print(`seed ${seed} failed: ${describePlan(drawPlan(seed, profile))}`);
+  print(`seed ${seed} failed: ${describeSeed(seed, profile)}`);
   for (const line of failure.tail) print(`  ${line}`);
   print(failure.message);
   print(`trace hash ${traceHash}; replay with: npm run sim -- --seed ${seed} --profile ${profile}`);

@@ -4,16 +4,12 @@ import { SimulatedWorld, type Timers } from '@flotilla/runtime';
 import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { type SimulatedMachine, SimulatedMembers } from './simulated-members.ts';
 import type { SimulationOutcome } from './simulation.ts';
+import { ViolationError } from './violation-error.ts';
 
 /** Virtual time with faults, and then how soon all must be well. */
 const busyMs = 40_000;
 const mostHealingMs = 20_000;
 const clients = 4;
-
-/** Something that a check found wrong. */
-class ViolationError extends Error {
-  override readonly name = 'ViolationError';
-}
 
 /**
  * Plays the members that replicate a scheduler: they crash, stand still, lose their power and each other, their clocks jump, one is

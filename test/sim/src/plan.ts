@@ -52,6 +52,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   transactions: ['transfers', 'splits', 'clientLoss'],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
+  /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */
+  balancing: [],
   /** The members that replicate a scheduler, with faults of their own. */
   schedulers: [],
   reads: ['leaseReads', 'hibernation', 'clockJumps', 'clockDrift', 'pauses', 'partitions', 'transfers', 'rivals'],

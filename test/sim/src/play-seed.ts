@@ -1,5 +1,7 @@
+import { drawBalancingPlan } from './balancing/balancing-plan.ts';
+import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
-import { drawPlan } from './plan.ts';
+import { describePlan, drawPlan } from './plan.ts';
 import { simulateScheduling } from './scheduling-simulation.ts';
 import { type SimulationOutcome, simulate } from './simulation.ts';
 
@@ -9,8 +11,17 @@ export const schedulingProfile = 'scheduling';
 /** The profile whose seeds play the members that replicate a scheduler. */
 const membersProfile = 'schedulers';
 
+/** The profile whose seeds play real stores under the real scheduler. */
+const balancingProfile = 'balancing';
+
+/** The plan of a seed in one line, for people. */
+export function describeSeed(seed: number, profile: string): string {
+  return describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
+}
+
 /** Plays one seed of a profile to its end. Whatever goes wrong in it is its outcome; it does not reject. */
 export function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
+  if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === membersProfile) return simulateMembers(seed);
   return profile === schedulingProfile ? simulateScheduling(seed) : simulate(drawPlan(seed, profile), { keepsHistory });
 }

@@ -4,6 +4,7 @@ import { createSeededRandom, type Random } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { SimulatedCluster, type SimulatedRegion } from '@flotilla/scheduler-replay';
 import type { SimulationOutcome } from './simulation.ts';
+import { ViolationError } from './violation-error.ts';
 
 const { Voter } = metapb.PeerRole;
 
@@ -14,11 +15,6 @@ const restTicks = 3_600;
 
 /** Leaders may differ by twice the tolerance, one that moves and one that is on its way. */
 const mostLeaderDifference = 12;
-
-/** Something that a check found wrong. */
-class ViolationError extends Error {
-  override readonly name = 'ViolationError';
-}
 
 /**
  * Plays the real scheduler over a cluster that is only as real as the scheduler sees it: stores die, join and leave, the scheduler

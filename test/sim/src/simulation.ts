@@ -18,20 +18,19 @@ import {
   type Verdict,
 } from '@flotilla/test-harness';
 import { type TransactionClient, TransactionError, userKeyOf } from '@flotilla/transaction';
-import { Ambushes } from './ambushes.ts';
+import type { Ambushes } from './ambushes.ts';
 import { bank } from './bank.ts';
-import { crashFor } from './crashes.ts';
+import { createFaultContext } from './create-fault-context.ts';
 import { formatElleHistory } from './elle-history.ts';
 import { EventTrace } from './event-trace.ts';
 import type { FaultContext } from './fault-context.ts';
 import { calm, disturb } from './faults.ts';
 import { textOf } from './key-space.ts';
-import { Losses } from './losses.ts';
 import { describePlan, type SimulationPlan } from './plan.ts';
-import { Rivals } from './rivals.ts';
 import { letValueRot } from './silent-rot.ts';
 import { type Histories, SimClient } from './sim-client.ts';
 import { TxnClient, transactionalBank } from './txn-client.ts';
+import { ViolationError } from './violation-error.ts';
 
 /** An election timeout with ticks of 100 ms. */
 const electionMs = 1_000;
@@ -53,11 +52,6 @@ export interface SimulationOutcome {
   readonly history: string | undefined;
   /** The history of transactions over lists, in Elle's format. */
   readonly elleHistory: string | undefined;
-}
-
-/** Something that a check found wrong. */
-class ViolationError extends Error {
-  override readonly name = 'ViolationError';
 }
 
 /** Plays one plan to its end. Whatever goes wrong in it is its outcome; it does not reject. */
@@ -134,28 +128,9 @@ class Simulation {
     const cluster = this.#cluster;
     await cluster.grow(this.#plan.stores);
     const observer = new ClusterObserver(cluster, 200 * this.#plan.timeScale);
-    const shared = { cluster, trace: this.#trace, timeScale: this.#plan.timeScale };
-    const rivals = new Rivals({ ...shared, histories: this.#histories, isOver: () => this.#isOver });
-    const losses = new Losses(cluster, this.#trace);
-    const random = cluster.world.random.fork('ambush crashes');
-    this.#ambushes = new Ambushes({
-      ...shared,
-      rivals,
-      areMembersFrozen: () => losses.areMembersFrozen,
-      crashFor: (node, ms) => crashFor(context, node, ms, random),
-    });
-    const context: FaultContext = {
-      cluster,
-      plan: this.#plan,
-      trace: this.#trace,
-      rivals,
-      ambushes: this.#ambushes,
-      isOver: () => this.#isOver,
-      excused: this.#excused,
-      opening: new Set(),
-      paused: new Set(),
-      losses,
-    };
+    const base = { cluster, plan: this.#plan, trace: this.#trace, excused: this.#excused, isOver: () => this.#isOver };
+    const context = createFaultContext(base, this.#histories);
+    this.#ambushes = context.ambushes;
     let areReplicasEqual = false;
     const repairing = context.losses.repair(context, () => areReplicasEqual);
     await this.#busyPhase(context);

@@ -8,10 +8,18 @@ import type { TestCluster, TestNode } from './test-cluster.ts';
 
 const families = ['default', 'write', 'lock'] as const;
 
+/** A scheduler that lists the regions which it knows. */
+interface RegionSource {
+  regions(): readonly { readonly region: metapb.Region }[];
+}
+
 /** The state of every replica that the scheduler knows of, read from its store's engine; one that is missing is at index 0. */
-export async function replicaHashes(cluster: TestCluster): Promise<ReplicaHash[]> {
+export async function replicaHashes(
+  cluster: TestCluster,
+  scheduler: RegionSource = cluster.scheduler,
+): Promise<ReplicaHash[]> {
   const hashes: ReplicaHash[] = [];
-  for (const { region } of cluster.scheduler.regions()) {
+  for (const { region } of scheduler.regions()) {
     for (const { storeId } of region.peers) {
       const node = cluster.nodeOf(storeId);
       const appliedIndex = node === undefined ? 0 : (cluster.statusOf(node, region.id)?.appliedIndex ?? 0);
@@ -26,11 +34,15 @@ export async function replicaHashes(cluster: TestCluster): Promise<ReplicaHash[]
  * Waits until the regions that the scheduler knows tile the key space, and every replica of each has applied the same and
  * holds the same; the last verdict when that takes too long.
  */
-export async function awaitEqualReplicas(cluster: TestCluster, limitMs: number): Promise<Verdict> {
+export async function awaitEqualReplicas(
+  cluster: TestCluster,
+  limitMs: number,
+  scheduler: RegionSource = cluster.scheduler,
+): Promise<Verdict> {
   const endMs = cluster.world.nowMs + limitMs;
   for (;;) {
-    const tiling = checkKnownRegions(cluster);
-    const hashes = isPassed(tiling) ? await replicaHashes(cluster) : [];
+    const tiling = checkKnownRegions(scheduler);
+    const hashes = isPassed(tiling) ? await replicaHashes(cluster, scheduler) : [];
     const verdict = isPassed(tiling) ? checkReplicaHashes(hashes, { isConverged: true }) : tiling;
     if (isPassed(verdict) || cluster.world.nowMs >= endMs) return verdict;
     await cluster.sleep(100);
@@ -38,7 +50,7 @@ export async function awaitEqualReplicas(cluster: TestCluster, limitMs: number):
 }
 
 /** A region that a split has just made is known only once it has a leader. */
-function checkKnownRegions({ scheduler }: TestCluster): Verdict {
+function checkKnownRegions(scheduler: RegionSource): Verdict {
   return checkRegionTiling(
     scheduler
       .regions()

@@ -26,7 +26,7 @@ import {
   type SimulatedRuntime,
   SimulatedWorld,
 } from '@flotilla/runtime';
-import { MockScheduler } from '@flotilla/scheduler-client';
+import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
@@ -94,6 +94,11 @@ export interface TestClusterOptions {
   readonly marksDatabases?: boolean | undefined;
   /** Has some reads of data take up to the longest sync too. They end only while the world runs (default: none does). */
   readonly slowReads?: boolean | undefined;
+  /**
+   * Connects the process of a store or a client to another scheduler than the cluster's mock. The mock then stays empty, so that
+   * `grow`, `orders` and the helpers for the first region cannot be used.
+   */
+  readonly connectScheduler?: ((runtime: SimulatedRuntime) => SchedulerClient) | undefined;
 }
 
 /** The unsynced data that survive a crash; none unless given. */
@@ -131,6 +136,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
   readonly #slowReads: boolean;
+  readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
   #restarts = 0;
   #lastNode = 0;
@@ -147,6 +153,7 @@ export class TestCluster implements AsyncDisposable {
     this.#machines = options.machines ?? [];
     this.#marksDatabases = options.marksDatabases === true;
     this.#slowReads = options.slowReads === true;
+    this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
     this.#driver = new WorldDriver(this.world);
   }
 
@@ -231,7 +238,7 @@ export class TestCluster implements AsyncDisposable {
     const run = new NodeRun();
     node.run = run;
     for (const disk of [node.kvDisk, node.raftDisk]) disk.watch = () => run.step();
-    node.schedulerLink = new SchedulerLink(this.scheduler.createClient(), run);
+    node.schedulerLink = new SchedulerLink(this.#connectScheduler(node.runtime), run);
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
     node.store = store;
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
@@ -272,7 +279,7 @@ export class TestCluster implements AsyncDisposable {
   createClient(name: string, config: ConstructorParameters<typeof SimulatedClient>[0]['config'] = {}): SimulatedClient {
     const runtime = this.world.createRuntime(`client ${name}`);
     const channels = this.#channelsOf(runtime);
-    return new SimulatedClient({ runtime, schedulerClient: this.scheduler.createClient(), channels, config });
+    return new SimulatedClient({ runtime, schedulerClient: this.#connectScheduler(runtime), channels, config });
   }
 
   /** A client of the machine that a key belongs to; its calls and streams go on while the world is run. */
@@ -280,7 +287,7 @@ export class TestCluster implements AsyncDisposable {
     const runtime = this.world.createRuntime(`client ${name}`);
     const channels = this.#channelsOf(runtime);
     const settings = { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...config };
-    const schedulerClient = this.scheduler.createClient();
+    const schedulerClient = this.#connectScheduler(runtime);
     return createMachineClient({ key, schedulerClient, runtime, channels, config: settings });
   }
 
@@ -294,7 +301,7 @@ export class TestCluster implements AsyncDisposable {
     const runtime = plan.runtime ?? this.world.createRuntime(`client ${name}`);
     const channels = this.#channelsOf(runtime);
     return {
-      schedulerClient: this.scheduler.createClient(),
+      schedulerClient: this.#connectScheduler(runtime),
       runtime,
       channels: plan.through?.(channels) ?? channels,
       config: plan.config,
