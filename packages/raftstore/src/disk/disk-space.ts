@@ -9,7 +9,7 @@ export interface DiskRoom {
   readonly availableBytes: number;
 }
 
-/** Tells the room that a store has; rejects when nobody can tell. */
+/** Measures a store's disk space; rejects when it cannot be determined. */
 export interface DiskSpace {
   measure(): Promise<DiskRoom>;
 }
@@ -30,7 +30,7 @@ export interface FileSystemFigures {
 /** Asks the system about the file system that a path is on. */
 export interface FileSystemProbe {
   figures(path: string): Promise<FileSystemFigures>;
-  /** Its capacity in bytes by another way, which costs a process; rejects where there is none. */
+  /** The file system's capacity in bytes, found by running a process; rejects where that is not possible. */
   capacityBytes(path: string): Promise<number>;
 }
 
@@ -86,7 +86,7 @@ const systemProbe: FileSystemProbe = {
     // POSIX: one line of headings, then name, size, used, available, share and place, in KiB.
     const { stdout } = await promisify(execFile)('df', ['-P', '-k', '--', path], { timeout: patienceMs });
     const size = /\s(\d+)\s+\d+\s+-?\d+\s+\S+\s+\/.*\n?$/.exec(stdout)?.[1];
-    if (size === undefined) throw new Error('df told no size');
+    if (size === undefined) throw new Error('the output of df holds no size');
     return Number(size) * 1_024;
   },
 };
