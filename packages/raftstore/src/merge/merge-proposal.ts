@@ -35,11 +35,13 @@ function beginRefusal(peer: Replica, epoch: metapb.RegionEpoch, target: metapb.R
   if (peer.node.hasPendingConfChange) return serverIsBusy('a membership change is under way');
   const { electionTicks, maxTransferLagEntries } = context.config;
   const { progress } = peer.node.status();
+  // A region that merges generates no snapshot, so the log has to reach every replica.
+  const leastMatch = Math.max(peer.storage.truncated.index, peer.node.lastIndex - maxTransferLagEntries);
   const laggard = progress.find(
     ({ id, inactiveTicks, match, state }) =>
       id !== peer.meta.id &&
       findPeer(region, id) !== undefined &&
-      (inactiveTicks > electionTicks || state === 'snapshot' || peer.node.lastIndex - match > maxTransferLagEntries),
+      (inactiveTicks > electionTicks || state === 'snapshot' || match < leastMatch),
   );
   return laggard === undefined ? undefined : serverIsBusy(`peer ${laggard.id} is down or behind`);
 }
