@@ -132,6 +132,8 @@ export class LogTail {
   }
 
   async #writeZeros(segment: Segment, recordBytes: number): Promise<void> {
+    // The process before may have ended between naming this segment and syncing the name.
+    if (segment.zeroedTo === 0) await this.#files.syncNames();
     // After a start nobody knows how far an interrupted write has come.
     const from = Math.max(segment.end, segment.zeroedTo);
     const to = Math.max(from + this.#sizes.extentBytes, segment.end + recordBytes + sectorBytes);

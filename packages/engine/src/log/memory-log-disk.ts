@@ -36,6 +36,8 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
   #durableNames = new Map<string, MemoryFile>();
   #patches: Patch[] = [];
   #salts = 0;
+  #begunNameSyncs = 0;
+  #latestNameSync = 0;
 
   openFiles(): SegmentFiles {
     const generation = this.attach();
@@ -69,11 +71,16 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
       syncNames: async () => {
         check();
         const names = new Map(this.#names);
+        this.#begunNameSyncs += 1;
+        const number = this.#begunNameSyncs;
         await this.#write({
           file: { current: Buffer.alloc(0), durable: Buffer.alloc(0) },
           position: 0,
           bytes: Buffer.alloc(0),
         });
+        // A slow sync takes nothing back that a later one has made durable.
+        if (number < this.#latestNameSync) return;
+        this.#latestNameSync = number;
         this.#durableNames = names;
       },
       newSalt: () => {
