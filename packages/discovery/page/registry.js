@@ -94,7 +94,7 @@ function showGuard({ isProtected, retained, reason }) {
   const kept = retained === 1 ? '1 silent instance is kept' : `${retained} silent instances are kept`;
   const state = isProtected ? 'Silent instances are protected' : 'Silent instances are evicted';
   byId('guard-state').textContent = retained === 0 ? state : `${state}: ${kept}`;
-  byId('guard-reason').textContent = `${reason}.`;
+  byId('guard-reason').textContent = `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
 }
 
 /**
@@ -109,7 +109,13 @@ function figure(value, name) {
 function showZones({ address, zone: ownZone, peers }) {
   /** @type {Map<string, Node[]>} */
   const zones = new Map([[ownZone, [nodeRow({ address, zone: ownZone, isLost: false, waiting: 0 }, 'this node')]]]);
-  for (const peer of peers) zones.set(peer.zone, [...(zones.get(peer.zone) ?? []), nodeRow(peer, '')]);
+  for (const peer of [...peers].sort((left, right) => left.address.localeCompare(right.address))) {
+    // Only nodes of the own zone are probed, so a node of another zone is not known to answer.
+    zones.set(peer.zone, [
+      ...(zones.get(peer.zone) ?? []),
+      nodeRow(peer, peer.zone === ownZone ? 'answers' : 'listed'),
+    ]);
+  }
   byId('zones').replaceChildren(
     ...[...zones].map(([zone, rows]) => element('div', 'zone', element('h3', '', zone), element('ul', '', ...rows))),
   );
@@ -117,13 +123,13 @@ function showZones({ address, zone: ownZone, peers }) {
 
 /**
  * @param {Peer} peer
- * @param {string} note
+ * @param {string} note The state of a node that is not lost.
  */
 function nodeRow({ address, isLost, waiting }, note) {
   const link = element('a', '', address);
   link.setAttribute('href', `http://${address}/`);
-  const backlog = waiting > 0 ? `, ${waiting.toLocaleString('en')} changes behind` : '';
-  const state = note !== '' ? note : `${isLost ? 'does not answer' : 'answers'}${backlog}`;
+  const backlog = waiting > 0 ? `, ${waiting.toLocaleString('en')} ${waiting === 1 ? 'change' : 'changes'} behind` : '';
+  const state = `${isLost ? 'does not answer' : note}${backlog}`;
   return element('li', '', link, element('span', isLost ? 'bad' : 'good', state));
 }
 
