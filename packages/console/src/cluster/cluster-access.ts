@@ -1,12 +1,12 @@
 import {
   createRawClient,
-  defaultRawClientConfig,
+  FramedStoreChannels,
   type LocalStore,
   type RawClient,
   type StoreChannels,
 } from '@flotilla/client';
-import { createStoreChannels } from '@flotilla/client/routing';
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
+import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { OperatorClient, SchedulerClient } from '@flotilla/scheduler-client';
 import type { StoreHistory } from '../history/store-history.ts';
@@ -30,6 +30,7 @@ export class ClusterAccess {
   readonly #runtime: Runtime;
   readonly #closing = new AbortController();
   #operators: Promise<OperatorClient> | undefined;
+  #stores: readonly flotillapb.StoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
   #coordinator: Coordinator | undefined;
@@ -58,12 +59,26 @@ export class ClusterAccess {
     return this.#operators;
   }
 
-  /** The channels to individual stores. */
+  /** All stores. @throws {SchedulerError} when the scheduler does not answer. */
+  async listStores(): Promise<readonly flotillapb.StoreInfo[]> {
+    this.#stores = await (await this.operators()).listStores();
+    return this.#stores;
+  }
+
+  /**
+   * The channels to the stores of the last list, which so stay reachable while the scheduler is down. Calls go over frames, which cost a
+   * fraction of gRPC's CPU time.
+   */
   get channels(): StoreChannels {
-    const { schedulerClient, localStore } = this.cluster;
-    // A page has to say soon that a store is gone, also while no scheduler tells where the store is.
-    const config = { ...defaultRawClientConfig, connectTimeoutMs: 1_500 };
-    this.#channels ??= createStoreChannels({ schedulerClient, localStore, runtime: this.#runtime, config });
+    this.#channels ??= new FramedStoreChannels({
+      schedulerClient: {
+        clusterId: this.cluster.schedulerClient.clusterId,
+        getStore: async (storeId) => this.#stores.find(({ store }) => store?.id === storeId)?.store,
+      },
+      runtime: this.#runtime,
+      // Each call has a short timeout of its own, so idle connections need few pings.
+      config: { connectTimeoutMs: 1_500, keepaliveTimeMs: 90_000 },
+    });
     return this.#channels;
   }
 

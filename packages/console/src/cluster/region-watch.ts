@@ -53,7 +53,7 @@ export class RegionWatch {
     const operators = await this.#access.operators();
     const [regions, stores, settings] = await Promise.all([
       operators.listRegions(undefined, this.#reader),
-      operators.listStores(),
+      this.#access.listStores(),
       operators.listSettings(),
     ]);
     const present = stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);

@@ -84,8 +84,7 @@ export class GlanceReader {
   /** Resolves with the reason when the scheduler does not answer; its last answer is kept then. */
   async #askScheduler(): Promise<string | undefined> {
     try {
-      const operators = await this.#access.operators();
-      const [stores, regions] = await Promise.all([operators.listStores(), this.#regions.read('sums')]);
+      const [stores, regions] = await Promise.all([this.#access.listStores(), this.#regions.read('sums')]);
       this.#stores = stores;
       this.#lastRegions = regions;
       return undefined;

@@ -19,12 +19,18 @@ export function regionRow(info: flotillapb.RegionInfo, former?: FormerRow): Regi
   return {
     id: region?.id ?? 0,
     keys: hasItsKeys ? former.row.keys : region === undefined ? '' : labelOfRange(region),
-    replicas: Object.fromEntries((region?.peers ?? []).map((peer) => [peer.storeId, stateOf(info, peer)])),
+    replicas: replicasOf(info),
     bytes: approximateSize,
     writesPerSecond: perSecond(flow?.keysWritten ?? 0),
     readsPerSecond: perSecond(flow?.keysRead ?? 0),
     work: operator?.status === schedulerpb.OperatorStatus.RUNNING ? operator.description : '',
   };
+}
+
+/** Built by `JSON.parse`, because V8 gives an object that is assigned the key 1000 an array of 12 KB, and the parser gives it a small table. */
+function replicasOf(info: flotillapb.RegionInfo): RegionRow['replicas'] {
+  const fields = (info.region?.peers ?? []).map((peer) => `"${peer.storeId}":"${stateOf(info, peer)}"`);
+  return JSON.parse(`{${fields.join()}}`);
 }
 
 function stateOf({ leader, downPeers, pendingPeers }: flotillapb.RegionInfo, { id, role }: metapb.Peer): ReplicaState {
