@@ -22,3 +22,19 @@ it('gives out the same object for a region that is as it was in the list before,
   list(encoded(2, 6));
   expect(list(encoded(1, 5))[0]).not.toBe(one);
 });
+
+it('reuses the bounds of a region until its epoch changes, and keeps no view of an answer', () => {
+  const reader = new RegionReader();
+  const list = (version: number, approximateSize: number): flotillapb.RegionInfo => {
+    const region = metapb.Region.create({ id: 1, endKey: Buffer.of(version), regionEpoch: { version, confVer: 1 } });
+    const bytes = flotillapb.RegionInfo.encode(flotillapb.RegionInfo.create({ region, approximateSize }));
+    reader.begin();
+    const info = reader.read(bytes);
+    bytes.fill(0);
+    expect([info.region?.endKey[0], info.approximateSize]).toEqual([version, approximateSize]);
+    return info;
+  };
+  const first = list(1, 10);
+  expect(list(1, 20).region).toBe(first.region);
+  expect(list(2, 5).region).not.toBe(first.region);
+});
