@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findFreeBase, ProcessUnderTest } from '@flotilla/test-harness';
+import { findFreeBase, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 // @ts-expect-error A module without types, as scripts use it, too.
 import { browserPath, openBrowser } from '../../../apps/discovery/test/browser.mjs';
@@ -28,6 +28,11 @@ test.skipIf(browserPath === undefined)(
     const { page, complaints } = await openConsolePage(browser, `http://127.0.0.1:${base + 31}`, 'playground', limitMs);
     // Three regions with a leader and two more voters each.
     await page.getByRole('cell', { name: 'voter' }).nth(5).waitFor();
+    await waitUntil('three voting members of the scheduler', async () => {
+      const args = [programs.flotilla, '--scheduler', `127.0.0.1:${base}`, 'scheduler', 'members', '--json'];
+      const { members } = JSON.parse((await new ProcessUnderTest('flotilla', args).ended).output.toString());
+      return members.filter(({ role }: { readonly role: string }) => role !== 'learner').length === 3;
+    });
     expect(await complaints()).toEqual([]);
     await page.getByRole('region', { name: 'node-3' }).getByRole('button', { name: 'Pause' }).click();
     await page.waitForURL(`http://127.0.0.1:${base + 11}/#/playground`);
