@@ -7,7 +7,8 @@ import type { Replica } from './replica.ts';
 export function takeRead(peer: Replica, read: Omit<PendingRead, 'receivedAtMs'>): errorpb.Error | undefined {
   const { config, runtime } = peer.context;
   if (peer.reads.length >= config.maxPendingReads) return serverIsBusy('too many reads of the region are under way');
-  peer.reads.push({ ...read, receivedAtMs: runtime.clock.monotonicMs() });
+  const { operations, reply, request } = read;
+  peer.reads.push({ request, operations, reply, receivedAtMs: runtime.clock.monotonicMs() });
   return undefined;
 }
 
