@@ -337,6 +337,7 @@ export class StoreWiring {
       logger: this.#options.logger,
       kvEngine,
       logStore,
+      applied: this.applyWorker,
       directory,
       directoryPath: typeof snapshotDirectory === 'string' ? snapshotDirectory : undefined,
       capacity: config.taskQueueCapacity,

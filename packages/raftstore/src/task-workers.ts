@@ -1,6 +1,7 @@
 import type { HandlerLife, TaskWorker } from '@flotilla/actor';
 import type { Engine, RaftLogStore } from '@flotilla/engine';
 import { assert, type Logger, type Runtime } from '@flotilla/runtime';
+import type { AppliedWrites } from './log-gc-worker/handler.ts';
 import type { LogGcTask } from './log-gc-worker/message.ts';
 import { spawnLogGcWorker } from './log-gc-worker/spawn.ts';
 import type { RegionTask, RegionTaskResult } from './region-worker/message.ts';
@@ -17,6 +18,7 @@ export interface TaskWorkersOptions {
   readonly logger: Logger;
   readonly kvEngine: Engine;
   readonly logStore: RaftLogStore;
+  readonly applied: AppliedWrites;
   readonly directory: SnapshotDirectory;
   /** The directory's path; `undefined` in memory. */
   readonly directoryPath: string | undefined;
@@ -83,7 +85,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
     },
   );
   const logGc = spawnLogGcWorker(
-    { logStore, createLife: lifeOf('raft-log-gc') },
+    { logStore, applied: options.applied, createLife: lifeOf('raft-log-gc') },
     {
       ...shared,
       name: 'raft-log-gc',

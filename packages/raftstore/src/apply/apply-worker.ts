@@ -53,8 +53,8 @@ type Destroy = Extract<ApplyMessage, { type: 'destroy' }>;
  * engine has it.
  *
  * The batch itself is written after the answers: readers see it already, and the raft log has it. The worker does wait
- * for a batch that changes more than data, because later steps rely on it, such as deleting log entries after a
- * compaction.
+ * for a batch that changes more than data, because later steps rely on it. A compaction is the exception: it comes
+ * every few seconds under load, and its sync would hold up all answers. The log-GC worker waits for that batch instead.
  *
  * Most batches are not synced: the raft log is, and a store that opens applies it again from `durableIndex` on. A power
  * cut may take any un-synced batch and leave a later one, so the applied index alone does not tell what survived; a
@@ -99,6 +99,11 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     for (const message of messages) await this.#handle(message);
     await this.#flush();
     this.#inHand = [];
+  }
+
+  /** Resolves when every batch so far is written, and synced if it asked for that. */
+  written(): Promise<void> {
+    return this.#writes.written();
   }
 
   /** Makes everything applied durable, so that nothing has to be applied again. For a store that closes. */
@@ -191,7 +196,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
       if (applied.change !== undefined) {
         changes = [...changes, this.#followChange(applied.change)];
         this.#mustSync ||= applied.change.type !== 'confChangeRefused';
-        this.#mustWait ||= this.#mustSync;
+        this.#mustWait ||= this.#mustSync && applied.change.type !== 'compactLog';
       }
       this.#noteCall(applier, applied);
       const needsMachine = applied.isMachineReplaced === true || this.#lacksMachine(applier);
