@@ -96,7 +96,8 @@ const maxUncommitted = 2;
 /** Proposes the gathered writes at the end of a turn, unless a commit is expected soon, which gives this peer another turn. */
 export function proposeGathered(peer: Replica): void {
   const { isLeader, node, writes } = peer;
-  if (isLeader && node.lastIndex - node.commit >= maxUncommitted && !writes.isFull) return;
+  const mostUnderWay = writes.isSmall ? 1 : maxUncommitted;
+  if (isLeader && node.lastIndex - node.commit >= mostUnderWay && !writes.isFull) return;
   proposeWrites(peer);
 }
 

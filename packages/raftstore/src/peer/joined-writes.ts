@@ -42,6 +42,11 @@ export class JoinedWrites {
     return this.#bytes >= fullBytes;
   }
 
+  /** Whether more commands share the entries under way than have gathered: under such a load, more will come soon. */
+  get isSmall(): boolean {
+    return this.#writers.length <= this.#behind;
+  }
+
   /** Adds a command, unless it has to go into another entry than those before it, or alone: then nothing has changed. */
   add({ header, requests }: raft_cmdpb.RaftCmdRequest, reply: Reply, maxOperations: number): boolean {
     const bytes = sizeOf(requests);
