@@ -58,7 +58,7 @@ export async function runLoad(
     for (;;) {
       const startedMs = clock.monotonicMs();
       if (startedMs >= endMs || left === 0) return;
-      left -= 1;
+      if (startedMs >= beginMs) left -= 1;
       try {
         await operate();
       } catch (error) {

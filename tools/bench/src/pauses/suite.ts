@@ -20,7 +20,8 @@ export async function runPausesSuite(print: (line: string) => void, args: readon
     connections: 4,
     keys: 100_000,
     valueBytes: 256,
-    warmUpMs: 0,
+    // Clients connect meanwhile, which is no pause of the cluster.
+    warmUpMs: 1_000,
     measureMs: 3_600_000,
     operations: options.puts,
     seed: 1,
