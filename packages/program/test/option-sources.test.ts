@@ -1,5 +1,5 @@
+import { configFromSources, type OptionSources, type OptionsError } from '@flotilla/program';
 import { expect, test } from 'vitest';
-import { configFromSources, type OptionSources, type OptionsError } from '../src/option-sources.ts';
 import { echoProgram } from './readme-example.ts';
 
 function linesOf(sources: OptionSources): readonly string[] {

@@ -47,7 +47,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const header = requireContext(context);
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf, key } }));
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: family, key } }));
       },
       responseOf(result) {
         const regionError = regionErrorOf(result);
@@ -62,7 +62,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
         checkValue(value, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Put, put: { cf, key, value } }));
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Put, put: { cf: family, key, value } }));
       },
       responseOf: writeResponseOf,
     },
@@ -71,7 +71,7 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
         const header = requireContext(context);
         const family = resolveColumnFamily(cf);
         checkRawKey(key, family, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Delete, delete: { cf, key } }));
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Delete, delete: { cf: family, key } }));
       },
       responseOf: writeResponseOf,
     },

@@ -2,10 +2,8 @@
 // adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays six times
 // as many seeds of the simulation, runs the files named `*.long.test.ts` too,
 // and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { bin, root, runToEnd, setUp } from './setup.mjs';
 import { clearTestReports, readTestReports } from './test-reports.mjs';
 
@@ -16,10 +14,10 @@ const steps = [];
 /** After the build, nx need not copy every `dist` from its cache again, and must not while tests run. */
 const isBuilt = '--excludeTaskDependencies';
 
-async function step(name, action) {
+function step(name, action) {
   process.stdout.write(`\n== ${name}\n`);
   const startedAt = performance.now();
-  const outcome = await action();
+  const outcome = action();
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   steps.push({ name, seconds, ...outcome });
   process.stdout.write(`-- ${name}: ${outcome.passed} passed, ${outcome.failed} failed (${seconds} s)\n`);
@@ -36,32 +34,12 @@ function nx(target, ...rest) {
   );
 }
 
-/** Runs a test target in every project that has it. */
+/** Runs a test target and adds up the reports; a project that ended badly without a failed test counts as one failure. */
 function tests(target, ...rest) {
   clearTestReports(root, target);
-  return judge(target, nx(target, ...rest, isBuilt));
-}
-
-/** Adds up the reports; a project that ended badly without a failed test counts as one failure. */
-function judge(target, succeeded) {
+  const succeeded = nx(target, ...rest, isBuilt);
   const sum = readTestReports(root, target);
   return !succeeded && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
-}
-
-/** Begins the end-to-end tests, which mostly wait, beside whatever runs next. The function that is returned waits for them and shows their output. */
-function beginEndToEnd() {
-  clearTestReports(root, 'e2e');
-  const log = join(root, '.reports', 'e2e.log');
-  mkdirSync(dirname(log), { recursive: true });
-  const output = openSync(log, 'w');
-  const options = { cwd: root, stdio: ['ignore', output, output], shell: process.platform === 'win32' };
-  const ended = once(spawn('npm', ['run', 'e2e', '--workspaces', '--if-present'], options), 'exit');
-  closeSync(output);
-  return async () => {
-    const [status] = await ended;
-    process.stdout.write(readFileSync(log));
-    return judge('e2e', status === 0);
-  };
 }
 
 function houseRules() {
@@ -83,14 +61,14 @@ function chaos() {
 }
 
 setUp();
-await step('build', () => (nx('build') ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
-const awaitEndToEnd = isThorough ? undefined : beginEndToEnd();
-await step('types', () => (nx('typecheck', isBuilt) ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
-await step('lint', () => single(bin('biome'), ['check', '.']));
-await step('house rules', houseRules);
-await step('unit and simulation tests', () => tests('test', '--parallel=2'));
-await step('end-to-end tests', awaitEndToEnd ?? (() => tests('e2e', '--parallel=1')));
-if (isThorough) await step('chaos', chaos);
+step('build', () => (nx('build') ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
+step('types', () => (nx('typecheck', isBuilt) ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
+step('lint', () => single(bin('biome'), ['check', '.']));
+step('house rules', houseRules);
+step('unit and simulation tests', () => tests('test', '--parallel=2'));
+// Not beside the other tests: one of these runs `npm start`, which replaces the built files.
+step('end-to-end tests', () => tests('e2e', '--parallel=1'));
+if (isThorough) step('chaos', chaos);
 
 process.stdout.write('\n');
 for (const { name, seconds, passed, failed, skipped = 0 } of steps) {

@@ -99,7 +99,7 @@ describe('a gRPC check', () => {
 
   it('fails on an answer that is no message', async () => {
     const port = await listenGrpc({ '': 0x80 });
-    await expect(probe({ type: 'grpc' }, port)).rejects.toThrow('no message');
+    await expect(probe({ type: 'grpc' }, port)).rejects.toThrow('not a message');
   });
 
   it('lets go of a server that stays silent when its signal aborts', async () => {
