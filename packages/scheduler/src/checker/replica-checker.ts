@@ -108,7 +108,10 @@ function replace(
   const voters = region.region.peers.filter((each) => !isLearner(each));
   if (voters.length > view.settings.maxReplicas) return planRemoval(region, peer, motive, view);
   const store = bestStoreFor({ region, staying: storesOf(region.region.peers, view, peer) }, view, notes);
-  return store === undefined ? undefined : planMoves(region, [{ from: peer.storeId, to: store.id }], motive, view);
+  if (store !== undefined) return planMoves(region, [{ from: peer.storeId, to: store.id }], motive, view);
+  // A lost learner beside enough voters needs no successor. Left there, it would keep the region from merging and its store from going.
+  const isSpare = isLearner(peer) && voters.length === view.settings.maxReplicas;
+  return isSpare ? planRemoval(region, peer, motive, view) : undefined;
 }
 
 /** The voter that stands worst: the lowest isolation from the others, and of equals the fullest store. */
