@@ -86,7 +86,7 @@ export interface RaftStoreConfig {
   readonly maxCommitWaitMs: number;
   /** Read commands of one region that may be under way. */
   readonly maxPendingReads: number;
-  /** Bytes of committed entries waiting for the apply worker above which no command is proposed. */
+  /** Bytes of committed entries waiting for the apply worker above which no command is proposed. As many may be on their way to the kv database. */
   readonly maxApplyQueueBytes: number;
   /** Bytes after which the apply worker closes a write batch. */
   readonly maxApplyBatchBytes: number;

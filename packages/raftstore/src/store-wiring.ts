@@ -243,6 +243,7 @@ export class StoreWiring {
       timers: runtime.timers,
       metrics: this.metrics,
       slowWrites: this.slowWrites.kv,
+      maxTrailingBytes: config.maxApplyQueueBytes,
       maxBatchBytes: config.maxApplyBatchBytes,
       syncEveryBytes: config.applySyncBytes,
       consistency: this.consistency,

@@ -29,6 +29,8 @@ export interface ApplyWorkerOptions {
   readonly slowWrites: SlowWriteWatch;
   /** Bytes after which a batch is closed. */
   readonly maxBatchBytes: number;
+  /** Bytes that may be on their way to the database before the apply worker waits for them. */
+  readonly maxTrailingBytes: number;
   /** Bytes written after which the next batch is synced, so that little has to be applied again at the next start. */
   readonly syncEveryBytes: number;
   readonly consistency: Pick<ConsistencyChecker, 'compute' | 'verify'>;

@@ -3,8 +3,6 @@ import type { Timers } from '@flotilla/runtime';
 import type { StoreMetrics } from '../metrics.ts';
 import type { SlowWriteWatch } from '../slow-write-watch.ts';
 
-/** Bytes that may be on their way to the database before the apply worker waits for them. */
-const maxBytes = 64 * 1024 * 1024;
 /**
  * How long a write may be held back to be joined with others. Each write wakes a thread, which costs as much as a hundred keys in it;
  * and a single client's next put does not have to share the disk with the last one.
@@ -14,6 +12,8 @@ const gatherMs = 50;
 /** The dependencies of trailing writes. */
 export interface TrailingWritesOptions {
   readonly kvEngine: Engine;
+  /** Bytes that may be on their way to the database before the apply worker waits for them. */
+  readonly maxTrailingBytes: number;
   readonly timers: Pick<Timers, 'after'>;
   readonly metrics: StoreMetrics;
   readonly slowWrites: SlowWriteWatch;
@@ -69,7 +69,7 @@ export class TrailingWrites {
 
   /** Resolves when there is room for more, which is mostly at once. */
   async room(): Promise<void> {
-    if (this.#bytes > maxBytes) await this.#last;
+    if (this.#bytes > this.#options.maxTrailingBytes) await this.#last;
   }
 
   /** Resolves when everything so far is written. */
