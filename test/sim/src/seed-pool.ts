@@ -37,13 +37,15 @@ async function runThread(
   const worker = new Worker(new URL('./seed-thread.js', import.meta.url), { execArgv: [] });
   try {
     await new Promise<void>((resolve, reject) => {
+      let task: SeedTask | undefined;
       const goOn = (): void => {
-        const task = takeNext();
+        task = takeNext();
         if (task === undefined) resolve();
         else worker.postMessage(task);
       };
       signal.addEventListener('abort', () => resolve(), { once: true });
       worker.on('error', reject);
+      worker.on('exit', () => reject(new Error(`seed ${task?.seed} waits for ever while simulated time stands still`)));
       worker.on('message', (outcome: SimulationOutcome) => {
         onOutcome(outcome);
         goOn();

@@ -9,5 +9,10 @@ export interface SeedTask {
 
 // Answers each task with its outcome, one after the other.
 parentPort?.on('message', ({ seed, profile }: SeedTask) => {
-  void playSeed(seed, profile).then((outcome) => parentPort?.postMessage(outcome));
+  // A seed that waits for something which never comes ends the thread, so that the pool can name it.
+  parentPort?.unref();
+  void playSeed(seed, profile).then((outcome) => {
+    parentPort?.ref();
+    parentPort?.postMessage(outcome);
+  });
 });

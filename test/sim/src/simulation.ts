@@ -233,7 +233,7 @@ class Simulation {
     });
     await cluster.run(Promise.all(probes), limitMs + 10_000);
     await client.close();
-    await transactions.close();
+    await cluster.run(transactions.close(), limitMs);
   }
 
   /** In plans with disk damage, also corrupts a value silently, which only the comparison of replicas finds. */
