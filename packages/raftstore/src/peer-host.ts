@@ -176,8 +176,8 @@ export class PeerHost implements PartHost {
     return this.#options.tasks.splitCheck.pending === 0;
   }
 
-  command(regionId: number, request: raft_cmdpb.RaftCmdRequest): void {
-    this.router.send(regionId, { type: 'raftCommand', request, reply: ignoreReply });
+  command(regionId: number, request: raft_cmdpb.RaftCmdRequest, reply = ignoreReply): void {
+    this.router.send(regionId, { type: 'raftCommand', request, reply });
   }
 
   mergeTargetOf(regionId: number): metapb.Region | undefined {

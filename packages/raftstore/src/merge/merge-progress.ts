@@ -6,6 +6,8 @@ import { Countdown } from '../peer/countdown.ts';
  * collects the confirmations again, and commands are repeated until one has taken effect.
  */
 export class MergeProgress {
+  /** The prepare index of a merge that was rolled back without this replica hearing of it; 0 for none. */
+  givenUpIndex = 0;
   readonly retry: Countdown;
   /** Ticks for which this replica, as leader, has been collecting confirmations. */
   gatheredTicks = 0;

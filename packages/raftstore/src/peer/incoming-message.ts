@@ -3,7 +3,7 @@ import { fromWireMessage, type Message } from '@flotilla/raft';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, isInitialized } from '@flotilla/region';
 import { handleSleepMessage } from '../hibernation/hibernation.ts';
 import { handleMergeMessage } from '../merge/merge-driver.ts';
-import { mayTakeSource } from '../merge/merge-plan.ts';
+import { isAwaitedByTarget } from '../merge/target-check.ts';
 import { doubtMembership } from './membership-ask.ts';
 import type { Replica } from './replica.ts';
 import { claimRange } from './snapshot-claim.ts';
@@ -80,11 +80,8 @@ function needsRoom({ entries, msgType }: eraftpb.Message): boolean {
 
 /** Ends a peer that the scheduler knows to be a member no more, unless it has learned of later changes meanwhile. */
 export function handleNoMember(peer: Replica, peerId: number, epoch: metapb.RegionEpoch): void {
-  const { merge } = peer;
-  // The target is here after all, and will take the data in.
-  if (merge !== undefined && mayTakeSource(peer.context.regions.getById(merge.target?.id ?? 0)?.region, merge)) return;
   const known = isInitialized(peer.region) ? epochOf(peer.region).confVer : peer.introducedConfVer;
-  if (peerId !== peer.meta.id || epoch.confVer <= known) return;
+  if (peerId !== peer.meta.id || epoch.confVer <= known || isAwaitedByTarget(peer)) return;
   if (peer.isSoleVoter && peer.merge === undefined) {
     // Nobody else can have removed it: it is the scheduler that was told something wrong.
     peer.logger.error('the scheduler no longer knows the only voter of a region, which stays', { epoch });

@@ -15,6 +15,7 @@ import type { StoreMetrics } from '../metrics.ts';
 import type { LogWriter } from '../raft-worker/log-writer.ts';
 import type { RegionSnapshots } from '../region-snapshot.ts';
 import type { RegionTask } from '../region-worker/message.ts';
+import type { Reply } from '../reply.ts';
 import type { SchedulerMessage } from '../scheduler-worker/message.ts';
 import type { SnapshotManager } from '../snapshot/snapshot-manager.ts';
 import type { RegionSize } from '../split/region-size.ts';
@@ -72,8 +73,8 @@ export interface PeerContext {
   scheduleRegionTask(task: RegionTask): boolean;
   scheduleLogGc(task: LogGcTask): boolean;
   scheduleSplitCheck(task: SplitCheckTask): boolean;
-  /** Gives a command to this store's peer of another region; what becomes of it shows in that region. */
-  command(regionId: number, request: raft_cmdpb.RaftCmdRequest): void;
+  /** Gives a command to this store's peer of another region. `reply` is not called if there is no such peer, or its mailbox is full. */
+  command(regionId: number, request: raft_cmdpb.RaftCmdRequest, reply?: Reply): void;
   /** The region that a region of this store is being merged into. */
   mergeTargetOf(regionId: number): metapb.Region | undefined;
   /** Ends this store's peer of a region that has become part of `merged`, which has its data from now on. */

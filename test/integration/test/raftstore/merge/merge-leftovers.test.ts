@@ -35,6 +35,22 @@ describe('a replica whose region the scheduler does not know', () => {
     await cluster.close();
   });
 
+  it('goes when it missed the rollback of a merge and then its removal', async () => {
+    const { cluster, late, leftId, rightId } = await startWithTwoRegions();
+    const { node, region } = leaderOfKey(cluster, 'z')!;
+    const isPrepared = (): boolean => late.logger.messages('info').includes('a merge is prepared');
+    cluster.network.filter = ({ regionId, toPeer }, from) =>
+      regionId !== rightId || !isPrepared() || (toPeer?.storeId !== late.storeId && from !== late.storeId);
+    await cluster.execute(node, mergeCommand(headerOf(region), leaderOfKey(cluster, 'a')!.region));
+    await cluster.until('the merge is given up', () => node.logger.messages('info').includes('a merge is given up'));
+    expect(isPrepared()).toBe(true);
+    await cluster.sleep(500);
+    await cluster.orders.removePeer(rightId, late);
+    await cluster.until('the replica is gone', () => regionsOn(late).length === 1);
+    expect(regionsOn(late)[0]?.id).toBe(leftId);
+    await cluster.close();
+  });
+
   it('stays when a merge and a split have only given its first key to another region', async () => {
     const { cluster, late, rightId } = await startWithTwoRegions();
     cluster.network.filter = ({ regionId, toPeer }) => regionId !== rightId || toPeer?.storeId !== late.storeId;
