@@ -2,6 +2,7 @@ import type { metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeer, findPeerOnStore } from '@flotilla/region';
 import type { Logger, Runtime } from '@flotilla/runtime';
 import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
+import { isVoteRequest } from '../peer/incoming-message.ts';
 
 /** The dependencies of checking senders. */
 export interface SenderCheckOptions {
@@ -103,7 +104,24 @@ export function judgeSender(message: raft_serverpb.RaftMessage, { region }: Regi
     return peer !== undefined && findPeer(region, peer.id)?.storeId === peer.storeId;
   });
   if (areMembers) return { members: region.peers, isFinal: true };
+  if (message.toPeer !== undefined && asksUnreportedVoter(message, region)) {
+    return { members: [...region.peers, message.toPeer], isFinal: true };
+  }
   return { members: undefined, isFinal: epochOf(region).confVer >= epochOf(message).confVer };
+}
+
+/**
+ * Whether a known member asks for the vote of a peer that the very next change has added. Only leaders report changes, and the region may
+ * need this vote to have a leader again. If the claim is false, the peer that is made for it goes once the scheduler knows a later membership.
+ */
+function asksUnreportedVoter(message: raft_serverpb.RaftMessage, region: metapb.Region): boolean {
+  const { fromPeer, toPeer, message: raft } = message;
+  if (fromPeer === undefined || toPeer === undefined || raft === undefined || !isVoteRequest(raft)) return false;
+  return (
+    epochOf(message).confVer === epochOf(region).confVer + 1 &&
+    findPeer(region, fromPeer.id)?.storeId === fromPeer.storeId &&
+    region.peers.every(({ id, storeId }) => id !== toPeer.id && storeId !== toPeer.storeId)
+  );
 }
 
 /**

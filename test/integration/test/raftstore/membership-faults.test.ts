@@ -79,3 +79,22 @@ describe('under changes of membership, crashes and loss', () => {
     it(`every read is linearizable and nothing acknowledged is lost, from seed ${seed}`, () => run(seed));
   }
 });
+
+it('a region whose leader died before it reported a new voter elects a leader with that vote', async () => {
+  const cluster = await TestCluster.start(1, { config: { allowBlankSecondVoter: true } });
+  const first = await cluster.awaitLeader();
+  const { storeId } = await cluster.addNode();
+  const link = first.schedulerLink!;
+  const report = link.regionHeartbeat.bind(link);
+  link.regionHeartbeat = (heartbeat) => {
+    if (heartbeat.region?.peers.length === 1) report(heartbeat);
+  };
+  cluster.scheduler.addPeer(cluster.region.id, { id: cluster.scheduler.allocId(), storeId, role: 0 });
+  await cluster.until('the voter is added', () => cluster.regionOn(first).peers.length === 2);
+  await cluster.stop(first);
+  expect(cluster.region.peers).toHaveLength(1);
+  await cluster.restart(first);
+  await cluster.put('key', 'value');
+  expect(await cluster.get('key')).toBe('value');
+  await cluster.close();
+});
