@@ -176,7 +176,7 @@ async function useScheduler(members: SimulatedMembers, timers: Timers, marks: Gi
   while (marks.isBusy && marks.violation === undefined) {
     const running = members.running().filter(({ life }) => life?.member?.core !== undefined);
     const machine = running[random.integer(0, Math.max(1, running.length))];
-    if (machine !== undefined) await useOnce(members, machine, random.integer(0, 3), marks);
+    if (machine !== undefined) await useOnce(members, machine, random.integer(0, 4), marks);
     await timers.sleep(random.integer(1, 60));
   }
 }
@@ -201,7 +201,8 @@ async function useOnce(
     marks.takeTimestamp(before.timestamp, await call((core) => core.timestamps.allocate()));
   } else {
     marks.asked += 1;
-    const wanted = marks.asked;
+    // A safe point of 0 changes nothing, and so shows what the member holds.
+    const wanted = what === 2 ? marks.asked : 0;
     marks.takeSafePoint(before.safePoint, await call((core) => core.updateGcSafePoint(wanted)));
   }
 }

@@ -29,6 +29,7 @@ import { textOf } from './key-space.ts';
 import { describePlan, type SimulationPlan } from './plan.ts';
 import { letValueRot } from './silent-rot.ts';
 import { type Histories, SimClient } from './sim-client.ts';
+import { TxnAnswers } from './txn-answers.ts';
 import { TxnClient, transactionalBank } from './txn-client.ts';
 import { ViolationError } from './violation-error.ts';
 
@@ -77,6 +78,7 @@ class Simulation {
   readonly #histories: Histories;
   /** The histories of transactions. */
   readonly #transactions: { readonly lists: HistoryRecorder; readonly banks: HistoryRecorder };
+  readonly #answers = new TxnAnswers();
   readonly #excused = new Set<TestNode>();
   #clients: SimClient[] = [];
   #txnClients: TxnClient[] = [];
@@ -171,7 +173,14 @@ class Simulation {
   /** Some seeds have transactions, whose money has to be there before anything goes wrong. */
   async #openBank(): Promise<void> {
     const { meanPauseMs, timeScale, txnClients } = this.#plan;
-    const shared = { cluster: this.#cluster, trace: this.#trace, meanPauseMs, timeScale, ...this.#transactions };
+    const shared = {
+      cluster: this.#cluster,
+      trace: this.#trace,
+      meanPauseMs,
+      timeScale,
+      answers: this.#answers,
+      ...this.#transactions,
+    };
     // Processes of one history have numbers of their own.
     this.#txnClients = Array.from({ length: txnClients }, (_, number) => new TxnClient(number, shared));
     await this.#cluster.run(this.#txnClients[0]?.open() ?? Promise.resolve());
@@ -187,6 +196,7 @@ class Simulation {
     await this.#cluster.run(first.readAll(), 60_000 * timeScale);
     const left = await this.#cluster.run(first.cleanUp(), 120_000 * timeScale);
     if (left > 0) throw new ViolationError(`locks of dead clients are left in ${left} regions`);
+    if (this.#answers.violation !== undefined) throw new ViolationError(this.#answers.violation);
     this.#require(checkSnapshotIsolation(this.#transactions.lists.operations()));
     this.#require(checkBank(this.#transactions.banks.operations(), transactionalBank));
   }

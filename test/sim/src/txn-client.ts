@@ -4,6 +4,7 @@ import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { HistoryRecorder, Json, ListStep, TestCluster } from '@flotilla/test-harness';
 import { type Transaction, type TransactionClient, TransactionError } from '@flotilla/transaction';
 import type { EventTrace } from './event-trace.ts';
+import type { TxnAnswers } from './txn-answers.ts';
 
 /** Lists that transactions append to at one time; others follow, so that they stay short. */
 const listCount = 6;
@@ -24,6 +25,7 @@ export interface TxnClientOptions {
   readonly lists: HistoryRecorder;
   /** Transfers, and counts of all money. */
   readonly banks: HistoryRecorder;
+  readonly answers: TxnAnswers;
 }
 
 /** A client of transactions that dies now and then in the middle of one, and is followed by another. */
@@ -195,8 +197,7 @@ export class TxnClient {
 
   #begin(): Life {
     this.#lives += 1;
-    const { cluster, timeScale } = this.#options;
-    return new Life(cluster, `txn ${this.number} life ${this.#lives}`, timeScale);
+    return new Life(`txn ${this.number} life ${this.#lives}`, this.#options);
   }
 
   get #generation(): number {
@@ -215,11 +216,13 @@ class Life {
   readonly #runtime: SimulatedRuntime;
   readonly #cluster: TestCluster;
   readonly #random: Random;
+  readonly #answers: TxnAnswers;
   readonly #lockTtlMs: number;
   #die: () => void = () => {};
   #messagesLeft = Number.POSITIVE_INFINITY;
 
-  constructor(cluster: TestCluster, name: string, timeScale: number) {
+  constructor(name: string, { answers, cluster, timeScale }: TxnClientOptions) {
+    this.#answers = answers;
     this.#cluster = cluster;
     this.#random = cluster.world.random.fork(name);
     this.#runtime = cluster.world.createRuntime(name);
@@ -251,6 +254,7 @@ class Life {
 
   #mortal(inner: StoreChannels): StoreChannels {
     const never = new Promise<never>(() => {});
+    let repeatLastPrewrite = (): void => {};
     return {
       attempt: async <Request, Response>(
         storeId: number,
@@ -261,15 +265,22 @@ class Life {
       ): Promise<AttemptOutcome<Response>> => {
         if (!this.#step()) return never;
         const { timers } = this.#cluster.clock;
-        const send = () => inner.attempt(storeId, method, request, signal, timeoutMs);
+        const send = async (until = signal): Promise<AttemptOutcome<Response>> => {
+          const judge = this.#answers.expect(method.path, request);
+          const outcome = await inner.attempt(storeId, method, request, until, timeoutMs);
+          if (outcome.type === 'answered') judge(outcome.response);
+          return outcome;
+        };
         if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
           const dice = this.#random.fraction();
           const lateMs = this.#random.fraction() * 2 * this.#lockTtlMs;
           if (dice < 0.05) await timers.sleep(lateMs / 2);
-          const repeat = () => inner.attempt(storeId, method, request, new AbortController().signal, timeoutMs);
-          if (dice > 0.9) timers.after(lateMs, () => void repeat());
+          repeatLastPrewrite = () => void send(new AbortController().signal);
+          if (dice > 0.9) timers.after(lateMs, repeatLastPrewrite);
         }
         const outcome = await send();
+        // The worst moment for a copy: no other transaction has taken the keys yet.
+        if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite();
         return this.#step() ? outcome : never;
       },
       stream: (storeId, method, request) => inner.stream(storeId, method, request),

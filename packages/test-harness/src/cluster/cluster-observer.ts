@@ -15,6 +15,9 @@ export class ClusterObserver {
   readonly #memberships: MembershipObservation[] = [];
   /** The last observation of each peer, so that only changes are kept. */
   readonly #last = new Map<string, string>();
+  /** The peers that each run of a store has had with data. */
+  readonly #initialized = new WeakMap<TestNode['run'], Set<number>>();
+  #revival: string | undefined;
 
   /** Looks every `everyMs` until `stop`. */
   constructor(cluster: TestCluster, everyMs = 50) {
@@ -29,7 +32,10 @@ export class ClusterObserver {
   /** Looks once. */
   look(): void {
     for (const node of this.#cluster.nodes) {
-      for (const status of node.store?.status() ?? []) this.#note(node, status);
+      for (const status of node.store?.status() ?? []) {
+        this.#note(node, status);
+        this.#noteRevival(node, status);
+      }
     }
   }
 
@@ -71,11 +77,20 @@ export class ClusterObserver {
     this.#epochs.push({ observer, regionId: region.id, confVer, version, shape: `${rangeOf(region)} ${peers}` });
   }
 
-  /** No store may have stopped by itself. */
+  /** A peer that has had data and is blank again was destroyed and created anew: it has forgotten its votes. */
+  #noteRevival({ name, run }: TestNode, { peer, region }: flotillapb.RegionStatus): void {
+    if (peer === undefined || region === undefined) return;
+    const initialized = this.#initialized.get(run) ?? new Set();
+    if (region.peers.length > 0) this.#initialized.set(run, initialized.add(peer.id));
+    else if (initialized.has(peer.id)) this.#revival ??= `${name} has brought back its removed peer ${peer.id}`;
+  }
+
+  /** No store may have stopped by itself, or have brought a removed peer back. */
   #checkFailures(): Verdict {
     const failed = this.#cluster.nodes.find(({ fatal }) => fatal !== undefined);
     const { fatal } = failed ?? {};
-    const text = fatal === undefined ? undefined : `${failed?.name} failed: ${fatal.message}: ${String(fatal.cause)}`;
+    const text =
+      fatal === undefined ? this.#revival : `${failed?.name} failed: ${fatal.message}: ${String(fatal.cause)}`;
     return verdictOf('stores', 1, text === undefined ? undefined : plainViolation(text));
   }
 

@@ -118,6 +118,12 @@ export const regionMutants: readonly Mutant[] = [
         find: 'message.isTombstone || this.#isForTombstone(message)',
         replace: 'message.isTombstone',
       },
+      // The scheduler is a second guard, which hides the bug unless it has missed the removal. It is not asked about a region with a tombstone.
+      {
+        module: 'raftstore/store-worker/store-worker',
+        find: 'if (members === undefined) {',
+        replace: 'if (members === undefined && readRegionState(options.kvEngine, regionId) === undefined) {',
+      },
     ],
   },
   {

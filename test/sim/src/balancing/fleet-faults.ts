@@ -35,11 +35,16 @@ export class FleetFaults {
   retireBuried(): void {
     const { losses, opening } = this.#context;
     for (const node of this.#leaving) {
-      if (losses.isLost(node) || !this.#scheduler.isRunning) continue;
-      if (this.#scheduler.core.getStore(node.storeId)?.store.state !== metapb.StoreState.Tombstone) continue;
+      if (losses.isLost(node) || !this.#isBuried(node)) continue;
       // A store that is being opened is switched off between two attempts.
       if (!opening.has(node) || node.run.isOver) this.#abandon(node);
     }
+  }
+
+  /** A buried store that hears of it first stops by itself, and the scheduler may have crashed since. */
+  #isBuried({ fatal, storeId }: TestNode): boolean {
+    if (!this.#scheduler.isRunning) return fatal?.message.includes('was removed from the cluster') === true;
+    return this.#scheduler.core.getStore(storeId)?.store.state === metapb.StoreState.Tombstone;
   }
 
   async #repeat(fault: () => Promise<void>): Promise<void> {
