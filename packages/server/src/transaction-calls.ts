@@ -46,10 +46,15 @@ export type TransactionCalls = (path: string, request: unknown) => Promise<unkno
 export function createTransactionCalls(store: TransactionStore, config: ServerConfig): TransactionCalls {
   const handlers = new Map<string, Handler>();
   const serve: Serve = (method, keysOf, handle) => {
-    const checked = async (request: Parameters<typeof handle>[0]) => {
-      requireContext(request.context);
-      for (const key of keysOf(request)) checkKey(key, config);
-      return await handle(request);
+    // Not an async function, which would be one more to suspend and resume for each request.
+    const checked = (request: Parameters<typeof handle>[0]) => {
+      try {
+        requireContext(request.context);
+        for (const key of keysOf(request)) checkKey(key, config);
+        return handle(request);
+      } catch (error) {
+        return Promise.reject(error);
+      }
     };
     handlers.set(method.path, checked as Handler);
   };
@@ -116,10 +121,11 @@ const noKeys = (): readonly Uint8Array[] => [];
 const maxWaitMs = 10_000;
 
 function checkMutations(mutations: readonly kvrpcpb.Mutation[], config: ServerConfig): void {
-  for (const [position, { op, value }] of mutations.entries()) {
+  for (const mutation of mutations) {
+    const { op, value } = mutation;
     const isMutation = op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Del || op === kvrpcpb.Op.Lock;
     if (isMutation && value.length <= config.maxValueBytes) continue;
-    const field = `mutations[${position}]`;
+    const field = `mutations[${mutations.indexOf(mutation)}]`;
     checkValue(value, config, `${field}.value`);
     throw new RequestError(
       'invalidArgument',

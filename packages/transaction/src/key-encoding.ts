@@ -69,12 +69,13 @@ export function versionOf(versioned: Uint8Array): bigint {
 
 function encodeAt(key: Uint8Array, before: number, after: number): Buffer {
   const groups = Math.floor(key.length / groupBytes) + 1;
-  const encoded = Buffer.alloc(before + groups * markedGroupBytes + after);
+  const encoded = Buffer.allocUnsafe(before + groups * markedGroupBytes + after);
   let at = before;
   for (let from = 0; from <= key.length; from += groupBytes) {
     const size = Math.min(groupBytes, key.length - from);
     // Short groups copied by hand are quicker than a view and a call each.
-    for (let index = 0; index < size; index += 1) encoded[at + index] = key[from + index] as number;
+    for (let index = 0; index < groupBytes; index += 1)
+      encoded[at + index] = index < size ? (key[from + index] as number) : 0;
     encoded[at + groupBytes] = fullGroup - (groupBytes - size);
     at += markedGroupBytes;
   }

@@ -63,7 +63,11 @@ export class TimestampSource {
       const { logical, physical } = await this.#scheduler.allocateTimestamps(waiting.length);
       const first = timestampOf(physical, logical - waiting.length + 1);
       this.#noteNewest(first, first + BigInt(waiting.length - 1));
-      for (const [position, { resolve }] of waiting.entries()) resolve(first + BigInt(position));
+      let next = first;
+      for (const { resolve } of waiting) {
+        resolve(next);
+        next += 1n;
+      }
     } catch (error) {
       for (const { reject } of waiting) reject(error);
     }

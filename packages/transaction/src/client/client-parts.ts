@@ -1,6 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { TimestampSource } from '../timestamp-source.ts';
 import type { TransactionConfig } from './config.ts';
+import type { HeartBeats } from './heart-beats.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
 
@@ -14,6 +15,7 @@ export interface ClientParts {
   readonly requests: RegionRequests;
   readonly timestamps: TimestampSource;
   readonly resolver: LockResolver;
+  readonly heartBeats: HeartBeats;
   readonly config: TransactionConfig;
   /** How long a store may be asked to wait before it answers. */
   readonly maxWaitMs: number;

@@ -7,7 +7,6 @@ import {
   LockLostError,
   type PlacedMutation,
   type PrewriteMode,
-  type PrewriteResult,
   Prewriter,
   refusalOf,
 } from './prewriter.ts';
@@ -42,42 +41,42 @@ export class Committer {
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
   async run(patience: Patience): Promise<void> {
-    const { requests } = this.#parts;
-    const { mutations } = this.#plan;
-    const signal = patience.anySignal;
-    const groups = await requests.partByRegion(mutations, sizeOf, signal);
-    const mode = await this.#mode(groups.length);
-    let result: PrewriteResult;
-    const prewriter = new Prewriter(this.#plan, mode, this.#parts);
+    const { requests, timestamps } = this.#parts;
+    const { isOneGo, mutations, start } = this.#plan;
+    const groups = requests.isOnePart(mutations, sizeOf)
+      ? [mutations]
+      : await requests.partByRegion(mutations, sizeOf, patience.anySignal);
+    const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
+    // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
+    // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
+    const isComputed = isAsync || mayCommitAtOnce;
+    const minCommitTs = isComputed && !isOneGo ? await timestamps.next() : start + 1n;
+    const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts);
     try {
-      result = await prewriter.run(groups, patience);
+      await prewriter.run(groups, patience);
     } catch (error) {
       this.hasLockedNothing = prewriter.isRefusedWhole;
       const isCertain = error instanceof TransactionError;
-      if (!isCertain && (mode.isAsync || mode.mayCommitAtOnce)) {
+      if (!isCertain && isComputed) {
         await this.#findOut(error);
         return;
       }
       if (!(error instanceof LockLostError)) throw toTransactionError(error);
       throw new TransactionError('conflict', 'others have undone this transaction', { cause: error });
     }
+    const { result } = prewriter;
     if (result.committedAt === undefined) await this.#commitPrimary(patience);
     else if (result.hasLocks) this.#commitRest(mutations, result.committedAt);
   }
 
-  async #mode(groups: number): Promise<PrewriteMode> {
-    const { config, timestamps } = this.#parts;
-    const { isOneGo, mutations, start } = this.#plan;
+  #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
+    const { config } = this.#parts;
+    const { mutations } = this.#plan;
     const mayCompute = this.#validate === undefined;
     const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
     const isSmall = mutations.length <= config.maxAsyncCommitKeys && keyBytes <= config.maxAsyncCommitBytes;
     const mayCommitAtOnce = mayCompute && config.onePhaseCommit && groups === 1;
-    const isAsync = mayCompute && isSmall;
-    // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
-    // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
-    const isComputed = isAsync || mayCommitAtOnce;
-    const minCommitTs = isComputed && !isOneGo ? await timestamps.next() : start + 1n;
-    return { isAsync, mayCommitAtOnce, minCommitTs };
+    return { isAsync: mayCompute && isSmall, mayCommitAtOnce };
   }
 
   async #commitPrimary(patience: Patience): Promise<void> {

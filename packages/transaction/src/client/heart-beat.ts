@@ -1,5 +1,4 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import type { TimerHandle } from '@flotilla/runtime';
 import type { ClientParts } from './client-parts.ts';
 
 /** Keeps a transaction that holds locks alive for others, until it is stopped. */
@@ -8,7 +7,6 @@ export class HeartBeat {
   readonly #primary: Uint8Array;
   readonly #parts: ClientParts;
   readonly #ttlMs: () => number;
-  readonly #timer: TimerHandle;
   #isUnderWay = false;
 
   /** `ttlMs` tells how long the transaction is to live from its start, as of now. */
@@ -17,14 +15,14 @@ export class HeartBeat {
     this.#primary = primary;
     this.#parts = parts;
     this.#ttlMs = ttlMs;
-    this.#timer = parts.runtime.timers.every(parts.config.lockTtlMs / 3, () => void this.#beat());
+    parts.heartBeats.add(this);
   }
 
   stop(): void {
-    this.#timer.cancel();
+    this.#parts.heartBeats.delete(this);
   }
 
-  async #beat(): Promise<void> {
+  async beat(): Promise<void> {
     if (this.#isUnderWay) return;
     this.#isUnderWay = true;
     const { config, requests } = this.#parts;

@@ -57,9 +57,13 @@ export class Prewriter {
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
-  async run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<PrewriteResult> {
+  run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<void> {
     const prewrites = groups.map((group) => this.#prewrite(group, patience));
-    await (prewrites.length === 1 ? prewrites[0] : allEnded(prewrites));
+    return prewrites.length === 1 ? (prewrites[0] as Promise<void>) : allEnded(prewrites);
+  }
+
+  /** The outcome, once `run` has resolved. */
+  get result(): PrewriteResult {
     if (this.#committedAt !== undefined) return { committedAt: this.#committedAt, hasLocks: false };
     const isCommitted = this.#mode.isAsync && this.#isAllAsync;
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
@@ -91,8 +95,8 @@ export class Prewriter {
   #request(items: readonly PlacedMutation[], context: kvrpcpb.Context): kvrpcpb.PrewriteRequest {
     const { mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
-    const hasPrimary = isAsync && items.some(({ mutation }) => compareKeys(mutation.key, primary) === 0);
-    const others = hasPrimary ? mutations.filter(({ mutation }) => compareKeys(mutation.key, primary) !== 0) : [];
+    const hasPrimary = isAsync && items.some(({ mutation }) => isSameKey(mutation.key, primary));
+    const others = hasPrimary ? mutations.filter(({ mutation }) => !isSameKey(mutation.key, primary)) : [];
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: items.map(({ mutation }) => mutation),
@@ -117,6 +121,10 @@ export class Prewriter {
       if (locked !== undefined) await yieldTo(locked, { start, primary }, this.#parts, patience);
     }
   }
+}
+
+function isSameKey(left: Uint8Array, right: Uint8Array): boolean {
+  return left === right || compareKeys(left, right) === 0;
 }
 
 /** Waits for all prewrites. Of several failures, one that certainly keeps the transaction from being committed is thrown. */

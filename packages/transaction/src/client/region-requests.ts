@@ -68,7 +68,7 @@ export class RegionRequests {
    * Asks the region of the first item, for as many of the items as it holds. Which they are is looked at again for each attempt:
    * after a split fewer go along.
    */
-  async group<Item extends Placed, Request, Response extends RegionResponse>(
+  group<Item extends Placed, Request, Response extends RegionResponse>(
     items: readonly Item[],
     { build, method, name }: GroupRequest<Item, Request, Response>,
     options: CallOptions,
@@ -79,8 +79,22 @@ export class RegionRequests {
       sent = items.filter(({ clusterKey }) => isKeyInRegion(clusterKey, region));
       return build(sent, context);
     };
-    const { response } = await this.byClusterKey(name, first.clusterKey, method, buildFor, options);
-    return { items: sent, response };
+    return this.byClusterKey(name, first.clusterKey, method, buildFor, options).then(({ response }) => ({
+      items: sent,
+      response,
+    }));
+  }
+
+  /** Whether the items fit into one request to a region that is known. */
+  isOnePart<Item extends Placed>(items: readonly Item[], sizeOf: (item: Item) => number): boolean {
+    const known = items[0] === undefined ? undefined : this.#directory.cache.find(items[0].clusterKey);
+    if (known === undefined || items.length > maxGroupItems) return false;
+    let bytes = 0;
+    for (const item of items) {
+      if (!isKeyInRegion(item.clusterKey, known.region)) return false;
+      bytes += sizeOf(item);
+    }
+    return bytes <= maxGroupBytes;
   }
 
   /** Parts items by the regions that hold them, as far as those are known, and so that each part fits into a request. */

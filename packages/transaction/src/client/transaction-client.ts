@@ -8,6 +8,7 @@ import { type BeginOptions, checkBeginOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
 import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './config.ts';
 import { bytesCodec, type DataCodec, textCodec } from './data-codec.ts';
+import { HeartBeats } from './heart-beats.ts';
 import { LockResolver } from './lock-resolver.ts';
 import { Patience } from './patience.ts';
 import { type ReadView, ViewReader } from './read-view.ts';
@@ -121,6 +122,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       config,
       // Half of the time after which an attempt is given up.
       maxWaitMs: Math.min(1_000, Math.floor(routingConfig.attemptTimeoutMs / 2)),
+      heartBeats: new HeartBeats(runtime.timers, config.lockTtlMs),
       requests,
       resolver,
       runtime,
@@ -169,7 +171,9 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
           const keys = tx.ownKeys;
           contended = keys.length <= maxKeysAhead ? keys : [];
         }
-        await this.#pause(attempt, patience);
+        // Without reads, the next run is too short to be likely to meet another writer.
+        if (attempt > 1 || tx.hasRead) await this.#pause(attempt, patience);
+        patience.check();
       }
     }
   }
@@ -186,7 +190,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
     }
     const { config, runtime } = this.#parts;
-    const now = await this.#timestamp();
+    const now = await this.#parts.timestamps.next().catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
     return new ViewReader(new SnapshotReader(version, this.#parts), this.#codec, {
@@ -215,6 +219,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#hold.close();
+    this.#parts.heartBeats.close();
     while (this.#background.size > 0) await Promise.allSettled([...this.#background]);
     this.#routing.close();
   }
@@ -224,25 +229,18 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   }
 
   /** `isOneCall`: whether the caller hears nothing of the transaction before its end. */
-  async #begin(options: BeginOptions, attempt: number, isOneCall: boolean): Promise<ClientTransaction<Data>> {
+  #begin(options: BeginOptions, attempt: number, isOneCall: boolean): Promise<ClientTransaction<Data>> {
     const startMs = this.#parts.runtime.clock.monotonicMs();
-    const start = await this.#timestamp();
-    const transaction = new ClientTransaction(
-      { start, startMs, attempt, isOneCall },
-      options,
-      this.#codec,
-      this.#parts,
-    );
-    this.#hold.follow(transaction);
-    return transaction;
-  }
-
-  async #timestamp(): Promise<bigint> {
-    try {
-      return await this.#parts.timestamps.next();
-    } catch (error) {
-      throw toTransactionError(error);
-    }
+    return this.#parts.timestamps.next().then((start) => {
+      const transaction = new ClientTransaction(
+        { start, startMs, attempt, isOneCall },
+        options,
+        this.#codec,
+        this.#parts,
+      );
+      this.#hold.follow(transaction);
+      return transaction;
+    }, rethrow);
   }
 
   /** Backs off, longer after each attempt and with jitter, so that conflicting transactions do not collide again. */
@@ -251,7 +249,6 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(attempt - 1, 30));
     const delayMs = Math.min(patience.remainingMs, ceiling * (0.5 + runtime.random.fraction() / 2));
     await runtime.timers.sleep(delayMs, patience.signal).catch(() => {});
-    patience.check();
   }
 
   #follow(work: Promise<unknown>): void {
@@ -262,6 +259,10 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       .finally(() => this.#background.delete(followed));
     this.#background.add(followed);
   }
+}
+
+function rethrow(error: unknown): never {
+  throw toTransactionError(error);
 }
 
 /** Whether an error is the transaction's own, or was thrown because of it. */

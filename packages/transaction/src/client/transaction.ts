@@ -60,6 +60,7 @@ export interface Beginning {
 }
 
 const { Op } = kvrpcpb;
+const noBytes = new Uint8Array(0);
 
 /** A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once. */
 export class ClientTransaction<Data> implements Transaction<Data> {
@@ -71,7 +72,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Keys that are locked for update. */
   readonly #locked = new Map<string, Uint8Array>();
   readonly #reads: ReadSet | undefined;
-  #view: ViewReader<Data>;
+  /** Made at the first read of a snapshot. */
+  #reader: ViewReader<Data> | undefined;
   #start: bigint;
   /** The timestamp of the snapshot: the start timestamp, unless keys were locked ahead. */
   #version: bigint;
@@ -97,7 +99,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#parts = parts;
     this.#writes = new WriteBuffer(parts.config);
     this.#reads = options.isolation === 'serializable' ? new ReadSet() : undefined;
-    this.#view = this.#viewOf(begin.start);
   }
 
   /** The start timestamp, while the transaction goes on. */
@@ -162,7 +163,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#patience()));
     this.#keepAlive(this.#primary);
     this.#version = await this.#parts.timestamps.next();
-    this.#view = this.#viewOf(this.#version);
+    this.#reader = undefined;
   }
 
   async commit(): Promise<void> {
@@ -231,19 +232,23 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       : this.#mutations().map(({ mutation }) => mutation.key);
   }
 
+  get hasRead(): boolean {
+    return this.#reader !== undefined || this.#locked.size > 0;
+  }
+
   /** The error with which the transaction has failed. */
   get error(): TransactionError | undefined {
     return this.#state.type === 'failed' ? this.#state.error : undefined;
   }
 
-  #viewOf(version: bigint): ViewReader<Data> {
-    const reader = new SnapshotReader(version, this.#parts);
-    return new ViewReader(reader, this.#codec, {
+  get #view(): ViewReader<Data> {
+    this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#parts), this.#codec, {
       patience: () => this.#patience(),
       writes: this.#writes,
       reads: this.#reads,
       guard: (work) => this.#guard(work),
     });
+    return this.#reader;
   }
 
   /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
@@ -296,7 +301,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         this.#startMs = runtime.clock.monotonicMs();
         this.#start = await timestamps.next();
         this.#version = this.#start;
-        this.#view = this.#viewOf(this.#start);
+        this.#reader = undefined;
       }
       const start = this.#start;
       const build = (context: kvrpcpb.Context) => {
@@ -345,19 +350,21 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** In the order of their keys, so that the smallest is the primary where none is locked. */
   #mutations(): PlacedMutation[] {
-    const mutations = new Map<string, kvrpcpb.Mutation>();
-    for (const [name, key] of this.#locked) {
-      mutations.set(name, kvrpcpb.Mutation.create({ op: Op.Lock, key, pessimistic: true }));
-    }
-    for (const [name, { key, value }] of this.#writes.byKey) {
-      const pessimistic = this.#locked.has(name);
-      const write = value === undefined ? { op: Op.Del, key, pessimistic } : { op: Op.Put, key, value, pessimistic };
-      mutations.set(name, kvrpcpb.Mutation.create(write));
-    }
-    assert(mutations.size > 0, 'a commit has something to write');
-    return [...mutations.keys()].sort().map((name) => {
-      const mutation = mutations.get(name) as kvrpcpb.Mutation;
-      return { mutation, clusterKey: clusterKeyOf(mutation.key) };
+    const writes = this.#writes.byKey;
+    const names = [...writes.keys()];
+    for (const name of this.#locked.keys()) if (!writes.has(name)) names.push(name);
+    assert(names.length > 0, 'a commit has something to write');
+    return names.sort().map((name) => {
+      const write = writes.get(name);
+      const key = write?.key ?? (this.#locked.get(name) as Uint8Array);
+      const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
+      const mutation = kvrpcpb.Mutation.create({
+        op,
+        key,
+        value: write?.value ?? noBytes,
+        pessimistic: this.#locked.has(name),
+      });
+      return { mutation, clusterKey: clusterKeyOf(key) };
     });
   }
 

@@ -31,12 +31,18 @@ const committedKinds: Readonly<Record<LockKind, Write['kind']>> = {
 export class KeyRecords {
   /** As the user has it. */
   readonly key: Uint8Array;
+  /** The key's `keyText`. */
+  readonly name: string;
   readonly #clusterKey: Uint8Array;
   readonly #reader: RecordReader;
-  #lock: Lock | undefined | 'unread' = 'unread';
+  #lock: Lock | undefined | 'unread';
   #newest: Newest | undefined;
 
-  constructor(key: Uint8Array, reader: RecordReader) {
+  /** `unlocked` is what is newest of a key that is known to have no lock. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, unlocked: Newest | undefined) {
+    this.name = name;
+    this.#newest = unlocked;
+    this.#lock = unlocked === undefined ? 'unread' : undefined;
     this.key = key;
     this.#clusterKey = clusterKeyOf(key);
     this.#reader = reader;
@@ -74,8 +80,10 @@ export class KeyRecords {
 
   fateOf(start: bigint): Fate {
     // A commit is later than its start, and records are in the order of their commits.
-    for (const { commit, write } of this.#writes(start)) {
-      if (write.start === start) return { type: 'committed', commit, write };
+    if (this.newest.commit > start) {
+      for (const { commit, write } of this.#writes(start)) {
+        if (write.start === start) return { type: 'committed', commit, write };
+      }
     }
     if (this.newest.rollback < start) return { type: 'unknown' };
     const there = this.writeAt(start);
@@ -149,7 +157,9 @@ export class KeyRecords {
       const key = versionKeyOf(this.#clusterKey, next.commit);
       changes.put('write', key, encodeWrite({ ...next.write, previous: commit }));
     } else {
-      this.#putNewest(changes, { commit, rollback: newest.rollback });
+      const committed = { name: this.name, commit, rollback: newest.rollback };
+      this.#putNewest(changes, committed);
+      changes.committed.push(committed);
     }
     const write = { kind, start, hidesRollback, previous, value };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));

@@ -3,14 +3,53 @@ import { TransientMap } from '@flotilla/runtime';
 
 /** Keys that a request holds until it is done. */
 export interface HeldKeys {
+  /** The `keyText` of each key. */
+  readonly names: readonly string[];
+  /** The computed timestamp from which on readers have to see the holder's write; 0 for none. */
+  visibleFrom: bigint;
+  /** Resolves when the keys, which are held now, are released. */
+  released(): Promise<void>;
   release(): void;
 }
 
-interface Waiting {
+type Lines = TransientMap<string, Claim[]>;
+
+/** A request's place in the line of each of its keys. */
+class Claim implements HeldKeys {
+  readonly names: string[] = [];
+  visibleFrom = 0n;
   /** The number of keys on which earlier requests are still ahead of this one. */
-  behind: number;
-  readonly names: readonly string[];
-  readonly proceed: () => void;
+  behind = 0;
+  proceed: ((held: HeldKeys) => void) | undefined;
+  readonly #lines: Lines;
+  #released: Promise<void> | undefined;
+  #onRelease: (() => void) | undefined;
+
+  constructor(lines: Lines) {
+    this.#lines = lines;
+  }
+
+  released(): Promise<void> {
+    this.#released ??= new Promise((resolve) => {
+      this.#onRelease = resolve;
+    });
+    return this.#released;
+  }
+
+  release(): void {
+    this.#onRelease?.();
+    for (const name of this.names) {
+      const line = this.#lines.get(name) as Claim[];
+      if (line.length === 1) {
+        this.#lines.delete(name);
+        continue;
+      }
+      line.shift();
+      const next = line[0] as Claim;
+      next.behind -= 1;
+      if (next.behind === 0) next.proceed?.(next);
+    }
+  }
 }
 
 /**
@@ -18,49 +57,42 @@ interface Waiting {
  * that no two can wait for each other.
  */
 export class Latches {
-  readonly #lines = new TransientMap<string, Waiting[]>();
+  readonly #lines: Lines = new TransientMap();
 
   /** The keys once no earlier request holds any of them: at once where that is so already. */
   acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
-    const names: string[] = [];
-    let resolve: (held: HeldKeys) => void = () => {};
-    const waiting: Waiting = { behind: 0, names, proceed: () => resolve(held) };
-    const held: HeldKeys = { release: () => this.#release(waiting) };
+    const claim = new Claim(this.#lines);
     for (const key of keys) {
       const name = keyText(key);
       const line = this.#lines.get(name);
       // The request names this key twice.
-      if (line?.at(-1) === waiting) continue;
-      names.push(name);
+      if (line?.at(-1) === claim) continue;
+      claim.names.push(name);
       if (line === undefined) {
-        this.#lines.set(name, [waiting]);
+        this.#lines.set(name, [claim]);
       } else {
-        waiting.behind += 1;
-        line.push(waiting);
+        claim.behind += 1;
+        line.push(claim);
       }
     }
-    if (waiting.behind === 0) return held;
-    return new Promise((settle) => {
-      resolve = settle;
+    if (claim.behind === 0) return claim;
+    return new Promise((resolve) => {
+      claim.proceed = resolve;
     });
+  }
+
+  /** The request that is first in a key's line. */
+  firstOf(key: Uint8Array): HeldKeys | undefined {
+    return this.#lines.size === 0 ? undefined : this.#lines.get(keyText(key))?.[0];
+  }
+
+  /** The requests that are first in any line. */
+  firsts(): HeldKeys[] {
+    return [...new Set(this.#lines.values().map((line) => line[0] as Claim))];
   }
 
   /** Keys that are held or waited for. */
   get size(): number {
     return this.#lines.size;
-  }
-
-  #release({ names }: Waiting): void {
-    for (const name of names) {
-      const line = this.#lines.get(name) as Waiting[];
-      line.shift();
-      const next = line[0];
-      if (next === undefined) {
-        this.#lines.delete(name);
-        continue;
-      }
-      next.behind -= 1;
-      if (next.behind === 0) next.proceed();
-    }
   }
 }

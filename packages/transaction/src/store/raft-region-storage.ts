@@ -43,10 +43,18 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       if (error !== undefined) return { type: 'refused', error };
       return { type: 'done', value: toRecordSnapshot(snapshot as RegionSnapshot) };
     },
-    async write(context, term, changes): Promise<WriteOutcome> {
-      const { error } = await execute(context, term, changes.map(toRequest));
-      if (error?.outcomeUnknown === undefined) return { error };
-      return { error, settled: untilSettled(context, term, changes[0] as RecordChange) };
+    write(context, term, changes): Promise<WriteOutcome> {
+      const command = raft_cmdpb.RaftCmdRequest.create({
+        header: headerOf(context, term),
+        requests: changes.map(toRequest),
+      });
+      return new Promise((resolve) => {
+        store.submit(command, ({ response }) => {
+          const error = response.header?.error;
+          if (error?.outcomeUnknown === undefined) resolve({ error });
+          else resolve({ error, settled: untilSettled(context, term, changes[0] as RecordChange) });
+        });
+      });
     },
   };
 

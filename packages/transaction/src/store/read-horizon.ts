@@ -1,23 +1,19 @@
-import { compareKeys } from '@flotilla/region';
-import { TransientMap } from '@flotilla/runtime';
+import { keyText } from '@flotilla/region';
 import { laterOf, maxTimestamp } from '../timestamp.ts';
-
-/** Keys that are about to be locked or changed from a computed timestamp on. */
-interface Intent {
-  readonly keys: readonly Uint8Array[];
-  readonly computed: bigint;
-  readonly done: Promise<unknown>;
-}
+import type { HeldKeys, Latches } from './latches.ts';
 
 /**
  * Keeps computed commits after every read, and reads behind computed commits: the largest timestamp at which anything was read
- * here, and the keys of writes under way whose commit was computed from it. A reader whose snapshot reaches such a commit waits
+ * here, and the latches of writes under way whose commit was computed from it. A reader whose snapshot reaches such a commit waits
  * until the write is in the store, or has failed.
  */
 export class ReadHorizon {
   #maxReadTs = 0n;
-  readonly #intents = new TransientMap<number, Intent>();
-  #lastId = 0;
+  readonly #latches: Latches;
+
+  constructor(latches: Latches) {
+    this.#latches = latches;
+  }
 
   get maxReadTs(): bigint {
     return this.#maxReadTs;
@@ -28,33 +24,23 @@ export class ReadHorizon {
     if (timestamp !== maxTimestamp) this.#maxReadTs = laterOf(this.#maxReadTs, timestamp);
   }
 
-  /** Makes readers from `computed` on wait for `done`, in the same turn in which the timestamp was computed. */
-  announce(keys: readonly Uint8Array[], computed: bigint, done: Promise<unknown>): void {
-    this.#lastId += 1;
-    const id = this.#lastId;
-    this.#intents.set(id, { keys, computed, done });
-    const end = (): void => {
-      this.#intents.delete(id);
-    };
-    done.then(end, end);
-  }
-
   /** Resolves when the pending writes that a reader of the key must see have ended; `undefined` if there are none. */
   beforeKey(key: Uint8Array, version: bigint): Promise<unknown> | undefined {
-    if (this.#intents.size === 0) return undefined;
-    return this.#await(version, (one) => compareKeys(one, key) === 0);
+    const holder = this.#latches.firstOf(key);
+    return holder !== undefined && isSeenAt(holder, version) ? holder.released() : undefined;
   }
 
   /** As `beforeKey`, for a range; an empty end is the end of all keys. */
   beforeRange(start: Uint8Array, end: Uint8Array, version: bigint): Promise<unknown> | undefined {
-    if (this.#intents.size === 0) return undefined;
-    return this.#await(version, (one) => {
-      return compareKeys(start, one) <= 0 && (end.length === 0 || compareKeys(one, end) < 0);
-    });
+    const [from, to] = [keyText(start), keyText(end)];
+    const isInRange = (name: string): boolean => from <= name && (to === '' || name < to);
+    const awaited = this.#latches
+      .firsts()
+      .filter((holder) => isSeenAt(holder, version) && holder.names.some(isInRange));
+    return awaited.length === 0 ? undefined : Promise.all(awaited.map((holder) => holder.released()));
   }
+}
 
-  #await(version: bigint, concerns: (key: Uint8Array) => boolean): Promise<unknown> | undefined {
-    const awaited = this.#intents.values().filter(({ computed, keys }) => computed <= version && keys.some(concerns));
-    return awaited.length === 0 ? undefined : Promise.allSettled(awaited.map(({ done }) => done));
-  }
+function isSeenAt({ visibleFrom }: HeldKeys, version: bigint): boolean {
+  return visibleFrom > 0n && visibleFrom <= version;
 }

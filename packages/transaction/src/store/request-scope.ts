@@ -1,22 +1,26 @@
-import { keyText } from '@flotilla/region';
+import { compareKeys, keyText } from '@flotilla/region';
+import type { CommittedKeys } from './committed-keys.ts';
 import { KeyRecords } from './key-records.ts';
 import { RecordChanges } from './record-changes.ts';
-import type { RecordReader } from './region-storage.ts';
+import type { RegionView } from './region-storage.ts';
 
 /** The records that one request reads and changes. Its keys are latched, so that nobody else changes them meanwhile. */
 export class RequestScope {
   readonly changes = new RecordChanges();
   /** Versions up to here may have been collected; 0 when none ever were. */
   readonly safePoint: bigint;
-  readonly #reader: RecordReader;
+  readonly #view: RegionView;
+  readonly #committed: CommittedKeys;
 
-  constructor(reader: RecordReader, safePoint: bigint) {
-    this.#reader = reader;
+  constructor(view: RegionView, safePoint: bigint, committed: CommittedKeys) {
+    this.#view = view;
+    this.#committed = committed;
     this.safePoint = safePoint;
   }
 
   records(key: Uint8Array): KeyRecords {
-    return new KeyRecords(key, this.#reader);
+    const name = keyText(key);
+    return new KeyRecords(key, name, this.#view, this.#committed.get(name, this.#view));
   }
 }
 
@@ -27,8 +31,9 @@ export function distinctKeys(keys: readonly Uint8Array[]): Uint8Array[] {
 }
 
 /** Keeps only the last of the items with the same key, at that item's position. */
-export function lastOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): Item[] {
-  if (items.length < 2) return [...items];
+export function lastOfEach<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): readonly Item[] {
+  // Clients send their keys in ascending order.
+  if (items.every((item, at) => at === 0 || compareKeys(keyOf(items[at - 1] as Item), keyOf(item)) < 0)) return items;
   const last = new Map<string, Item>();
   for (const item of items) {
     const name = keyText(keyOf(item));

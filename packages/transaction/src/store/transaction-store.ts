@@ -3,6 +3,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { type CollectableKey, deleteCollectable, findCollectable, unlinkCollectable } from './collector.ts';
 import { commit, resolveKey } from './commit.ts';
+import { CommittedKeys } from './committed-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { LockWaiters } from './lock-waiters.ts';
@@ -40,6 +41,8 @@ interface Change<Response> {
   readonly decide: (scope: RequestScope, view: RegionView) => Response;
   /** The timestamp from which on readers are to wait for the changes; none unless given. */
   readonly computed?: () => bigint;
+  /** Whether every later leader would give this answer too, so that no quorum has to confirm it. */
+  readonly isFinal?: (response: Response) => boolean;
 }
 
 /** Keys that a collection or a resolution changes in one go. */
@@ -56,7 +59,8 @@ const changesPerWrite = 512;
 export class TransactionStore {
   readonly #storage: RegionStorage;
   readonly #latches = new Latches();
-  readonly #horizon = new ReadHorizon();
+  readonly #committed = new CommittedKeys();
+  readonly #horizon = new ReadHorizon(this.#latches);
   readonly #knowledge: RegionKnowledge;
   readonly #waiters: LockWaiters;
   readonly #waits: WaitTable;
@@ -87,7 +91,7 @@ export class TransactionStore {
     if (regionError !== undefined) return kvrpcpb.GetResponse.create({ regionError });
     const view = await this.#prepared(context);
     if (view.type === 'refused') return kvrpcpb.GetResponse.create({ regionError: view.error });
-    const response = readKey(request, new RequestScope(view.value, this.#knowledge.safePoint(view.value)));
+    const response = readKey(request, this.#scopeOf(view.value));
     if (response.error !== undefined) this.#counts.failed(response.error);
     return response;
   }
@@ -115,6 +119,7 @@ export class TransactionStore {
         return outcome.response;
       },
       computed: () => computed,
+      isFinal: hasOnlyConflicts,
     });
     this.#counts.prewritten(response);
     return response;
@@ -225,7 +230,7 @@ export class TransactionStore {
   async awaitUnlock(request: kvrpcpb.AwaitUnlockRequest): Promise<kvrpcpb.AwaitUnlockResponse> {
     const view = this.#storage.view(contextOf(request));
     if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
-    const { lock } = new RequestScope(view.value, 0n).records(request.key);
+    const { lock } = this.#scopeOf(view.value).records(request.key);
     if (lock?.start === request.lockVersion) await this.#waiters.wait(clusterKeyOf(request.key), request.waitMs);
     return kvrpcpb.AwaitUnlockResponse.create();
   }
@@ -308,50 +313,50 @@ export class TransactionStore {
     return undefined;
   }
 
+  #scopeOf(view: RegionView): RequestScope {
+    return new RequestScope(view, this.#knowledge.safePoint(view), this.#committed);
+  }
+
   /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
-  async #prepared(context: kvrpcpb.Context): Promise<RegionOutcome<RegionView>> {
+  #prepared(context: kvrpcpb.Context): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     const view = this.#storage.view(context);
     if (view.type === 'refused') return view;
     const preparing = this.#knowledge.prepare(view.value);
-    if (preparing === undefined) return view;
-    await preparing;
-    return this.#storage.view(context);
+    return preparing === undefined ? view : preparing.then(() => this.#storage.view(context));
   }
 
   async #change<Response extends Answer>(
     request: { readonly context: kvrpcpb.Context | undefined },
     create: (fields: Partial<Response>) => Response,
-    { computed, decide, keys }: Change<Response>,
+    { computed, decide, isFinal, keys }: Change<Response>,
   ): Promise<Response> {
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
-    const prepared = await this.#prepared(context);
+    const preparing = this.#prepared(context);
+    const prepared = preparing instanceof Promise ? await preparing : preparing;
     if (prepared.type === 'refused') return refuse(prepared.error);
     const latched = this.#latches.acquire(keys);
     const held = latched instanceof Promise ? await latched : latched;
     let settled: Promise<void> | undefined;
     try {
-      const view = this.#storage.view(context);
+      // A view is valid until the next wait.
+      const view = prepared === preparing && held === latched ? prepared : this.#storage.view(context);
       if (view.type === 'refused') return refuse(view.error);
-      const scope = new RequestScope(view.value, this.#knowledge.safePoint(view.value));
+      const scope = this.#scopeOf(view.value);
       const response = decide(scope, view.value);
       const changes = scope.changes.list;
       if (changes.length === 0) {
+        if (isFinal?.(response) === true) return response;
         const error = await this.#storage.confirm(context);
         return error === undefined ? response : refuse(error);
       }
       this.#knowledge.noteClean(view.value, false);
-      const writing = this.#storage.write(context, view.value.term, changes);
-      const from = computed?.() ?? 0n;
-      if (from > 0n)
-        this.#horizon.announce(
-          keys,
-          from,
-          writing.then((outcome) => outcome.settled),
-        );
-      const outcome = await writing;
+      for (const name of held.names) this.#committed.forget(name);
+      held.visibleFrom = computed?.() ?? 0n;
+      const outcome = await this.#storage.write(context, view.value.term, changes);
       settled = outcome.settled;
       if (outcome.error !== undefined) return refuse(outcome.error);
+      for (const newest of scope.changes.committed) this.#committed.note(newest.name, view.value, newest);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.#waiters.wake(key);
       return response;
@@ -378,6 +383,11 @@ export class TransactionStore {
       await opened.value.close();
     }
   }
+}
+
+/** A conflict is a commit or rollback that has been applied, and is never taken back. */
+function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
+  return errors.length > 0 && errors.every(({ conflict }) => conflict !== undefined);
 }
 
 /** Keys of a write whose outcome is unknown stay held until it is known. */
