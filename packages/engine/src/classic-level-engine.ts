@@ -32,7 +32,7 @@ export interface ClassicLevelOptions {
   readonly shared?: boolean | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
-  /** Size at which LevelDB turns its log into a table, default 16 MiB; up to two are in memory. */
+  /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. */
   readonly writeBufferBytes?: number | undefined;
 }
 
@@ -53,7 +53,7 @@ export async function openClassicLevelEngine(options: ClassicLevelOptions): Prom
     const database = await openDatabase(path, {
       createIfMissing,
       cacheSize: options.cacheBytes ?? 64 * 1024 * 1024,
-      writeBufferSize: options.writeBufferBytes ?? 16 * 1024 * 1024,
+      writeBufferSize: options.writeBufferBytes ?? 32 * 1024 * 1024,
     });
     return new ClassicLevelEngine(database, { readOnly, release: () => isOwner && ownedPaths.delete(path) });
   } catch (error) {

@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+
 /** Reads time. Durations are always measured with `monotonicMs`; `wallMs` is for people and for timestamps. */
 export interface Clock {
   /** Milliseconds since an arbitrary origin, with fractions; never goes back. */

@@ -115,8 +115,8 @@ export function renderMessage(protobuf, type, packageName, protoNameOf) {
   const fields = sorted.map((field) => describe(protobuf, field, packageName));
   const shape = fields.map((field) => `  readonly ${field.name}: ${typeOf(field)};`);
   const mutable = fields.map((field) => `${field.name}: ${field.repeated ? `${field.ts}[]` : typeOf(field)}`);
-  const zero = fields.map((field) => `${field.name}: ${defaultOf(field)}`);
-  // Field by field: a spread over the defaults is a call into V8's runtime, and costs ten times as much.
+  // Field by field: a spread over the defaults is a call into V8's runtime, and costs ten times as much. Decoding begins with
+  // `create` too: from a literal of constants V8 would go on making objects of an outdated shape once a field has held a large number.
   const given = fields.map(
     (field) => `${field.name}: fields?.${field.name}${field.optional ? '' : ` ?? ${defaultOf(field)}`}`,
   );
@@ -141,7 +141,7 @@ ${fields.map(encodeField).join('\n')}
     return decodeWhole(${name}, '${packageName}.${name}', bytes);
   },
   decodeFrom(reader, end) {
-    const message: { ${mutable.join('; ')} } = { ${zero.join(', ')} };
+    const message = ${name}.create() as { ${mutable.join('; ')} };
     while (reader.pos < end) {
       const tag = reader.tag();
       switch (tag) {

@@ -36,8 +36,8 @@ const writeAsync = promisify(write);
 const syncAsync = promisify(fdatasync);
 const syncDirectoryAsync = promisify(fsync);
 
-/** Writes longer than this never hold up the thread. */
-const maxDirectBytes = 256 * 1024;
+/** Longer writes go to the pool: they come under load, when the thread has other work and a change of threads matters little. */
+const maxDirectBytes = 32 * 1024;
 
 class NodeSegmentFile implements SegmentFile {
   readonly #fd: number;
