@@ -10,7 +10,7 @@ import {
   schemaViolations,
 } from '@flotilla/program';
 import { isDialable } from '@flotilla/runtime';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const name = z.string({ error: 'expected a name' }).min(1, { error: 'expected a name' });
 

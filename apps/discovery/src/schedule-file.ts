@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { AppSchedule, DiscoveryNode } from '@flotilla/discovery/server';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { z } from 'zod';
+import * as z from 'zod';
 import { StartError } from './start-error.ts';
 
 const name = z.string({ error: 'expected a name' }).min(1, { error: 'expected a name' });

@@ -12,7 +12,7 @@ import {
   schemaViolations,
   wholeNumber,
 } from '@flotilla/program';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({

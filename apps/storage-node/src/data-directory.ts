@@ -1,7 +1,7 @@
 import { open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { keepPrivate, makeWritable } from '@flotilla/program';
-import { z } from 'zod';
+import * as z from 'zod';
 import { NodeError } from './node-error.ts';
 
 /**

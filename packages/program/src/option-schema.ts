@@ -1,5 +1,5 @@
 import { isDialable, portOf } from '@flotilla/runtime';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { OptionViolation } from './options-config-error.ts';
 
 /** `host:port` to listen on, a port from 0 to 65535; an IPv6 host in brackets. */

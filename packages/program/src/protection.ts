@@ -1,5 +1,5 @@
 import { hostOf } from '@flotilla/runtime';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { OptionRow } from './option.ts';
 import { isWildcard } from './option-schema.ts';
 import type { OptionViolation } from './options-config-error.ts';

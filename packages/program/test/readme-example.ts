@@ -8,7 +8,7 @@ import {
   schemaViolations,
   wholeNumber,
 } from '@flotilla/program';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const schema = z.strictObject({ listen: listenAddress, keepMs: wholeNumber(1, 60_000) });
 

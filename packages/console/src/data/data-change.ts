@@ -1,5 +1,5 @@
 import type { RawClient } from '@flotilla/client';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
 

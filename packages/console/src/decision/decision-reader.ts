@@ -1,5 +1,5 @@
 import type { OperatorClient } from '@flotilla/scheduler-client';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Decisions, SettingPreview, Settings } from '../api/regions.ts';
 import { operatorView } from '../region/operator-view.ts';
 

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type PlaygroundOrder, playgroundActions } from '../api/playground.ts';
 
 const playgroundOrder = z.object({ node: z.string().max(100), action: z.enum(playgroundActions) });

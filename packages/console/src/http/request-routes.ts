@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
 import type { DataPage } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';

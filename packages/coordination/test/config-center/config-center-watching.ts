@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ConfigChange, type ConfigWatch, prefixRange } from '../../src/index.ts';
 import type { CenterOf, ConfigCenterFixture } from './config-center-fixture.ts';
 

@@ -1,7 +1,7 @@
 import { createMemoryLogger, createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Registry } from 'prom-client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   acquireLock,
   acquireReadLock,

@@ -12,6 +12,6 @@ export function spawnSplitCheckWorker(
   place: SplitCheckWorkerPlace,
   options: TaskWorkerOptions<SplitCheckTask, SplitCheckResult>,
 ): TaskWorker<SplitCheckTask> {
-  const entry = new URL('../../dist/split-check-worker/entry.js', import.meta.url);
+  const entry = new URL('../../dist/split-check-worker/entry.bundle.js', import.meta.url);
   return spawnWorker(place, options, entry, ({ engine }, guard) => new SplitCheckHandler(guard(engine)));
 }

@@ -22,7 +22,7 @@ export type SpawnSchedulerThread = (data: SchedulerThreadData, events: Scheduler
 export function spawnSchedulerThread(
   data: SchedulerThreadData,
   events: SchedulerThreadEvents,
-  entry: URL = new URL('../../dist/scheduler-thread/entry.js', import.meta.url),
+  entry: URL = new URL('../../dist/scheduler-thread/entry.bundle.js', import.meta.url),
 ): SchedulerThread {
   // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
   const thread = new Worker(entry, { name: 'scheduler', workerData: data, execArgv: [] });
