@@ -130,6 +130,8 @@ function finish(peer: AppliedReplica, install: SnapshotInstall): void {
   const before = peer.region;
   peer.install = undefined;
   peer.region = region;
+  // A region makes no snapshot while it merges, so a merge that this replica knew of has been rolled back.
+  peer.merge = undefined;
   peer.appliedIndex = index;
   context.claimedRegions.delete(regionId);
   const displaced = context.regions.replace({ region });

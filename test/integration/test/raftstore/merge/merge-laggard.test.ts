@@ -1,6 +1,6 @@
 import { errorOf, headerOf, mergeCommand, TestCluster } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
-import { awaitRegions, leaderOfKey, putKey, splitAt } from '../split-cluster.ts';
+import { awaitRegions, getKey, leaderOfKey, putKey, splitAt } from '../split-cluster.ts';
 
 describe('a region with a replica that the log no longer reaches', () => {
   it('does not begin a merge, even under a new leader that has not missed the replica yet', async () => {
@@ -17,6 +17,51 @@ describe('a region with a replica that the log no longer reaches', () => {
     await cluster.orders.transferLeader(region.id, heir!);
     const result = await cluster.execute(heir!, mergeCommand(headerOf(region), leaderOfKey(cluster, 'a')!.region));
     expect(errorOf(result)?.serverIsBusy?.reason).toMatch(/down or behind/);
+    await cluster.close();
+  });
+});
+
+/** Two regions on three stores, with short logs; the source of a merge is led by `first`. */
+async function withNeighbours() {
+  const cluster = await TestCluster.start(3, { config: { logGcThreshold: 5, logGcMaxEntries: 10 } });
+  await splitAt(cluster, 'm');
+  await awaitRegions(cluster, 2);
+  for (const key of ['a', 'z']) await putKey(cluster, key, '1');
+  const { node: first, region: source } = leaderOfKey(cluster, 'z')!;
+  const other = cluster.nodes.find((node) => node !== first)!;
+  return { cluster, first, other, source, target: leaderOfKey(cluster, 'a')!.region };
+}
+
+describe('a region whose merge cannot be finished takes writes again', () => {
+  it('under a leader that heard of the rollback by a snapshot', async () => {
+    const { cluster, first, other, source, target } = await withNeighbours();
+    cluster.network.filter = ({ extra }) => extra === undefined;
+    expect(errorOf(await cluster.execute(first, mergeCommand(headerOf(source), target)))).toBeUndefined();
+    await cluster.sleep(200);
+    cluster.network.partition([cluster.nodes.filter((node) => node !== other).map(({ storeId }) => storeId)]);
+    for (let number = 0; number < 40; number += 1) await putKey(cluster, 'z', `${number}`);
+    await cluster.sleep(500);
+    cluster.network.heal();
+    await cluster.until('the snapshot is in place', () => cluster.valueOn(other, 'z') === '39');
+    await cluster.orders.transferLeader(source.id, other);
+    await putKey(cluster, 'z', 'open');
+    expect(cluster.valueOn(other, 'z')).toBe('open');
+    await cluster.close();
+  });
+
+  it('when the target had left the store of its leader without that store knowing', async () => {
+    const { cluster, first, other, source, target } = await withNeighbours();
+    await cluster.orders.transferLeader(target.id, other);
+    let isPrepared = false;
+    cluster.network.filter = ({ isTombstone, regionId, toPeer }) =>
+      regionId !== target.id || toPeer?.storeId !== first.storeId || (isTombstone && isPrepared);
+    cluster.scheduler.removePeer(target.id, target.peers.find(({ storeId }) => storeId === first.storeId)!);
+    await cluster.orders.settled(target.id);
+    expect(errorOf(await cluster.execute(first, mergeCommand(headerOf(source), target)))).toBeUndefined();
+    isPrepared = true;
+    await cluster.until('the stale replica is gone', () => first.store?.status().length === 1);
+    await putKey(cluster, 'z', 'open');
+    expect(await getKey(cluster, 'z')).toBe('open');
     await cluster.close();
   });
 });
