@@ -2,7 +2,6 @@ import type { eraftpb, metapb } from '@flotilla/protocol';
 import { epochOf, findPeer } from '@flotilla/region';
 import { covers } from '../merge/merge-plan.ts';
 import { readSnapshotContent } from '../snapshot/snapshot-content.ts';
-import type { PeerContext } from './peer-context.ts';
 import type { Replica } from './replica.ts';
 
 /**
@@ -16,7 +15,7 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   const { region } = content;
   if (findPeer(region, peer.meta.id) === undefined || peer.install?.needsNewFiles === false) return false;
   const others = context.regions.overlapping(region.startKey, region.endKey).map((entry) => entry.region);
-  if (others.some((other) => other.id !== regionId && !hasTakenIn(region, other, context))) return false;
+  if (others.some((other) => other.id !== regionId && !hasTakenIn(region, other, peer))) return false;
   for (const claimed of context.claimedRegions.values()) {
     if (claimed.id !== regionId && overlaps(claimed, region)) return false;
   }
@@ -26,10 +25,14 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   return true;
 }
 
-/** Whether the snapshot shows that `other`, which is being merged on this store, has become part of the region. */
-function hasTakenIn(region: metapb.Region, other: metapb.Region, context: PeerContext): boolean {
-  const isTarget = context.mergeTargetOf(other.id)?.id === region.id;
-  return isTarget && covers(region, other) && epochOf(region).version > epochOf(other).version;
+/**
+ * Whether the snapshot shows that `other`, which is being merged on this store, has become part of the region. A later split may have left the
+ * region only some of those keys. If this peer has been a member all along, no other merge can have brought them: that would have needed this store too.
+ */
+function hasTakenIn(region: metapb.Region, other: metapb.Region, { context, meta }: Replica): boolean {
+  const target = context.mergeTargetOf(other.id);
+  if (target?.id !== region.id || epochOf(region).version <= epochOf(other).version) return false;
+  return covers(region, other) || findPeer(target, meta.id) !== undefined;
 }
 
 function overlaps(

@@ -1,4 +1,6 @@
+import type { metapb } from '@flotilla/protocol';
 import type { Message } from '@flotilla/raft';
+import { epochOf, isInitialized } from '@flotilla/region';
 import { assert, unreachable } from '@flotilla/runtime';
 import { failed, outcomeUnknown } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
@@ -56,6 +58,7 @@ export function advanceInstall(peer: AppliedReplica, done: InstallStep): void {
       return;
     case 'begin':
       install.step = 'resetLog';
+      endMerged(peer, install);
       resetLog(peer, install);
       return;
     case 'resetLog':
@@ -99,13 +102,31 @@ export function discardInstall(peer: AppliedReplica, result: Extract<RegionTaskR
 function begin(peer: AppliedReplica, install: SnapshotInstall): void {
   const { region, index, term } = install;
   const { context, regionId, meta } = peer;
-  // A range that is larger by a merged region's: its replica here has not heard of the merge, and its data are replaced too.
-  const merged = context.regions
-    .overlapping(region.startKey, region.endKey)
-    .map((entry) => entry.region)
-    .filter(({ id }) => id !== regionId);
-  for (const { id } of merged) context.endMerged(id, region);
-  context.apply({ type: 'beginSnapshot', regionId, peerId: meta.id, region, index, term, merged });
+  context.apply({
+    type: 'beginSnapshot',
+    regionId,
+    peerId: meta.id,
+    region,
+    index,
+    term,
+    merged: mergedInto(peer, region),
+  });
+}
+
+/** The regions that a snapshot's range has taken in, whose replicas here have not heard of the merge. Their data are replaced too. */
+function mergedInto({ context }: AppliedReplica, { id, startKey, endKey }: metapb.Region): metapb.Region[] {
+  return context.regions
+    .overlapping(startKey, endKey)
+    .map(({ region }) => region)
+    .filter((region) => region.id !== id);
+}
+
+/** Their logs and data may go only now that their tombstones are durable. */
+function endMerged(peer: AppliedReplica, { region }: SnapshotInstall): void {
+  for (const source of mergedInto(peer, region)) {
+    peer.context.endMerged(source.id, region);
+    deleteGivenUp(peer, source, region);
+  }
 }
 
 function resetLog(peer: AppliedReplica, install: SnapshotInstall): void {
@@ -140,7 +161,8 @@ function finish(peer: AppliedReplica, install: SnapshotInstall): void {
     'a snapshot displaces no other region',
     { regionId },
   );
-  deleteGivenUp(peer, before);
+  deleteGivenUp(peer, before, region);
+  if (isInitialized(before) && epochOf(before).version !== epochOf(region).version) peer.sizeEstimate.forget();
   context.snapshots.endApply({ direction: 'rev', regionId, term, index });
   context.metrics.snapshotsApplied += 1;
   context.feeds.snapshots.add({ type: 'applied', regionId, index });
