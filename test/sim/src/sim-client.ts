@@ -39,6 +39,8 @@ export interface SimClientOptions {
   readonly trace: EventTrace;
   readonly meanPauseMs: number;
   readonly timeScale: number;
+  /** Every key at which a region has begun so far. */
+  readonly regionStarts: ReadonlySet<string>;
   /** The latest bank of each client. */
   readonly banks: OpenBank[];
 }
@@ -219,12 +221,14 @@ export class SimClient {
 
   /** Counts the money of somebody's bank. */
   async #count(): Promise<void> {
-    const { banks, cluster, histories, trace } = this.#options;
+    const { banks, cluster, histories, regionStarts, trace } = this.#options;
     const bank = banks[this.#random.integer(0, banks.length)] ?? this.#bank;
     const call = histories.banks.invoke(this.number, 'read', bank.prefix);
     const output = await readBank(cluster, bank, this.#random);
     trace.note(`client ${this.number}: count ${bank.prefix} → ${JSON.stringify(output) ?? 'nothing'}`);
-    if (output === undefined) call.fail();
+    // A transfer over two regions is two writes, also when the regions have merged again and the owner does not know yet.
+    const wasCut = [...regionStarts].some((start) => start.startsWith(bank.prefix));
+    if (output === undefined || wasCut) call.fail();
     else call.ok(output);
     this.tally[output === undefined ? 'fail' : 'ok'] += 1;
   }

@@ -135,7 +135,7 @@ class Simulation {
     this.#ambushes = context.ambushes;
     let areReplicasEqual = false;
     const repairing = context.losses.repair(context, () => areReplicasEqual);
-    await this.#busyPhase(context);
+    await this.#busyPhase(context, observer.regionStarts);
     await calm(context);
     await this.#quietPhase();
     this.#require(await awaitEqualReplicas(cluster, convergenceMs * this.#plan.timeScale));
@@ -149,15 +149,23 @@ class Simulation {
       this.#require(verdict);
     observer.stop();
     for (const client of this.#clients) await client.close();
-    for (const client of this.#txnClients) await cluster.run(client.close());
+    for (const client of this.#txnClients) await cluster.run(client.close(), 60_000 * this.#plan.timeScale);
     await cluster.close();
   }
 
   /** Clients work while everything goes wrong. */
-  async #busyPhase(context: FaultContext): Promise<void> {
+  async #busyPhase(context: FaultContext, regionStarts: ReadonlySet<string>): Promise<void> {
     const cluster = this.#cluster;
     const { meanPauseMs, timeScale } = this.#plan;
-    const shared = { cluster, histories: this.#histories, trace: this.#trace, meanPauseMs, timeScale, banks: [] };
+    const shared = {
+      cluster,
+      histories: this.#histories,
+      trace: this.#trace,
+      meanPauseMs,
+      timeScale,
+      banks: [],
+      regionStarts,
+    };
     this.#clients = Array.from({ length: this.#plan.clients }, (_, number) => new SimClient(number, shared));
     await this.#openBank();
     const workers = [...this.#clients, ...this.#txnClients];

@@ -87,7 +87,8 @@ export class TxnClient {
   }
 
   close(): Promise<void> {
-    return this.#life.client.close();
+    // The process may have died in the background work of its last transaction.
+    return Promise.race([this.#life.client.close(), this.#life.died]);
   }
 
   /** Appends to some lists and reads others. */

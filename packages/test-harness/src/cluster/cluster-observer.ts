@@ -8,6 +8,8 @@ import type { TestCluster, TestNode } from './test-cluster.ts';
 
 /** Looks at every peer of a cluster again and again, and judges what it saw. */
 export class ClusterObserver {
+  /** Every key at which a region has begun, as text. */
+  readonly regionStarts = new Set<string>();
   readonly #cluster: TestCluster;
   readonly #timer: TimerHandle;
   readonly #leaders: LeaderObservation[] = [];
@@ -70,6 +72,7 @@ export class ClusterObserver {
     const sight = `${epoch.confVer} ${epoch.version} ${isLeader} ${term}`;
     if (this.#last.get(observer) === sight) return;
     this.#last.set(observer, sight);
+    this.regionStarts.add(Buffer.from(region.startKey).toString());
     if (isLeader) this.#leaders.push({ regionId: region.id, term, peerId: peer.id });
     const { confVer, version } = epoch;
     const peers = region.peers.map(({ id, storeId, role: kind }) => `${id}@${storeId}:${kind}`).sort();
