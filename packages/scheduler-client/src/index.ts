@@ -66,7 +66,7 @@ export {
   type SchedulerChangeFields,
   type StoreChangeFields,
 } from './operator-client.ts';
-export { RegionReader } from './region-reader.ts';
+export { RegionMirror } from './region-mirror.ts';
 export type {
   BootstrapOutcome,
   RegionWithLeader,

@@ -2,7 +2,7 @@ import { flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@fl
 import type { Runtime } from '@flotilla/runtime';
 import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import { learnClusterId } from './learn-cluster-id.ts';
-import { RegionReader } from './region-reader.ts';
+import { RegionMirror } from './region-mirror.ts';
 import { SchedulerConnection } from './scheduler-connection.ts';
 import { SchedulerError } from './scheduler-error.ts';
 
@@ -32,13 +32,6 @@ export type StoreChangeFields = Partial<Omit<flotillapb.ChangeStoreRequest, 'hea
 /** A member that is to be added, or that has moved. */
 export type MemberFields = Partial<Omit<flotillapb.AddMemberRequest, 'header'>> &
   Pick<flotillapb.AddMemberRequest, 'address' | 'name'>;
-
-/** `listRegions`, whose answer leaves the regions as they came. */
-const listEncodedRegions: MethodDefinition<flotillapb.ListRegionsRequest, flotillapb.EncodedRegions> = {
-  ...flotillapb.Operators.listRegions,
-  responseSerialize: (response) => Buffer.from(flotillapb.EncodedRegions.encode(response)),
-  responseDeserialize: (bytes) => flotillapb.EncodedRegions.decode(bytes),
-};
 
 /** The administrator's gRPC client of a scheduler. Every call rejects with a `SchedulerError` of a stable `code`. */
 export class OperatorClient {
@@ -117,20 +110,14 @@ export class OperatorClient {
   }
 
   /**
-   * Lists every region in key order. A caller that polls should pass the same `reader` each time: an unchanged region is then
-   * returned as the same object, without being decoded again.
+   * Lists every region in key order. A caller that polls should pass the same `mirror` each time: then only the regions that have
+   * changed are fetched, and the others are returned as the same objects.
    */
-  async listRegions(signal?: AbortSignal, reader = new RegionReader()): Promise<readonly flotillapb.RegionInfo[]> {
-    const regions: flotillapb.RegionInfo[] = [];
-    reader.begin();
-    for (let startKey = new Uint8Array(0); ; ) {
-      const request = flotillapb.ListRegionsRequest.create({ header: this.#header, startKey });
-      const page = (await this.#ask(listEncodedRegions, request, signal)).regions;
-      for (const bytes of page) regions.push(reader.read(bytes));
-      const end = page.length === 0 ? undefined : regions.at(-1)?.region?.endKey;
-      if (end === undefined || end.length === 0) return regions;
-      startKey = Uint8Array.from(end);
-    }
+  async listRegions(signal?: AbortSignal, mirror = new RegionMirror()): Promise<readonly flotillapb.RegionInfo[]> {
+    return mirror.refresh((fields) => {
+      const request = flotillapb.ListRegionsRequest.create({ header: this.#header, ...fields });
+      return this.#ask(flotillapb.Operators.listRegions, request, signal);
+    });
   }
 
   /** Every store by rising id. */

@@ -4,6 +4,7 @@ import type { Runtime, Timers } from '@flotilla/runtime';
 import { isTermStale, type RegionReport, reportOf, unreportedRegion } from '@flotilla/scheduler-client';
 import { decodeStored, layoutKeys, regionRange } from './data-layout.ts';
 import type { DurableWriter } from './durable-writer.ts';
+import { RegionChanges } from './region-changes.ts';
 import { doubtEpoch, doubtLeader, StrangeReports } from './report-doubt.ts';
 import type { StateReader } from './state-storage.ts';
 import { RegionTable } from './view/region-table.ts';
@@ -30,6 +31,7 @@ export class RegionRegistry {
   readonly #doubtsReports: boolean;
   /** The table from which checkers and schedulers read the regions. */
   readonly table = new RegionTable();
+  readonly changes = new RegionChanges();
   /** Regions to write, or to delete when undefined. */
   readonly #unwritten = new Map<number, metapb.Region | undefined>();
   #writing: Promise<void> | undefined;
@@ -97,7 +99,9 @@ export class RegionRegistry {
     if (doubt !== undefined) return { type: 'refused', reason: 'implausible', message: doubt };
     if (isAsKnown) {
       this.#strange.heard(report.region.id);
-      this.table.update(compact(report, known.region));
+      const view = compact(report, known.region);
+      this.changes.note(view, known);
+      this.table.update(view);
       return { type: 'accepted', report, displaced: [] };
     }
     return { type: 'accepted', report, displaced: this.#replace(compact(report, this.#detach(report.region))) };
@@ -156,6 +160,7 @@ export class RegionRegistry {
   /** Returns the ids of other regions that are no more. */
   #replace(view: RegionView): number[] {
     this.#noteVersion(view.region);
+    this.changes.note(view);
     const displaced = this.table.replace(view).map(({ region }) => region.id);
     for (const regionId of displaced) this.#unwritten.set(regionId, undefined);
     this.#unwritten.set(view.region.id, view.region);

@@ -25,6 +25,7 @@ import { KeptOrders } from './operator/kept-orders.ts';
 import { type OperatorPlan, planOf } from './operator/operator-plan.ts';
 import { Placement, type StatedCluster } from './placement.ts';
 import { RefusedLeaders } from './refused-leaders.ts';
+import type { RegionChanges } from './region-changes.ts';
 import { movesLeaderOnly, planOrder, type RegionOrder } from './region-order.ts';
 import { RegionRegistry, type ReportOutcome } from './region-registry.ts';
 import { SchedulingControl } from './scheduling-control.ts';
@@ -307,6 +308,11 @@ export class SchedulerCore {
   scanRegions(startKey: Uint8Array, endKey: Uint8Array, limit: number): RegionView[] {
     this.#requireCluster();
     return this.#regions.scan(startKey, endKey, limit);
+  }
+
+  /** Which regions have changed lately. */
+  get regionChanges(): Pick<RegionChanges, 'end' | 'from'> {
+    return this.#regions.changes;
   }
 
   /** Processes a region's heartbeat and answers with the next operator step. */

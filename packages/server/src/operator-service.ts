@@ -12,6 +12,7 @@ import {
 } from '@flotilla/scheduler';
 import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
 import { type CallContext, type GrpcService, undecoded } from './grpc-service.ts';
+import { listRegions } from './region-listing.ts';
 import { required, schedulerCalls } from './scheduler-call.ts';
 
 const { StoreState } = metapb;
@@ -21,9 +22,6 @@ export interface OperatorServiceOptions {
   readonly core: SchedulerCore;
   readonly context: CallContext;
 }
-
-/** The most regions in one answer; a client continues from the end key of the last region. */
-const maxListedRegions = 1024;
 
 /**
  * The service `flotillapb.Operators` over a `SchedulerCore`: manual orders, and lists of operators, regions and stores. An order
@@ -51,8 +49,12 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
         return { operators: core.listOperators().map((record) => operatorInfo(record, context.nowMs())) };
       }),
       listRegions: unary(Operators.listRegions, flotillapb.ListRegionsResponse, async (request) => {
-        const regions = regionsOf(core, request);
-        return { regions: regions.map((view) => regionInfo(view, infoOf(core.getOperator(view.region.id)))) };
+        const { regions, cursor, hasMore } = listRegions(core, request, context.nowMs());
+        return {
+          cursor,
+          hasMore,
+          regions: regions.map((view) => regionInfo(view, infoOf(core.getOperator(view.region.id)))),
+        };
       }),
       changeStoreState: unary(
         Operators.changeStoreState,
@@ -83,19 +85,6 @@ async function changeStoreState(
   await core.removeStore(storeId);
   await core.buryEmptyStores();
   return core.getStore(storeId)?.store;
-}
-
-function regionsOf(core: SchedulerCore, { regionId, startKey, limit }: flotillapb.ListRegionsRequest): RegionView[] {
-  if (regionId === 0) {
-    return core.scanRegions(
-      startKey,
-      new Uint8Array(0),
-      limit > 0 ? Math.min(limit, maxListedRegions) : maxListedRegions,
-    );
-  }
-  const view = core.getRegionById(regionId);
-  if (view === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} is unknown`);
-  return [view];
 }
 
 function storeInfo(

@@ -2,7 +2,12 @@ import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { type SchedulerConfig, SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
-import { GrpcSchedulerClient, OperatorClient, testGrpcSchedulerClientConfig } from '@flotilla/scheduler-client';
+import {
+  GrpcSchedulerClient,
+  OperatorClient,
+  RegionMirror,
+  testGrpcSchedulerClientConfig,
+} from '@flotilla/scheduler-client';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
@@ -152,4 +157,41 @@ test('thousands of regions are listed page by page', async () => {
   expect(listed.map(({ region }) => region?.id)).toEqual(
     Array.from({ length: 3000 }, (_, position) => 1000 + position),
   );
+});
+
+test('a mirror follows reports, splits, merges and operators, and fetches only what has changed', async () => {
+  const report = (region: metapb.Region, approximateSize = 1) => {
+    const heartbeat = schedulerpb.RegionHeartbeatRequest.create({ region, leader: region.peers[0], approximateSize });
+    expect(core.regionHeartbeat(heartbeat).type).not.toBe('refused');
+  };
+  const mirror = new RegionMirror();
+  const look = () => operators.listRegions(undefined, mirror);
+  const outline = async () => (await look()).map(({ region, approximateSize }) => `${region?.id}:${approximateSize}`);
+  report(one);
+  expect(await outline()).toEqual(['100:1']);
+
+  const regionEpoch = { version: 2, confVer: 1 };
+  const left = { ...one, regionEpoch, endKey: Buffer.from('m') };
+  const right = { ...one, regionEpoch, id: 200, startKey: left.endKey, peers: [peer(201, 1)] };
+  for (const part of [left, right]) report(part);
+  const [idle] = await look();
+  report(left);
+  for (let size = 2; size <= 1_500; size += 1) report(right, size);
+  expect(await outline()).toEqual(['100:1', '200:1500']);
+  expect((await look())[0]).toBe(idle);
+
+  // Behind more changes than one answer has, and then before more than the scheduler keeps.
+  for (let size = 1; size <= 1_500; size += 1) report(right, size);
+  report(left, 2);
+  expect(await outline()).toEqual(['100:2', '200:1500']);
+  report(left, 3);
+  for (let size = 1; size <= 66_000; size += 1) report(right, size);
+  expect(await outline()).toEqual(['100:3', '200:66000']);
+
+  report({ ...one, regionEpoch: { version: 4, confVer: 1 } });
+  expect(await outline()).toEqual(['100:1']);
+  const { id } = await operators.order(100, { type: OrderType.AddPeer, storeId: 2 });
+  expect((await look())[0]?.operator?.status).toBe(RUNNING);
+  await operators.cancel(id);
+  expect((await look())[0]?.operator?.status).toBe(CANCEL);
 });

@@ -1,5 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { RegionReader } from '@flotilla/scheduler-client';
+import { RegionMirror } from '@flotilla/scheduler-client';
 import type { ClusterAccess } from './cluster-access.ts';
 
 /** All regions as the scheduler knew them at a moment. */
@@ -19,7 +19,7 @@ export interface RegionSnapshot {
 const missed: ReadonlySet<string> = new Set(['disconnected', 'unhealthy', 'down']);
 const leastIntervalMs = 2_000;
 /**
- * How old a snapshot may be for each of its regions, since reading one costs some microseconds here and at the scheduler. Ten thousand are
+ * How old a snapshot may be for each of its regions, since each changed one costs some microseconds here and at the scheduler. Ten thousand are
  * read every 30 s for their rows, and once a minute for sums, which change slowly.
  */
 const intervalPerRegionMs = { rows: 3, sums: 6 } as const;
@@ -30,7 +30,7 @@ type RegionUse = keyof typeof intervalPerRegionMs;
 export class RegionWatch {
   readonly #access: ClusterAccess;
   readonly #nowMs: () => number;
-  readonly #reader = new RegionReader();
+  readonly #mirror = new RegionMirror();
   #snapshot: RegionSnapshot | undefined;
   #reading: Promise<RegionSnapshot> | undefined;
 
@@ -52,7 +52,7 @@ export class RegionWatch {
   async #read(): Promise<RegionSnapshot> {
     const operators = await this.#access.operators();
     const [regions, stores, settings] = await Promise.all([
-      operators.listRegions(undefined, this.#reader),
+      operators.listRegions(undefined, this.#mirror),
       this.#access.listStores(),
       operators.listSettings(),
     ]);

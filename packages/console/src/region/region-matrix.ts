@@ -15,8 +15,8 @@ export interface RegionMatrix {
 }
 
 interface KnownRow {
-  readonly info: flotillapb.RegionInfo;
-  readonly row: RegionRow;
+  info: flotillapb.RegionInfo;
+  row: RegionRow;
 }
 
 /** The number of rows that are built before yielding to the event loop. */
@@ -25,7 +25,8 @@ const rowsAtOnce = 500;
 /** Builds successive matrices, and reuses the rows that have not changed. */
 export class RegionMatrixMaker {
   readonly #letOthers: () => Promise<void>;
-  #known = new Map<number, KnownRow>();
+  /** Changed in place: a new table for each matrix would cause full garbage collections. */
+  readonly #known = new Map<number, KnownRow>();
   #version = 0;
 
   /** @param letOthers Yields to the event loop. */
@@ -38,27 +39,34 @@ export class RegionMatrixMaker {
     storeIds,
     silentStoreIds,
   }: Omit<RegionSnapshot, 'atMs' | 'maxReplicas'>): Promise<RegionMatrix> {
-    const latest = new Map<number, KnownRow>();
+    const rows: RegionRow[] = [];
     const changed: RegionRow[] = [];
     let made = 0;
     for (const info of regions) {
       const id = info.region?.id ?? 0;
       const known = this.#known.get(id);
       if (known?.info === info) {
-        latest.set(id, known);
+        rows.push(known.row);
         continue;
       }
       const row = regionRow(info, known);
-      const isKnown = known !== undefined && isSame(row, known.row);
-      latest.set(id, { info, row: isKnown ? known.row : row });
+      const isKnown = known?.row.writesPerSecond === row.writesPerSecond && isSame(row, known.row);
+      const current = isKnown ? known.row : row;
+      if (known === undefined) this.#known.set(id, { info, row });
+      else [known.info, known.row] = [info, current];
+      rows.push(current);
       if (!isKnown) changed.push(row);
       made += 1;
       if (made % rowsAtOnce === 0) await this.#letOthers();
     }
-    this.#known = latest;
+    if (this.#known.size > rows.length) this.#keepOnly(rows);
     this.#version += 1;
-    const rows = Array.from(latest.values(), ({ row }) => row);
     return { version: this.#version, rows, stores: storeIds, silentStores: silentStoreIds, changed };
+  }
+
+  #keepOnly(rows: readonly RegionRow[]): void {
+    const present = new Set(rows.map(({ id }) => id));
+    for (const id of this.#known.keys()) if (!present.has(id)) this.#known.delete(id);
   }
 }
 
