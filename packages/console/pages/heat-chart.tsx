@@ -208,10 +208,10 @@ function gradientOf(theme: keyof typeof ramps): string {
   return `linear-gradient(to right, ${ramps[theme].map((colour) => `rgb(${colour.join(' ')})`).join(', ')})`;
 }
 
-/** Maps a rate to a colour on a logarithmic scale, as ranges differ by orders of magnitude. */
+/** Maps a rate to a colour by its square root: quiet ranges stay visible, while on a logarithmic scale a busy cluster is red all over. */
 function colourOf(value: number, most: number, theme: keyof typeof ramps): [number, number, number, number] {
   const ramp = ramps[theme];
-  const position = (Math.log1p(value) / Math.log1p(most)) * (ramp.length - 1);
+  const position = Math.sqrt(value / most) * (ramp.length - 1);
   const from = ramp[Math.min(ramp.length - 1, Math.floor(position))] ?? ramp[0];
   const to = ramp[Math.min(ramp.length - 1, Math.floor(position) + 1)] ?? from;
   const part = position % 1;

@@ -77,3 +77,14 @@ test('says that an answer takes long, and shows it when it comes', async () => {
   await world.advance(10);
   expect(seen.slice(1)).toEqual(['failure {"topic":"figure","message":""}', 'figure 7']);
 });
+
+test('gives a viewer what it has missed as soon as it has room, without another read', async () => {
+  const { world, state, feed, viewer, seen } = setUp();
+  viewer.isBusy = true;
+  feed.watch(viewer);
+  await world.advance(10);
+  expect(seen).toEqual([]);
+  viewer.isBusy = false;
+  feed.catchUp(viewer);
+  expect([seen, state.reads]).toEqual([['figure 1'], 1]);
+});

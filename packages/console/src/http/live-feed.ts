@@ -24,6 +24,8 @@ interface Watcher {
   readonly viewer: Viewer;
   seen: unknown;
   json: string;
+  /** The newest value, if the viewer was busy when it came. */
+  missed?: unknown;
   /** Whether the viewer's last event was a failure notice. */
   isWarned: boolean;
 }
@@ -65,6 +67,13 @@ export class LiveFeed {
     };
   }
 
+  /** Shows a viewer what it has missed while it was busy, as with a large event of another topic: the next read may be a minute away. */
+  catchUp(viewer: Viewer): void {
+    for (const watcher of this.#watchers) {
+      if (watcher.viewer === viewer && watcher.missed !== undefined) this.#show(watcher, watcher.missed, new Map());
+    }
+  }
+
   async #round(): Promise<void> {
     const reading = new AbortController();
     this.#reading = reading;
@@ -86,6 +95,7 @@ export class LiveFeed {
   }
 
   #show(watcher: Watcher, value: unknown, texts: Map<unknown, string | undefined>): void {
+    watcher.missed = watcher.viewer.isBusy ? value : undefined;
     if (watcher.viewer.isBusy) return;
     if (watcher.isWarned) this.#warn(watcher, '');
     const { seen } = watcher;
@@ -109,6 +119,7 @@ export class LiveFeed {
 
   /** Says why there is nothing new; an empty message says that all is well again. */
   #warn(watcher: Watcher, message: string): void {
+    watcher.missed = undefined;
     watcher.isWarned = message !== '';
     watcher.viewer.send('failure', JSON.stringify({ topic: this.#name, message }));
   }

@@ -27,6 +27,9 @@ export function streamLive(feeds: readonly LiveFeed[], response: ServerResponse,
   const signs = timers.every(aliveIntervalMs, () => {
     if (!response.writableNeedDrain) response.write('event: alive\ndata: {}\n\n');
   });
+  response.on('drain', () => {
+    for (const feed of feeds) feed.catchUp(viewer);
+  });
   response.once('close', () => {
     signs.cancel();
     for (const leave of leaveAll) leave();
