@@ -191,7 +191,7 @@ class Simulation {
     };
     // Processes of one history have numbers of their own.
     this.#txnClients = Array.from({ length: txnClients }, (_, number) => new TxnClient(number, shared));
-    await this.#cluster.run(this.#txnClients[0]?.open() ?? Promise.resolve());
+    await this.#cluster.run(this.#txnClients[0]?.open() ?? Promise.resolve(), 60_000 * timeScale);
   }
 
   /** Checks that transactions saw snapshot isolation, and that the locks of dead clients can be cleaned up. */

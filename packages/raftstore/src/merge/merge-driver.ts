@@ -44,7 +44,7 @@ export function handleMergeMessage(peer: Replica, from: metapb.Peer, extra: raft
   const { merge } = peer;
   if (merge === undefined || merge.prepareIndex !== index) return;
   if (type === ExtraMessageType.MergeCheck) {
-    sendExtra(peer, from, ExtraMessageType.MergeReady, index);
+    if (hasTarget(peer, merge)) sendExtra(peer, from, ExtraMessageType.MergeReady, index);
   } else if (peer.isLeader && !merge.isSealed) {
     peer.mergeProgress.follow(index);
     peer.mergeProgress.noteReady(from.id);
@@ -66,8 +66,19 @@ function gather(peer: Replica, merge: MergeState): void {
   sealIfReady(peer, merge);
 }
 
-function sealIfReady(peer: Replica, { prepareIndex }: MergeState): void {
-  if (peer.mergeProgress.missing(peer.region.peers, peer.meta.id).length > 0) return;
+/**
+ * Whether the target's member on this store has its data. One that is still waiting for a snapshot from before the merge would come to the commit
+ * after the source's replica has been deleted as left over.
+ */
+function hasTarget({ context: { regions, storeId } }: Replica, merge: MergeState): boolean {
+  const target = targetOf(merge);
+  const known = regions.getById(target.id)?.region;
+  return known !== undefined && findPeerOnStore(known, storeId)?.id === findPeerOnStore(target, storeId)?.id;
+}
+
+function sealIfReady(peer: Replica, merge: MergeState): void {
+  const { prepareIndex } = merge;
+  if (!hasTarget(peer, merge) || peer.mergeProgress.missing(peer.region.peers, peer.meta.id).length > 0) return;
   const { SealMerge: cmdType } = AdminCmdType;
   handleCommand(peer, adminCommand(aimOf(peer), { cmdType, sealMerge: { prepareIndex } }), ignoreReply);
 }

@@ -72,7 +72,13 @@ export class SenderCheck {
     const found = await client.getRegionById(message.regionId, signal);
     if (found !== undefined) return judgeSender(message, found);
     // A split may not have been reported yet: its new regions are where the old one was.
-    return judgeNewRegion(message, await client.getRegion(message.startKey, signal));
+    const parent = await client.getRegion(message.startKey, signal);
+    const { fromPeer, toPeer, message: raft } = message;
+    const isElection = fromPeer !== undefined && toPeer !== undefined && raft !== undefined && isVoteRequest(raft);
+    if (parent !== undefined || !isElection) return judgeNewRegion(message, parent);
+    // Only the other part of a split was reported. The scheduler hears of this part once it has a leader, so any of its stores may ask for votes.
+    const isOfCluster = (await client.getStore(fromPeer.storeId, signal)) !== undefined;
+    return { members: isOfCluster ? [fromPeer, toPeer] : undefined, isFinal: true };
   }
 
   #refuse(name: string, { fromPeer, regionId, toPeer }: raft_serverpb.RaftMessage, isFinal: boolean): void {

@@ -65,3 +65,17 @@ describe('a region whose merge cannot be finished takes writes again', () => {
     await cluster.close();
   });
 });
+
+it('a merge is given up while a store has no data of the target yet', async () => {
+  const { cluster, first, source, target } = await withNeighbours();
+  const fourth = await cluster.addNode();
+  await cluster.orders.addPeer(source.id, fourth);
+  cluster.network.filter = ({ regionId, toPeer }) => regionId !== target.id || toPeer?.storeId !== fourth.storeId;
+  cluster.scheduler.addPeer(target.id, { id: cluster.scheduler.allocId(), storeId: fourth.storeId, role: 0 });
+  await cluster.sleep(2_000);
+  const merge = mergeCommand(headerOf(leaderOfKey(cluster, 'z')!.region), leaderOfKey(cluster, 'a')!.region);
+  expect(errorOf(await cluster.execute(first, merge))).toBeUndefined();
+  await putKey(cluster, 'z', 'open');
+  expect(leaderOfKey(cluster, 'z')?.region.id).toBe(source.id);
+  await cluster.close();
+});
