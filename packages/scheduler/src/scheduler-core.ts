@@ -496,6 +496,7 @@ export class SchedulerCore {
   /** Versions before this may be collected; 0 until it was first set. */
   getGcSafePoint(): number {
     this.#requireCluster();
+    this.#writer.requireLeadership();
     return this.#gcSafePoint;
   }
 
@@ -506,8 +507,9 @@ export class SchedulerCore {
       if (safePoint > this.#gcSafePoint) {
         await this.#writer.write((batch) => batch.put(layoutKeys.gcSafePoint, encodeNumber(safePoint)));
         this.#gcSafePoint = safePoint;
+        return safePoint;
       }
-      return this.#gcSafePoint;
+      return this.getGcSafePoint();
     });
   }
 
