@@ -1,5 +1,5 @@
 // What every command of the checkout begins with: a Node that is new enough, and the packages of the lockfile.
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -51,6 +51,19 @@ export function runToEnd(command, args, { quiet = false } = {}) {
     encoding: 'utf8',
     maxBuffer: 256 * 1024 * 1024,
     shell: process.platform === 'win32',
+  });
+}
+
+/** Runs a command from the root, beside others; resolves with its exit code. */
+export function runBeside(command, args) {
+  const options = {
+    cwd: root,
+    env: quietNx(process.env),
+    stdio: ['ignore', 'inherit', 'inherit'],
+    shell: process.platform === 'win32',
+  };
+  return new Promise((resolve, reject) => {
+    spawn(command, args, options).once('error', reject).once('close', resolve);
   });
 }
 

@@ -4,7 +4,7 @@
 // and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bin, root, runToEnd, setUp } from './setup.mjs';
+import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { clearTestReports, readTestReports } from './test-reports.mjs';
 
 const isThorough = process.argv.includes('--thorough');
@@ -14,30 +14,30 @@ const steps = [];
 /** After the build, nx need not copy every `dist` from its cache again, and must not while tests run. */
 const isBuilt = '--excludeTaskDependencies';
 
-function step(name, action) {
+async function step(name, action) {
   process.stdout.write(`\n== ${name}\n`);
   const startedAt = performance.now();
-  const outcome = action();
+  const outcome = await action();
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   steps.push({ name, seconds, ...outcome });
   process.stdout.write(`-- ${name}: ${outcome.passed} passed, ${outcome.failed} failed (${seconds} s)\n`);
 }
 
 /** One check that holds or does not. */
-function single(command, args) {
-  return runToEnd(command, args).status === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
+function single(holds) {
+  return holds ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
-function nx(target, ...rest) {
+async function nx(target, ...rest) {
   return (
-    runToEnd(bin('nx'), ['run-many', '-t', target, '--output-style=static', '--nxBail=false', ...rest]).status === 0
+    (await runBeside(bin('nx'), ['run-many', '-t', target, '--output-style=static', '--nxBail=false', ...rest])) === 0
   );
 }
 
 /** Runs a test target and adds up the reports; a project that ended badly without a failed test counts as one failure. */
-function tests(target, ...rest) {
+async function tests(target, ...rest) {
   clearTestReports(root, target);
-  const succeeded = nx(target, ...rest, isBuilt);
+  const succeeded = await nx(target, ...rest, isBuilt);
   const sum = readTestReports(root, target);
   return !succeeded && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
 }
@@ -61,14 +61,17 @@ function chaos() {
 }
 
 setUp();
-step('build', () => (nx('build') ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
-step('types', () => (nx('typecheck', isBuilt) ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }));
-step('lint', () => single(bin('biome'), ['check', '.']));
-step('house rules', houseRules);
-step('unit and simulation tests', () => tests('test', '--parallel=2'));
-// Not beside the other tests: one of these runs `npm start`, which replaces the built files.
-step('end-to-end tests', () => tests('e2e', '--parallel=1'));
-if (isThorough) step('chaos', chaos);
+await step('build', async () => single(await nx('build')));
+await step('types', async () => single(await nx('typecheck', isBuilt)));
+await step('lint', () => single(runToEnd(bin('biome'), ['check', '.']).status === 0));
+await step('house rules', houseRules);
+// Side by side: end-to-end tests mostly wait, and the others mostly compute.
+await Promise.all([
+  step('unit and simulation tests', () => tests('test', '--parallel=2')),
+  step('end-to-end tests', () => tests('e2e')),
+]);
+await step('npm start', () => tests('e2e-alone'));
+if (isThorough) await step('chaos', chaos);
 
 process.stdout.write('\n');
 for (const { name, seconds, passed, failed, skipped = 0 } of steps) {

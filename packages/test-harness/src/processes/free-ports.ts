@@ -4,8 +4,14 @@ import { createServer, type Server } from 'node:net';
 const lowest = 12_000;
 const highest = 31_000;
 
-/** Where this process looks next. Processes begin apart, and none looks at a port twice until it has seen them all. */
-let candidate = lowest + ((process.pid * 97) % (highest - lowest));
+/** Tests run side by side, and the port of a killed node is free until it starts again. So each process keeps to a block of its own. */
+const blockPorts = 200;
+const blocks = (highest - lowest) / blockPorts;
+
+/** The first port of this process's block. */
+let ownBlock: Promise<number> | undefined;
+/** The number of ports that this process has looked at in its block. */
+let looks = 0;
 
 /**
  * Ports of the loopback interface that nobody listens on. All are held at once before any is given away, so that one call
@@ -17,13 +23,8 @@ export async function findFreePorts(count: number): Promise<number[]> {
   try {
     while (ports.length < count) {
       const server = createServer();
-      const port = nextCandidate();
-      try {
-        await listen(server, port);
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') continue;
-        throw error;
-      }
+      const port = await nextCandidate();
+      if (!(await tryListen(server, port))) continue;
       held.push(server);
       ports.push(port);
     }
@@ -33,20 +34,44 @@ export async function findFreePorts(count: number): Promise<number[]> {
   }
 }
 
-function nextCandidate(): number {
-  candidate = candidate + 1 >= highest ? lowest : candidate + 1;
-  return candidate;
+async function nextCandidate(): Promise<number> {
+  if (ownBlock === undefined || looks === blockPorts - 1) {
+    ownBlock = claimBlock();
+    looks = 0;
+  }
+  looks += 1;
+  const offset = looks;
+  return (await ownBlock) + offset;
+}
+
+/** A process holds a block by listening on its first port until the process ends. */
+async function claimBlock(): Promise<number> {
+  for (let step = 0; step < blocks; step += 1) {
+    const first = lowest + ((process.pid + step) % blocks) * blockPorts;
+    if (await tryListen(createServer().unref(), first)) return first;
+  }
+  throw new Error(`the ports from ${lowest} to ${highest} are all taken by tests`);
+}
+
+/** Resolves with false when the port is in use. */
+async function tryListen(server: Server, port: number): Promise<boolean> {
+  try {
+    await listen(server, port);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
 }
 
 /** A port such that it and the ones at `offsets` above it are free. */
 export async function findFreeBase(offsets: readonly number[]): Promise<number> {
   for (;;) {
-    const [base] = await findFreePorts(1);
+    const base = (await claimBlock()) + 1;
     const servers = offsets.map(() => createServer());
     try {
-      if (base! + Math.max(...offsets) > 65_000) continue;
-      await Promise.all(servers.map((server, position) => listen(server, base! + offsets[position]!)));
-      return base!;
+      await Promise.all(servers.map((server, position) => listen(server, base + offsets[position]!)));
+      return base;
     } catch {
       // One of them is taken: another base may be free.
     } finally {
