@@ -95,7 +95,7 @@ function SchedulerList({ schedulers }: { readonly schedulers: readonly Scheduler
       <h2 id="schedulers-title">Schedulers</h2>
       <div class="cards">
         {schedulers.map(({ name, isPaused, runs, idleMs, results }) => (
-          <article key={name} class="card">
+          <article key={name} class={results.length === 0 ? 'card' : 'card wide'}>
             <h3>{name}</h3>
             <p class="soft">{isPaused ? 'paused' : `ran ${whole(runs)} times, last ${span(idleMs)} ago`}</p>
             {results.length === 0 ? (

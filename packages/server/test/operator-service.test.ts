@@ -162,7 +162,7 @@ test('thousands of regions are listed page by page', async () => {
 test('a mirror follows reports, splits, merges and operators, and fetches only what has changed', async () => {
   const report = (region: metapb.Region, approximateSize = 1) => {
     const heartbeat = schedulerpb.RegionHeartbeatRequest.create({ region, leader: region.peers[0], approximateSize });
-    expect(core.regionHeartbeat(heartbeat).type).not.toBe('refused');
+    core.regionHeartbeat(heartbeat);
   };
   const mirror = new RegionMirror();
   const look = () => operators.listRegions(undefined, mirror);

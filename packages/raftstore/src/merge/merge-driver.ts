@@ -78,7 +78,8 @@ function hasTarget({ context: { regions, storeId } }: Replica, merge: MergeState
 
 function sealIfReady(peer: Replica, merge: MergeState): void {
   const { prepareIndex } = merge;
-  if (!hasTarget(peer, merge) || peer.mergeProgress.missing(peer.region.peers, peer.meta.id).length > 0) return;
+  if (!hasTarget(peer, merge)) return;
+  if (peer.mergeProgress.missing(peer.region.peers, peer.meta.id).length > 0) return;
   const { SealMerge: cmdType } = AdminCmdType;
   handleCommand(peer, adminCommand(aimOf(peer), { cmdType, sealMerge: { prepareIndex } }), ignoreReply);
 }
