@@ -9,7 +9,7 @@ export interface TransactionConfig {
   readonly requestTimeoutMs: number;
   /** How often the closure of `transaction` is run at most. */
   readonly maxAttempts: number;
-  /** The first pause before another run; doubles with each, and is shortened by up to half by chance. */
+  /** The pause before the third run; doubles with each further run, and is shortened by up to half by chance. */
   readonly retryInitialMs: number;
   readonly retryMaxMs: number;
   /**
@@ -44,7 +44,7 @@ export const defaultTransactionConfig: TransactionConfig = Object.freeze({
   maxAttempts: 100,
   retryInitialMs: 2,
   retryMaxMs: 500,
-  lockAheadAfter: 2,
+  lockAheadAfter: 4,
   lockTtlMs: 3_000,
   maxKeyBytes: 8 * 1024,
   maxValueBytes: 6 * 1024 * 1024,

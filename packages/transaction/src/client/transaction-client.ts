@@ -13,6 +13,7 @@ import { LockResolver } from './lock-resolver.ts';
 import { Patience } from './patience.ts';
 import { type ReadView, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
+import { RetryQueue } from './retry-queue.ts';
 import { SnapshotHold } from './snapshot-hold.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { ClientTransaction, type Transaction, type TransactionBody } from './transaction.ts';
@@ -91,6 +92,8 @@ export function createTransactionClient(
 
 /** A run that wrote more keys than this locks none ahead. */
 const maxKeysAhead = 64;
+/** The longest that a retry waits for its turn. */
+const maxQueueMs = 250;
 
 class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   readonly #parts: ClientParts;
@@ -98,6 +101,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   readonly #routing: ReturnType<typeof createRouting>;
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
+  readonly #retries: RetryQueue;
   readonly #background = new Set<Promise<unknown>>();
   #isClosed = false;
 
@@ -116,6 +120,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
     this.#codec = codec;
+    this.#retries = new RetryQueue(runtime.timers);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
     this.#parts = {
@@ -150,31 +155,40 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     }
     const patience = new Patience(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
     let contended: readonly Uint8Array[] = [];
-    for (let attempt = 1; ; attempt += 1) {
-      const tx = await this.#begin(
-        { isolation: options.isolation, signal: options.signal, timeoutMs: patience.remainingMs },
-        attempt,
-        true,
-      );
-      try {
-        if (contended.length > 0) await tx.lockAhead(contended);
-        const result = await body(tx);
-        await tx.commit();
-        return result;
-      } catch (error) {
-        await tx.rollback().catch(() => {});
-        const failure = tx.error;
-        if (failure !== undefined) failure.attempts = attempt;
-        const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
-        if (!isOurs || attempt >= attempts || patience.remainingMs <= 0) throw error;
-        if (attempt >= config.lockAheadAfter && options.isolation !== 'serializable') {
-          const keys = tx.ownKeys;
-          contended = keys.length <= maxKeysAhead ? keys : [];
+    let leave: (() => void) | undefined;
+    try {
+      for (let attempt = 1; ; attempt += 1) {
+        const tx = await this.#begin(
+          { isolation: options.isolation, signal: options.signal, timeoutMs: patience.remainingMs },
+          attempt,
+          true,
+        );
+        try {
+          if (contended.length > 0) await tx.lockAhead(contended);
+          const result = await body(tx);
+          await tx.commit();
+          return result;
+        } catch (error) {
+          await tx.rollback().catch(() => {});
+          const failure = tx.error;
+          if (failure !== undefined) failure.attempts = attempt;
+          const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
+          if (!isOurs || attempt >= attempts || patience.remainingMs <= 0) throw error;
+          const { ownKeys } = tx;
+          const keys = ownKeys.length <= maxKeysAhead ? ownKeys : [];
+          if (attempt >= config.lockAheadAfter && options.isolation !== 'serializable') contended = keys;
+          leave?.();
+          leave = undefined;
+          if (attempt > 1) await this.#pause(attempt - 1, patience);
+          // Without reads, the second run is too short to be likely to meet another writer.
+          if (attempt > 1 || tx.hasRead) {
+            leave = await this.#retries.enter(keys, Math.min(maxQueueMs, patience.remainingMs));
+          }
+          patience.check();
         }
-        // Without reads, the next run is too short to be likely to meet another writer.
-        if (attempt > 1 || tx.hasRead) await this.#pause(attempt, patience);
-        patience.check();
       }
+    } finally {
+      leave?.();
     }
   }
 
@@ -243,10 +257,10 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     }, rethrow);
   }
 
-  /** Backs off, longer after each attempt and with jitter, so that conflicting transactions do not collide again. */
-  async #pause(attempt: number, patience: Patience): Promise<void> {
+  /** Backs off, longer each time and with jitter, so that conflicting transactions do not collide again. */
+  async #pause(count: number, patience: Patience): Promise<void> {
     const { config, runtime } = this.#parts;
-    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(attempt - 1, 30));
+    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(count - 1, 30));
     const delayMs = Math.min(patience.remainingMs, ceiling * (0.5 + runtime.random.fraction() / 2));
     await runtime.timers.sleep(delayMs, patience.signal).catch(() => {});
   }
