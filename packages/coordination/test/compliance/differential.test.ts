@@ -29,7 +29,10 @@ describe.skipIf(!isEtcdInstalled())('the machine beside a real etcd', () => {
   test.each([1, 2, 3])(
     'gives the same answers to random calls, part %i',
     async (part) => {
-      const seeds = Array.from({ length: 100 }, (_, sequence) => part * 1000 + sequence);
+      const seeds = Array.from(
+        { length: process.env['FLOTILLA_THOROUGH'] === '0' ? 25 : 100 },
+        (_, sequence) => part * 1000 + sequence,
+      );
       await compareRandomly(theirs, ours, seeds);
     },
     120_000,
