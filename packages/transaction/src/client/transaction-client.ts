@@ -174,14 +174,15 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts || patience.remainingMs <= 0) throw error;
-          const { ownKeys } = tx;
-          const keys = ownKeys.length <= maxKeysAhead ? ownKeys : [];
-          if (attempt >= config.lockAheadAfter && options.isolation !== 'serializable') contended = keys;
           leave?.();
           leave = undefined;
-          if (attempt > 1) await this.#pause(attempt - 1, patience);
+          const locksAhead = attempt >= config.lockAheadAfter && options.isolation !== 'serializable';
           // Without reads, the second run is too short to be likely to meet another writer.
-          if (attempt > 1 || tx.hasRead) {
+          if (attempt > 1 || tx.hasRead || locksAhead) {
+            const { ownKeys } = tx;
+            const keys = ownKeys.length <= maxKeysAhead ? ownKeys : [];
+            if (locksAhead) contended = keys;
+            if (attempt > 1) await this.#pause(attempt - 1, patience);
             leave = await this.#retries.enter(keys, Math.min(maxQueueMs, patience.remainingMs));
           }
           patience.check();
