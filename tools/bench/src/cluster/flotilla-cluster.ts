@@ -25,13 +25,16 @@ export interface FlotillaClusterOptions {
   readonly profileDirectory: string | undefined;
   /** The directory of its certificates; without it nothing is encrypted. */
   readonly certs?: string | undefined;
+  /** Spreads the `keys` of transactions over this many regions, which never split; with 0, regions split by size. */
+  readonly regions?: number;
+  readonly keys?: number;
 }
 
 /** Starts the nodes, and waits until every region has three replicas. */
 export async function startFlotilla(
   workshop: Workshop,
   timers: Timers,
-  { certs, profileDirectory }: FlotillaClusterOptions,
+  { certs, keys = 0, profileDirectory, regions = 0 }: FlotillaClusterOptions,
 ): Promise<FlotillaCluster> {
   const kind = certs === undefined ? '' : 'tls-';
   const secured = certs === undefined ? [] : [certs];
@@ -43,7 +46,13 @@ export async function startFlotilla(
       profileDirectory === undefined
         ? []
         : ['--cpu-prof', '--cpu-prof-dir', profileDirectory, '--cpu-prof-name', `${name}.cpuprofile`];
-    const args = [workshop.directoryOf(name), addresses[index] as string, schedulerAddress, ...secured];
+    const args = [
+      workshop.directoryOf(name),
+      addresses[index] as string,
+      schedulerAddress,
+      regions === 0 ? 'splits' : 'fixed',
+      ...secured,
+    ];
     const node = workshop.start({ ...ownProcess('storage-node', workshop.logPath(name), args, profiling), name });
     await node.reply('ready');
     return node;
@@ -65,6 +74,11 @@ export async function startFlotilla(
     }
   };
   await settle();
+  for (let part = 1; part < regions; part += 1) {
+    nodes[0]?.send({ type: 'split', position: Math.floor((part * keys) / regions) });
+    await nodes[0]?.reply('split');
+    await settle();
+  }
   return {
     get processes() {
       return [...nodes];

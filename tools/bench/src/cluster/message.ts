@@ -51,6 +51,7 @@ export type BenchRequest =
   | { readonly type: 'state' }
   /** Has a storage node hand leadership of what it leads to another store. */
   | { readonly type: 'handOver'; readonly toStoreId: number }
+  | { readonly type: 'split'; readonly position: number }
   | { readonly type: 'stop' };
 
 /** The state that a storage node reports. */
@@ -75,4 +76,5 @@ export type BenchReply =
   | { readonly type: 'probed'; readonly pauseMs: number }
   | { readonly type: 'state'; readonly state: NodeState }
   | { readonly type: 'handedOver' }
+  | { readonly type: 'split' }
   | { readonly type: 'failed'; readonly reason: string };

@@ -47,6 +47,8 @@ export interface ClusterBenchOptions {
   readonly valueBytes: number;
   /** Different keys, all of which exist before the first measurement. */
   readonly keys: number;
+  /** The regions over which the keys of transactions are spread; with 0, regions split by size. */
+  readonly regions: number;
   readonly isJson: boolean;
   /** Where each storage node writes a CPU profile when it ends; none unless given. */
   readonly profileDirectory: string | undefined;
@@ -71,6 +73,7 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
   --connections N     connections that the load generator's clients share (4)
   --value-bytes N     size of a value (256)
   --keys N            different keys (10000)
+  --regions N         regions for the keys that transactions write; 0 lets regions split by size (1 for transactions, else 0)
   --profile DIR       have each storage node write a CPU profile there
   --json              print everything that was measured as JSON
 
@@ -93,9 +96,11 @@ export function parseEtcdOptions(args: readonly string[]): ClusterBenchOptions {
 
 /** The same for transactions. */
 export function parseTransactionOptions(args: readonly string[]): ClusterBenchOptions {
-  const hasClients = args.some((argument) => argument.startsWith('--clients'));
-  const given = hasClients ? args : ['--clients', '1,64,512', ...args];
-  return parseOptions(given, { systems, measures: ['put', ...transactionOperations] });
+  // Of an option that is given twice, the last counts.
+  return parseOptions(['--clients', '1,64,512', '--regions', '1', ...args], {
+    systems,
+    measures: ['put', ...transactionOperations],
+  });
 }
 
 /** The choices that a suite offers. */
@@ -123,6 +128,7 @@ function parseOptions(args: readonly string[], { systems, measures }: Choice): C
     connections: wholeNumber('--connections', values.connections, 1, 1_000),
     valueBytes: wholeNumber('--value-bytes', values['value-bytes'], 0, 1024 * 1024),
     keys: wholeNumber('--keys', values.keys, 1, 10_000_000),
+    regions: wholeNumber('--regions', values.regions, 0, Math.min(16, Number(values.keys))),
     isJson: values.json,
     profileDirectory: values.profile,
   };
@@ -143,6 +149,7 @@ function valuesOf(args: readonly string[]) {
         'value-bytes': text('256'),
         keys: text('10000'),
         profile: { type: 'string' },
+        regions: text('0'),
         json: { type: 'boolean', default: false },
       },
     }).values;

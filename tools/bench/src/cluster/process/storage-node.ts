@@ -3,14 +3,15 @@ import { flotillapb, metapb, raft_cmdpb } from '@flotilla/protocol';
 import { createSystemRuntime } from '@flotilla/runtime';
 import { routeGrpcLogs } from '@flotilla/server';
 import { defaultStorageNodeConfig, startStorageNode } from '@flotilla/storage-node';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { FlotillaStore } from '../flotilla-store.ts';
-import { fill, runLoad } from '../load.ts';
+import { fill, keyOf, runLoad } from '../load.ts';
 import type { NodeState } from '../message.ts';
 import { serveRequests } from '../serve-requests.ts';
 
-// `storage-node.js DATA_DIRECTORY ADDRESS FIRST_ADDRESS [CERTIFICATES]`: a storage node with default settings, and a client inside it.
+// `storage-node.js DATA_DIRECTORY ADDRESS FIRST_ADDRESS splits|fixed [CERTIFICATES]`: a storage node with default settings, and a client inside it.
 
-const [dataDir = '', listen = '', first = '', certs] = process.argv.slice(2);
+const [dataDir = '', listen = '', first = '', regions, certs] = process.argv.slice(2);
 const options = { logLevel: 'warn', logFormat: 'json' } as const;
 const logger = createProgramLogger(options, { isTerminal: false, showsColour: false });
 routeGrpcLogs(logger);
@@ -21,6 +22,7 @@ const config = {
   dataDir,
   join: listen === first ? undefined : first,
   ...(listen === first && { schedulerListen: '127.0.0.1:0' }),
+  ...(regions === 'fixed' && { regionMaxBytes: 1e12, regionSplitBytes: 1e12 }),
   certs,
   listen,
   http: '127.0.0.1:0',
@@ -46,6 +48,10 @@ serveRequests(async (request, reply) => {
     case 'handOver':
       await handOver(request.toStoreId);
       reply({ type: 'handedOver' });
+      return;
+    case 'split':
+      await splitLastRegion(clusterKeyOf(keyOf(request.position)));
+      reply({ type: 'split' });
       return;
     case 'probe':
       throw new Error('failover cannot be measured from inside the node that is killed');
@@ -82,6 +88,12 @@ async function handOver(toStoreId: number): Promise<void> {
     });
     await node.store.execute(raft_cmdpb.RaftCmdRequest.create({ header, adminRequest }));
   }
+}
+
+async function splitLastRegion(key: Uint8Array): Promise<void> {
+  const regionId = node.store.status().find(({ region }) => region?.endKey.length === 0)?.region?.id ?? 0;
+  const error = (await node.store.splitRegion({ regionId, splitKeys: [key] })).response.header?.error;
+  if (error !== undefined) throw new Error(`region ${regionId} was not split: ${error.message}`);
 }
 
 function isLeader({ role }: flotillapb.RegionStatus): boolean {
