@@ -1,6 +1,7 @@
 import { createProgramLogger } from '@flotilla/program';
 import { flotillapb, metapb, raft_cmdpb } from '@flotilla/protocol';
 import { createSystemRuntime } from '@flotilla/runtime';
+import { OperatorClient } from '@flotilla/scheduler-client';
 import { routeGrpcLogs } from '@flotilla/server';
 import { defaultStorageNodeConfig, startStorageNode } from '@flotilla/storage-node';
 import { clusterKeyOf } from '@flotilla/transaction';
@@ -50,7 +51,7 @@ serveRequests(async (request, reply) => {
       reply({ type: 'handedOver' });
       return;
     case 'split':
-      await splitLastRegion(clusterKeyOf(keyOf(request.position)));
+      await splitAt(clusterKeyOf(keyOf(request.position)));
       reply({ type: 'split' });
       return;
     case 'probe':
@@ -90,10 +91,22 @@ async function handOver(toStoreId: number): Promise<void> {
   }
 }
 
-async function splitLastRegion(key: Uint8Array): Promise<void> {
-  const regionId = node.store.status().find(({ region }) => region?.endKey.length === 0)?.region?.id ?? 0;
-  const error = (await node.store.splitRegion({ regionId, splitKeys: [key] })).response.header?.error;
-  if (error !== undefined) throw new Error(`region ${regionId} was not split: ${error.message}`);
+async function splitAt(key: Uint8Array): Promise<void> {
+  const operators = await OperatorClient.connect({ endpoints: [first], runtime });
+  const look = () => operators.getRegionAt(key).catch(() => undefined);
+  // The scheduler refuses the order while the region has no known leader, or another operator.
+  for (
+    let info = await look();
+    info?.region === undefined || Buffer.compare(info.region.startKey, key) !== 0;
+    info = await look()
+  ) {
+    const order = { type: flotillapb.OrderType.SplitRegion, keys: [key] };
+    await operators
+      .order(info?.region?.id ?? 0, order)
+      .catch((error: unknown) => logger.warn('not split yet', { error }));
+    await runtime.timers.sleep(500);
+  }
+  await operators.close();
 }
 
 function isLeader({ role }: flotillapb.RegionStatus): boolean {
