@@ -34,13 +34,14 @@ export async function findFreePorts(count: number): Promise<number[]> {
   }
 }
 
-async function nextCandidate(): Promise<number> {
-  if (ownBlock === undefined || looks === blockPorts - 1) {
+/** The first of `count` ports in a row that this process has not looked at yet. */
+async function nextCandidate(count = 1): Promise<number> {
+  if (ownBlock === undefined || looks + count >= blockPorts) {
     ownBlock = claimBlock();
     looks = 0;
   }
-  looks += 1;
-  const offset = looks;
+  const offset = looks + 1;
+  looks += count;
   return (await ownBlock) + offset;
 }
 
@@ -67,7 +68,7 @@ async function tryListen(server: Server, port: number): Promise<boolean> {
 /** A port such that it and the ones at `offsets` above it are free. */
 export async function findFreeBase(offsets: readonly number[]): Promise<number> {
   for (;;) {
-    const base = (await claimBlock()) + 1;
+    const base = await nextCandidate(Math.max(0, ...offsets) + 1);
     const servers = offsets.map(() => createServer());
     try {
       await Promise.all(servers.map((server, position) => listen(server, base + offsets[position]!)));
