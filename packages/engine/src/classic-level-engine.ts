@@ -32,7 +32,7 @@ export interface ClassicLevelOptions {
   readonly shared?: boolean | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
-  /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. */
+  /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. A larger one means fewer compactions and slower inserts. */
   readonly writeBufferBytes?: number | undefined;
 }
 

@@ -13,8 +13,10 @@ import type { OperationBatch } from './write-batch.ts';
 
 /** Bytes at which a group takes no further batch: enough to pay for a sync, little enough for the write buffer. */
 const groupBytes = 4 * 1024 * 1024;
-/** Bytes at which waiting for more gains nothing; a larger group would hold up the thread while it is handed to LevelDB. */
-const gatheredBytes = 256 * 1024;
+/**
+ * Bytes at which a group waits no longer. LevelDB inserts a large group faster for each key, but handing the group over holds up the thread.
+ */
+const gatheredBytes = 1024 * 1024;
 /** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
 

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import {
+  close,
   closeSync,
   constants,
   fdatasync,
@@ -148,7 +149,8 @@ class NodeSegmentFiles implements SegmentFiles {
     unlinkSync(join(this.#path, name));
     const descriptor = this.#descriptors.get(name);
     this.#descriptors.delete(name);
-    if (descriptor !== undefined) closeSync(descriptor);
+    // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file has no name any more, so a failure loses nothing.
+    if (descriptor !== undefined) close(descriptor, () => {});
   }
 
   async syncNames(): Promise<void> {
