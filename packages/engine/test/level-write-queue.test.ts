@@ -147,7 +147,7 @@ describe('a write that nobody waits for', () => {
 
   test('goes once there is much of it, or the database is being closed', async () => {
     const { level, queue } = setUp();
-    for (const key of ['a', 'b']) void queue.write(batchOf(key, 128 * 1024), { sync: false, due: never });
+    for (const key of ['a', 'b']) void queue.write(batchOf(key, 512 * 1024), { sync: false, due: never });
     await level.end();
     expect(level.groups.flatMap(({ operations }) => operations)).toEqual(['put a', 'put b']);
     void queue.write(batchOf('c'), { sync: false, due: never });
