@@ -3,6 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { metapb } from '../src/index.ts';
 import { messageOf, reflectedMessages, toReflected } from './reflected-message.ts';
 
+/** Random messages for each type. */
+const numRuns = process.env['FLOTILLA_THOROUGH'] === '0' ? 10 : 40;
+
 const plain = (bytes: Uint8Array): Uint8Array => Uint8Array.from(bytes);
 
 /** Values with Buffers turned into plain arrays, which compare by content. */
@@ -22,7 +25,7 @@ describe.each(reflectedMessages)('$name', ({ type, codec }) => {
         expect(normalized(codec.decode(expected))).toEqual(normalized(message));
         expect(normalized(codec.decode(Buffer.from(expected)))).toEqual(normalized(message));
       }),
-      { numRuns: 40 },
+      { numRuns },
     );
   });
 
@@ -76,7 +79,7 @@ describe.each(reflectedMessages)('$name', ({ type, codec }) => {
           }
         }
       }),
-      { numRuns: 40 },
+      { numRuns },
     );
   });
 });
