@@ -8,7 +8,8 @@ const { AdminCmdType } = raft_cmdpb;
  * A region, the source, becomes part of its neighbour, the target, whose replicas are on the same stores.
  *
  * 1. `PrepareMerge` in the source's log: from there on the source takes no reads and no writes.
- * 2. The source's leader asks every replica whether it has applied that entry. `SealMerge` records that all have. So when the
+ * 2. The source's leader asks every replica whether it has applied that entry and has the target's data on its store.
+ *    `SealMerge` records that all have. So when the
  *    target takes the range in, each store has all data of the source, and no replica of the source answers reads any more.
  * 3. `CommitMerge` in the target's log, for the epoch that the target had at step 1: on each store one synced batch gives the
  *    target the range and leaves a tombstone of the source. The data stay where they are.

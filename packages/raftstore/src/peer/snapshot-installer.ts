@@ -121,7 +121,7 @@ function mergedInto({ context }: AppliedReplica, { id, startKey, endKey }: metap
     .filter((region) => region.id !== id);
 }
 
-/** Their logs and data may go only now that their tombstones are durable. */
+/** Ends the replicas of the merged regions. Their logs and data may go only after `begin` has made their tombstones durable. */
 function endMerged(peer: AppliedReplica, { region }: SnapshotInstall): void {
   for (const source of mergedInto(peer, region)) {
     peer.context.endMerged(source.id, region);

@@ -25,7 +25,8 @@ const patience = 8;
 /**
  * Asks the scheduler about raft messages between peers that this store does not know as members of a region: it may have missed
  * that they were added, or the sender may be faulty, of another age, or not of this cluster at all. Until the scheduler names
- * both, the message changes nothing here.
+ * both, the message changes nothing here. The exception is a vote request after a split or a membership change that was not reported:
+ * only a leader can report it, and the region may need that vote to elect one.
  */
 export class SenderCheck {
   readonly #options: SenderCheckOptions;

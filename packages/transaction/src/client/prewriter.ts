@@ -95,8 +95,8 @@ export class Prewriter {
   #request(items: readonly PlacedMutation[], context: kvrpcpb.Context): kvrpcpb.PrewriteRequest {
     const { mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
-    const hasPrimary = isAsync && items.some(({ mutation }) => isSameKey(mutation.key, primary));
-    const others = hasPrimary ? mutations.filter(({ mutation }) => !isSameKey(mutation.key, primary)) : [];
+    const hasPrimary = isAsync && items.some(({ mutation }) => compareKeys(mutation.key, primary) === 0);
+    const others = hasPrimary ? mutations.filter(({ mutation }) => compareKeys(mutation.key, primary) !== 0) : [];
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: items.map(({ mutation }) => mutation),
@@ -121,10 +121,6 @@ export class Prewriter {
       if (locked !== undefined) await yieldTo(locked, { start, primary }, this.#parts, patience);
     }
   }
-}
-
-function isSameKey(left: Uint8Array, right: Uint8Array): boolean {
-  return left === right || compareKeys(left, right) === 0;
 }
 
 /** Waits for all prewrites. Of several failures, one that certainly keeps the transaction from being committed is thrown. */

@@ -1,11 +1,11 @@
 import type { RegionView } from './region-storage.ts';
 import type { Newest } from './write-record.ts';
 
-/** A leader's time over one range of keys, during which no other store writes to that range. */
-type Reign = Pick<RegionView, 'regionId' | 'term' | 'version'>;
+/** A region in one raft term and one version of its range. Meanwhile only that term's leader writes to the range. */
+type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
 
 /** Changed in place, so that a commit leaves no object behind for the old generation. A term of -1 marks an entry that is forgotten. */
-type Entry = { -readonly [Field in keyof (Reign & Newest)]: (Reign & Newest)[Field] };
+type Entry = { -readonly [Field in keyof (RegionTerm & Newest)]: (RegionTerm & Newest)[Field] };
 
 const maxNameLength = 128;
 
@@ -13,7 +13,7 @@ const maxNameLength = 128;
  * The keys that this store has committed lately, by their `keyText`: each has no lock, and its newest commit is known. Reading these two
  * records from the database is a quarter of a leader's work for a transaction.
  *
- * An entry counts only for the reign in which it was made. The holder of a key's latch forgets the key before it writes to it.
+ * An entry counts only for the region, term and version in which it was made. The holder of a key's latch forgets the key before it writes to it.
  * Only a restore writes these records without latches, and it needs a cluster without any.
  */
 export class CommittedKeys {
@@ -27,7 +27,7 @@ export class CommittedKeys {
   }
 
   /** The newest records of a key that is known to have no lock. */
-  get(name: string, { regionId, term, version }: Reign): Newest | undefined {
+  get(name: string, { regionId, term, version }: RegionTerm): Newest | undefined {
     const entry = this.#find(name);
     if (entry?.term !== term || entry.regionId !== regionId || entry.version !== version) return undefined;
     return entry;
@@ -39,7 +39,7 @@ export class CommittedKeys {
   }
 
   /** Notes a commit that has been applied. */
-  note(name: string, { regionId, term, version }: Reign, { commit, rollback }: Newest): void {
+  note(name: string, { regionId, term, version }: RegionTerm, { commit, rollback }: Newest): void {
     const entry = this.#recent.get(name);
     if (entry !== undefined) {
       entry.regionId = regionId;

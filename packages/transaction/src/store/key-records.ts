@@ -38,7 +38,7 @@ export class KeyRecords {
   #lock: Lock | undefined | 'unread';
   #newest: Newest | undefined;
 
-  /** `unlocked` is what is newest of a key that is known to have no lock. */
+  /** `unlocked` holds the key's newest commit and rollback, when the caller knows them and knows that the key has no lock. */
   constructor(key: Uint8Array, name: string, reader: RecordReader, unlocked: Newest | undefined) {
     this.name = name;
     this.#newest = unlocked;

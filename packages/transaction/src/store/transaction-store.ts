@@ -54,7 +54,8 @@ const changesPerWrite = 512;
  * the store leads. A store needs exactly one such object, since all its requests have to share latches and the memory of reads.
  *
  * Each decision is made in one turn, on the records that the leader has applied, and is written for the leader's term; a decision
- * that changes nothing is confirmed by a quorum instead. Latches keep other requests from the same keys until the write is applied.
+ * that changes nothing is confirmed by a quorum instead, unless it is a write conflict.
+ * Latches keep other requests from the same keys until the write is applied.
  */
 export class TransactionStore {
   readonly #storage: RegionStorage;
@@ -352,6 +353,7 @@ export class TransactionStore {
       }
       this.#knowledge.noteClean(view.value, false);
       for (const name of held.names) this.#committed.forget(name);
+      // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const outcome = await this.#storage.write(context, view.value.term, changes);
       settled = outcome.settled;

@@ -11,6 +11,7 @@ import type { NodeState } from '../message.ts';
 import { serveRequests } from '../serve-requests.ts';
 
 // `storage-node.js DATA_DIRECTORY ADDRESS FIRST_ADDRESS splits|fixed [CERTIFICATES]`: a storage node with default settings, and a client inside it.
+// With `fixed`, regions never split by size.
 
 const [dataDir = '', listen = '', first = '', regions, certs] = process.argv.slice(2);
 const options = { logLevel: 'warn', logFormat: 'json' } as const;
