@@ -25,7 +25,8 @@ export interface Proposal {
  * what waits at those indexes can be answered at once.
  */
 export class ProposalQueue {
-  #waiting: Proposal[] = [];
+  /** Places before `#head` are empty: a busy queue seldom runs dry, and would keep applied commands in memory until then. */
+  #waiting: (Proposal | undefined)[] = [];
   #head = 0;
 
   get length(): number {
@@ -45,6 +46,7 @@ export class ProposalQueue {
       for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head]) {
         // Behind an entry of a newer term there is none of an older, and in an idle region perhaps none at all.
         if (next.index > entry.index && next.term >= entry.term) break;
+        this.#waiting[this.#head] = undefined;
         this.#head += 1;
         if (next.index === entry.index && next.term === entry.term) {
           taken ??= new Array<Proposal | undefined>(entries.length).fill(undefined);
@@ -60,7 +62,7 @@ export class ProposalQueue {
 
   /** Removes and returns all proposals, or those up to `index`. The caller answers them. */
   drain(upToIndex: number = Number.POSITIVE_INFINITY): Proposal[] {
-    const left = this.#waiting.slice(this.#head);
+    const left = this.#waiting.filter((proposal) => proposal !== undefined);
     const drained = left.filter((proposal) => proposal.index <= upToIndex);
     this.#waiting = left.slice(drained.length);
     this.#head = 0;
