@@ -177,6 +177,17 @@ describe('the files of a log', () => {
     );
   });
 
+  test('are written by another thread for a busy caller', async () => {
+    const files = new NodeLogDisk(newDirectory(), clock).openFiles();
+    const file = files.create('segment');
+    const writing = file.write(Buffer.from('busy'), 0, true);
+    expect(writing).toBeInstanceOf(Promise);
+    await writing;
+    expect(file.write(Buffer.from('idle'), 4, false)).toBeUndefined();
+    expect(Buffer.from(file.readSync(0, 8)).toString()).toBe('busyidle');
+    files.close();
+  });
+
   test('belong to one owner', async () => {
     const path = newDirectory();
     const engine = new LogEngine(new NodeLogDisk(path, clock), small);

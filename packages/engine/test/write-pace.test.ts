@@ -3,7 +3,7 @@ import { WritePace } from '../src/log/write-pace.ts';
 
 function isSlowAfter(...times: number[]): boolean {
   const pace = new WritePace();
-  for (const ms of times) pace.note(ms);
+  for (const ms of times) pace.note(ms, 300);
   return pace.isSlow;
 }
 
@@ -20,4 +20,10 @@ test('a disk is slow when no write is quick, or after a single stall', () => {
 
 test('a disk that has recovered is quick again', () => {
   expect(isSlowAfter(...repeated(20, 100), ...repeated(30, 0.3))).toBe(false);
+});
+
+test('long writes may take longer on a quick disk', () => {
+  const pace = new WritePace();
+  for (const ms of repeated(20, 1.5)) pace.note(ms, 128 * 1024);
+  expect(pace.isSlow).toBe(false);
 });

@@ -29,6 +29,7 @@ const defaultSizes: LogSizes = { segmentBytes: 32 * 1024 * 1024, extentBytes: 10
 
 interface QueuedChange {
   readonly change: LogChange;
+  readonly isBusy: boolean;
   readonly resolve: () => void;
   readonly reject: (error: EngineError) => void;
 }
@@ -176,10 +177,10 @@ export class LogEngine extends PlaceReader implements Engine {
     return new OperationBatch();
   }
 
-  async write(batch: WriteBatch, _options: WriteOptions): Promise<void> {
+  async write(batch: WriteBatch, { isBusy = false }: WriteOptions): Promise<void> {
     const claimed = OperationBatch.claim(batch);
     this.#checkOpen();
-    if (claimed.count > 0) await this.#enqueue(claimed);
+    if (claimed.count > 0) await this.#enqueue(claimed, isBusy);
     else {
       await this.#running;
       this.#checkFailure();
@@ -188,7 +189,7 @@ export class LogEngine extends PlaceReader implements Engine {
 
   async deleteRange(range: KeyRange): Promise<void> {
     this.#checkOpen();
-    if (this.#index.keysOf(range).length > 0) await this.#enqueue({ range });
+    if (this.#index.keysOf(range).length > 0) await this.#enqueue({ range }, false);
   }
 
   snapshot(): EngineSnapshot {
@@ -211,9 +212,9 @@ export class LogEngine extends PlaceReader implements Engine {
     this.#files.close();
   }
 
-  #enqueue(change: LogChange): Promise<void> {
+  #enqueue(change: LogChange, isBusy: boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#queued.push({ change, resolve, reject });
+      this.#queued.push({ change, isBusy, resolve, reject });
       this.#running ??= this.#run();
     });
   }
@@ -254,7 +255,8 @@ export class LogEngine extends PlaceReader implements Engine {
     for (const { change } of group) builder.add(change);
     const segment = this.#tail.segmentFor(builder.length) ?? (await this.#tail.prepare(builder.length));
     const record = builder.finish(this.#nextSequence, segment.salt);
-    const writing = segment.file.write(record, segment.end);
+    const isBusy = group.some((queued) => queued.isBusy);
+    const writing = segment.file.write(record, segment.end, isBusy);
     if (writing !== undefined) await writing;
     replayRecord(record, 0, record.length, this.#index.follow(segment, segment.end));
     segment.end += record.length;

@@ -37,8 +37,8 @@ const writeAsync = promisify(write);
 const syncAsync = promisify(fdatasync);
 const syncDirectoryAsync = promisify(fsync);
 
-/** Longer writes go to the pool: they come under load, when the thread has other work and a change of threads matters little. */
-const maxDirectBytes = 32 * 1024;
+/** Longer writes go to the pool: a change of threads is little beside their own time. */
+const maxDirectBytes = 192 * 1024;
 
 class NodeSegmentFile implements SegmentFile {
   readonly #fd: number;
@@ -66,24 +66,24 @@ class NodeSegmentFile implements SegmentFile {
     return bytes.subarray(0, done);
   }
 
-  write(bytes: Uint8Array, position: number): Promise<void> | undefined {
-    if (this.#pace.isSlow || bytes.length > maxDirectBytes) return this.#writeInPool(bytes, position);
+  write(bytes: Uint8Array, position: number, isBusy = false): Promise<void> | undefined {
+    if (isBusy || bytes.length > maxDirectBytes) return this.#writeInPool(bytes, position);
     const beganMs = this.#clock.monotonicMs();
+    const notePace = (): void => this.#pace.note(this.#clock.monotonicMs() - beganMs, bytes.length);
+    if (this.#pace.isSlow) return this.#writeInPool(bytes, position).then(notePace);
     for (let done = 0; done < bytes.length; ) {
       done += writeSync(this.#fd, bytes, done, bytes.length - done, position + done);
     }
     if (syncFlag === 0) fdatasyncSync(this.#fd);
-    this.#pace.note(this.#clock.monotonicMs() - beganMs);
+    notePace();
     return undefined;
   }
 
   async #writeInPool(bytes: Uint8Array, position: number): Promise<void> {
-    const beganMs = this.#clock.monotonicMs();
     for (let done = 0; done < bytes.length; ) {
       done += (await writeAsync(this.#fd, bytes, done, bytes.length - done, position + done)).bytesWritten;
     }
     if (syncFlag === 0) await syncAsync(this.#fd);
-    if (bytes.length <= maxDirectBytes) this.#pace.note(this.#clock.monotonicMs() - beganMs);
   }
 }
 

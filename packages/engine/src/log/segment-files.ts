@@ -8,9 +8,9 @@ export interface SegmentFile {
   readSync(position: number, length: number): Uint8Array;
   /**
    * Writes and syncs. Answers with nothing when that is done already, as a quick disk does, else with a promise; the caller
-   * leaves the bytes alone until then.
+   * leaves the bytes alone until then. `isBusy` is that of `WriteOptions`.
    */
-  write(bytes: Uint8Array, position: number): Promise<void> | undefined;
+  write(bytes: Uint8Array, position: number, isBusy?: boolean): Promise<void> | undefined;
 }
 
 /** The files of one log, which its owner has to itself. Names are durable after `syncNames`, in whatever order before it. */

@@ -1,5 +1,6 @@
-/** A write that ends within this many milliseconds shows that the disk is quick. */
+/** A write shows that the disk is quick if it ends within this many milliseconds, plus the time of its bytes at this rate. */
 const quickMs = 1;
+const quickBytesPerMs = 128 * 1024;
 /** The disk counts as slow after this many writes without a quick one, or while writes take this long on average. */
 const slowWrites = 16;
 const slowAverageMs = 5;
@@ -20,8 +21,8 @@ export class WritePace {
   }
 
   /** Notes how long a write took. */
-  note(ms: number): void {
+  note(ms: number, bytes: number): void {
     this.#averageMs += (ms - this.#averageMs) / 8;
-    this.#sinceQuick = ms < quickMs ? 0 : this.#sinceQuick + 1;
+    this.#sinceQuick = ms < quickMs + bytes / quickBytesPerMs ? 0 : this.#sinceQuick + 1;
   }
 }

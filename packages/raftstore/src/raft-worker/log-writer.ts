@@ -21,6 +21,9 @@ export interface LogWriterOptions {
   readonly onFailure: (cause: unknown) => void;
 }
 
+/** With this many clients waiting for their writes, the store has other work while the disk writes. */
+const busyWriters = 8;
+
 /**
  * Group commit of the raft database: what all peers have to write goes into one batch and one sync. While a batch is being
  * written the next one gathers, so that a slow disk makes batches larger, not more numerous.
@@ -33,6 +36,7 @@ export class LogWriter {
   #batch: WriteBatch;
   #effects: LogEffect[] = [];
   #mustSync = false;
+  #isBusy = false;
   #gatheringSinceMs = 0;
   #isWriting = false;
   #hasFailed = false;
@@ -54,6 +58,11 @@ export class LogWriter {
     if (this.#effects.length === 0) this.#gatheringSinceMs = this.#options.clock.monotonicMs();
     this.#effects.push(effect);
     this.#mustSync ||= sync;
+  }
+
+  /** Notes how many clients' writes wait in the peers that have just had their turn. */
+  noteWriters(count: number): void {
+    this.#isBusy = count >= busyWriters;
   }
 
   /** Writes what has gathered unless a write is under way; then it follows by itself. */
@@ -88,7 +97,7 @@ export class LogWriter {
     slowWrites.begin();
     if (sync) metrics.append.record(clock.monotonicMs() - this.#gatheringSinceMs);
     try {
-      if (batch.count > 0) await engine.write(batch, { sync });
+      if (batch.count > 0) await engine.write(batch, { sync, isBusy: this.#isBusy });
     } catch (cause) {
       slowWrites.end();
       this.#hasFailed = true;

@@ -95,12 +95,15 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     const { config, flushMessages, logWriter, onLoopEnd } = this.#options;
     this.#inHand = messages;
     for (const message of messages) this.#dispatch(message);
+    let writers = 0;
     for (const peer of this.#touched) {
       peer.handleReady();
+      writers += peer.proposals.length + peer.writes.waiting;
       if (this.#ticking.asleep.has(peer)) this.#ticking.settle(peer);
     }
     this.#touched.clear();
     flushMessages();
+    logWriter.noteWriters(writers);
     logWriter.flush();
     onLoopEnd();
     if (this.#completions.length > 0) this.#announce();
