@@ -223,8 +223,6 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
     storeHeartbeatIntervalMs: config.storeHeartbeatIntervalMs,
-    // What transactions make of the longest key, with its version.
-    maxKeyBytes: 10 * 1024,
     maxValueBytes,
   };
 }

@@ -60,6 +60,7 @@ export class LocalAttempts {
     if (answer === undefined) return undefined;
     return new Promise((resolve, reject) => {
       const end = (reason: GiveUpReason): void => {
+        request.onDoubt?.();
         if (reason === 'closed') reject(new ClosedError('the client was closed'));
         else resolve(undefined);
       };
@@ -67,10 +68,13 @@ export class LocalAttempts {
       answer.then(
         (response) => {
           if (!this.#waiting.delete(place)) return;
+          if (response.regionError?.outcomeUnknown !== undefined) request.onDoubt?.();
           resolve(response.regionError === undefined ? { response, region } : undefined);
         },
         () => {
-          if (this.#waiting.delete(place)) resolve(undefined);
+          if (!this.#waiting.delete(place)) return;
+          request.onDoubt?.();
+          resolve(undefined);
         },
       );
     });

@@ -78,7 +78,7 @@ export class RegionCaller {
       const answer = attempt === undefined ? undefined : await attempt;
       if (answer !== undefined) return answer;
       if (this.#isClosed) throw new ClosedError('the client was closed');
-      leftMs = Math.max(1, timeoutMs - (runtime.clock.monotonicMs() - startMs));
+      leftMs = Math.max(1, Math.round(timeoutMs - (runtime.clock.monotonicMs() - startMs)));
     }
     const deadline = new CallDeadline(runtime, leftMs, signal);
     this.#underWay.add(deadline);
@@ -162,6 +162,7 @@ export class RegionCaller {
           deadline.ended ?? new UnavailableError(`${request.name}: store ${peer.storeId} cannot be reached`, outcome),
         );
       case 'broken':
+        request.onDoubt?.();
         if (!request.isWrite && isTooLarge(outcome.cause)) {
           // It would be as large from any other replica.
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
@@ -199,6 +200,7 @@ export class RegionCaller {
           error: new InvalidArgumentError(`${text}: ${regionError.message}`, { cause: refusal }),
         };
       case 'unknown':
+        request.onDoubt?.();
         return later(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
     }
   }

@@ -9,6 +9,8 @@ export interface RegionRequest<Request, Response> {
   readonly key: Uint8Array;
   /** Whether sending it twice could matter. */
   readonly isWrite: boolean;
+  /** Called for each attempt whose outcome is unknown. The attempt may have taken effect, or may yet. */
+  readonly onDoubt?: (() => void) | undefined;
   readonly method: MethodDefinition<Request, Response>;
   /** Overrides the configured read preference. */
   readonly readPreference?: ReadPreference | undefined;

@@ -77,3 +77,13 @@ test('transactions change several keys at once, apart from those of put, and are
     await rm(directory, { recursive: true, force: true });
   }
 });
+
+test('a transaction takes keys up to their limit, and no text that would be stored changed', async () => {
+  await using db = await open();
+  const put = (key: string) => db.transaction(async (tx) => tx.put(key, '⛵😀'));
+  const longest = 'k'.repeat(8 * 1024);
+  await put(longest);
+  expect(await db.transaction((tx) => tx.get(longest))).toBe('⛵😀');
+  for (const key of [`${longest}k`, '\ud800'])
+    await expect(put(key)).rejects.toMatchObject({ code: 'invalidArgument' });
+});

@@ -2,41 +2,61 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { RetryQueue } from '../src/client/retry-queue.ts';
 
-/** Retries are named by their keys, which are single letters. */
-async function queueUp(...names: string[]) {
+/** Retries are named by their keys, which are single letters. A turn lasts 100 ms at most. */
+function queueUp(...names: string[]) {
   const world = new SimulatedWorld(1);
-  const queue = new RetryQueue(world.createRuntime('client').timers);
-  const turns = new Map<string, () => void>();
-  const enter = (name: string) =>
-    void queue
-      .enter(
-        [...name].map((key) => Buffer.from(key)),
-        100,
-      )
-      .then((leave) => turns.set(name, leave));
-  const after = async (ms: number) => {
+  const queue = new RetryQueue(world.createRuntime('client').timers, 100);
+  const tickets = Object.fromEntries(names.map((name) => [name, queue.ticket()]));
+  const ran: string[] = [];
+  const enter = (name: string) => {
+    const keys = [...name].map((key) => Buffer.from(key));
+    void tickets[name]!.awaitTurn(keys).then(() => ran.push(name));
+  };
+  const ranWithin = async (ms: number) => {
     await world.advance(ms);
-    return [...turns.keys()];
+    return ran.splice(0);
   };
   names.forEach(enter);
-  await after(1);
-  return { turns, enter, after };
+  return { enter, leave: (name: string) => tickets[name]!.leave(), ranWithin };
 }
 
 test('a retry runs once all its keys are free, and holds nobody up while it waits', async () => {
-  const { turns, after } = await queueUp('ab', 'bc', 'cd');
-  turns.get('ab')!();
-  expect(await after(1)).toEqual(['ab', 'cd']);
-  turns.get('cd')!();
-  expect(await after(1)).toEqual(['ab', 'cd', 'bc']);
+  const { leave, ranWithin } = queueUp('ab', 'bc', 'cd');
+  leave('ab');
+  expect(await ranWithin(1)).toEqual(['ab', 'cd']);
+  leave('cd');
+  expect(await ranWithin(1)).toEqual(['bc']);
 });
 
-test('a retry that has waited too long runs, and neither frees nor takes a key', async () => {
-  const { turns, enter, after } = await queueUp('a', 'ab');
-  expect(await after(100)).toEqual(['a', 'ab']);
-  enter('ac');
-  turns.get('ab')!();
-  expect(await after(1)).toEqual(['a', 'ab']);
-  turns.get('a')!();
-  expect(await after(1)).toEqual(['a', 'ab', 'ac']);
+test('the oldest retry goes first, also after it has lost again', async () => {
+  const { enter, leave, ranWithin } = queueUp('ab', 'bc', 'ac');
+  enter('ab');
+  expect(await ranWithin(1)).toEqual(['ab', 'ab']);
+  leave('ab');
+  expect(await ranWithin(1)).toEqual(['bc']);
+});
+
+test('the oldest retry is not overtaken while one of its keys is free', async () => {
+  const { leave, ranWithin } = queueUp('a', 'ab', 'b', 'ac');
+  leave('a');
+  expect(await ranWithin(1)).toEqual(['a', 'b']);
+  leave('b');
+  expect(await ranWithin(1)).toEqual(['ab']);
+  leave('ab');
+  expect(await ranWithin(1)).toEqual(['ac']);
+});
+
+test('a turn that lasts too long passes to the next retry alone, and its late end frees nothing', async () => {
+  const { leave, ranWithin } = queueUp('a', 'ab', 'ac');
+  expect(await ranWithin(150)).toEqual(['a', 'ab']);
+  leave('a');
+  expect(await ranWithin(1)).toEqual([]);
+});
+
+test('a retry that leaves stops waiting and takes no key', async () => {
+  const { leave, ranWithin } = queueUp('a', 'ab', 'ac');
+  leave('ab');
+  expect(await ranWithin(1)).toEqual(['a', 'ab']);
+  leave('a');
+  expect(await ranWithin(1)).toEqual(['ac']);
 });

@@ -1,19 +1,25 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from './client-parts.ts';
-import { neverAborted, Patience } from './patience.ts';
+import { Patience } from './patience.ts';
 import {
   type CommitPlan,
+  type LeftByConflict,
   LockLostError,
   type PlacedMutation,
   type PrewriteMode,
   Prewriter,
   refusalOf,
 } from './prewriter.ts';
+import { type GroupAnswer, type GroupRequest, without } from './region-requests.ts';
+import { eachPart } from './side-by-side.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
 export type Validation = (commit: bigint, round: number, patience: Patience) => Promise<void>;
+
+/** The mutations of a transaction, in parts that each fit into a request. */
+type Groups = readonly (readonly PlacedMutation[])[];
 
 const { TinyKv } = tinykvpb;
 
@@ -22,8 +28,8 @@ const { TinyKv } = tinykvpb;
  * where they are few; and else by the commit of the primary key, after which others can tell that the rest is committed too.
  */
 export class Committer {
-  /** Whether the commit has failed in a way that left no lock. */
-  hasLockedNothing = false;
+  /** `undefined` unless a prewrite has met a conflict. */
+  leftByConflict: LeftByConflict | undefined;
   readonly #plan: CommitPlan;
   readonly #parts: ClientParts;
   readonly #validate: Validation | undefined;
@@ -43,9 +49,8 @@ export class Committer {
   async run(patience: Patience): Promise<void> {
     const { requests, timestamps } = this.#parts;
     const { isOneGo, mutations, start } = this.#plan;
-    const groups = requests.isOnePart(mutations, sizeOf)
-      ? [mutations]
-      : await requests.partByRegion(mutations, sizeOf, patience.anySignal);
+    const parting = requests.partByRegion(mutations, sizeOf, patience.anySignal);
+    const groups = parting instanceof Promise ? await parting : parting;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
@@ -55,18 +60,20 @@ export class Committer {
     try {
       await prewriter.run(groups, patience);
     } catch (error) {
-      this.hasLockedNothing = prewriter.isRefusedWhole;
-      const isCertain = error instanceof TransactionError;
+      this.leftByConflict = prewriter.leftByConflict;
+      // After a lost answer, another's lock proves nothing: it may have been taken after this transaction's commit.
+      const isCertain =
+        error instanceof TransactionError && (this.leftByConflict !== undefined || !prewriter.hasLostAnswer);
       if (!isCertain && isComputed) {
-        await this.#findOut(error);
+        await this.#findOut(groups, error);
         return;
       }
       if (!(error instanceof LockLostError)) throw toTransactionError(error);
       throw new TransactionError('conflict', 'others have undone this transaction', { cause: error });
     }
     const { result } = prewriter;
-    if (result.committedAt === undefined) await this.#commitPrimary(patience);
-    else if (result.hasLocks) this.#commitRest(mutations, result.committedAt);
+    if (result.committedAt === undefined) await this.#commitPrimary(groups, patience);
+    else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
 
   #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
@@ -79,30 +86,37 @@ export class Committer {
     return { isAsync: mayCompute && isSmall, mayCommitAtOnce };
   }
 
-  async #commitPrimary(patience: Patience): Promise<void> {
-    const { timestamps } = this.#parts;
-    const { mutations, primary, start } = this.#plan;
+  /** Commits the part with the primary key, which decides, and then the others in the background. */
+  async #commitPrimary(groups: Groups, patience: Patience): Promise<void> {
+    const { requests, timestamps } = this.#parts;
+    const { primary, start } = this.#plan;
     const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
-    const ordered = [...mutations.filter(isPrimary), ...mutations.filter((one) => !isPrimary(one))];
+    const first = groups.find((group) => group.some(isPrimary)) as readonly PlacedMutation[];
+    const ordered = [...first.filter(isPrimary), ...first.filter((one) => !isPrimary(one))];
+    let hasLostAnswer = false;
+    const onDoubt = (): void => {
+      hasLostAnswer = true;
+    };
     for (let round = 1; ; round += 1) {
       const commit = await timestamps.next();
       await this.#validate?.(commit, round, patience);
-      let answer: Awaited<ReturnType<Committer['commitGroup']>>;
+      let answer: GroupAnswer<PlacedMutation, kvrpcpb.CommitResponse>;
       try {
-        answer = await this.commitGroup(ordered, commit, patience);
+        answer = await requests.group(ordered, { ...this.#commitRequest(commit), onDoubt }, patience.options);
       } catch (error) {
-        await this.#findOut(error);
+        await this.#findOut(groups, error);
         return;
       }
       const { items, response } = answer;
       if (response.error === undefined) {
-        const done = new Set(items);
-        const rest = ordered.filter((one) => !done.has(one));
-        this.#commitRest(rest, commit);
+        this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
         return;
       }
+      if (response.error.commitTsExpired === undefined) {
+        if (hasLostAnswer) return this.#findOut(groups, refusalOf(response.error));
+        throw refusalOf(response.error);
+      }
       // A reader has pushed the transaction ahead of its snapshot.
-      if (response.error.commitTsExpired === undefined) throw refusalOf(response.error);
       if (patience.remainingMs <= 0) {
         throw new TransactionError(
           'lockTimeout',
@@ -115,62 +129,62 @@ export class Committer {
     }
   }
 
-  /** Commits those of the keys that lie in the region of the first. */
-  commitGroup(mutations: readonly PlacedMutation[], commitVersion: bigint, patience: Patience) {
+  #commitRequest(commitVersion: bigint): GroupRequest<PlacedMutation, kvrpcpb.CommitRequest, kvrpcpb.CommitResponse> {
     const { start: startVersion } = this.#plan;
     const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => {
       const keys = items.map(({ mutation }) => mutation.key);
       return kvrpcpb.CommitRequest.create({ context, startVersion, keys, commitVersion });
     };
-    const request = { name: 'commit', method: TinyKv.kvCommit, build };
-    return this.#parts.requests.group(mutations, request, patience.options);
+    return { name: 'commit', method: TinyKv.kvCommit, build };
   }
 
   /**
    * The transaction is committed: commits the secondary keys in the background. A client that meets their locks first
    * resolves them.
    */
-  #commitRest(mutations: readonly PlacedMutation[], commit: bigint): void {
-    if (mutations.length === 0) return;
-    const { config, inBackground, requests, runtime } = this.#parts;
-    inBackground(async () => {
-      const groups = await requests.partByRegion(mutations, sizeOf, neverAborted);
-      const follow = async (group: readonly PlacedMutation[]): Promise<void> => {
-        for (let open = group; open.length > 0; ) {
-          const patience = new Patience(runtime.clock, config, config.timeoutMs);
-          const done = new Set((await this.commitGroup(open, commit, patience)).items);
-          open = open.filter((one) => !done.has(one));
-        }
-      };
-      await Promise.all(groups.map(follow));
-    });
+  #commitRest(groups: Groups, commit: bigint): void {
+    const { config, inBackground, requests } = this.#parts;
+    const request = this.#commitRequest(commit);
+    const options = { timeoutMs: config.requestTimeoutMs };
+    inBackground(() => eachPart(groups, (group) => requests.sendAll(group, request, options)));
   }
 
   /**
    * Finds out the outcome after a request that may have committed the transaction got no answer. If the transaction was
    * not committed, this rolls it back.
    *
-   * @throws {TransactionError} with code `conflict` when it certainly was not committed, `outcomeUnknown` when nobody
+   * @throws {TransactionError} with code `conflict` or `cancelled` when it certainly was not committed, `outcomeUnknown` when nobody
    * could be asked.
    */
-  async #findOut(cause: unknown): Promise<void> {
+  async #findOut(groups: Groups, cause: unknown): Promise<void> {
     const { config, resolver, runtime } = this.#parts;
-    const { mutations, primary, start } = this.#plan;
+    const { primary, start } = this.#plan;
     const patience = new Patience(runtime.clock, config, config.timeoutMs);
     let fate: Awaited<ReturnType<typeof resolver.finish>>;
     try {
       fate = await resolver.finish(start, primary, patience.options);
+      // Below the safe point the record of a commit may have been collected; a read there is refused.
+      if (fate.type !== 'committed') await this.#checkNotCollected(patience);
     } catch {
       const text = 'the commit was sent and no answer came; it may or may not have taken effect';
       throw new TransactionError('outcomeUnknown', text, { cause });
     }
     if (fate.type === 'committed') {
-      this.#commitRest(mutations, fate.commit);
+      this.#commitRest(groups, fate.commit);
       return;
     }
+    const error = toTransactionError(cause);
+    if (error.code === 'cancelled') throw error;
     throw new TransactionError('conflict', 'the commit did not arrive in time, and the transaction was undone', {
       cause,
     });
+  }
+
+  async #checkNotCollected(patience: Patience): Promise<void> {
+    const { primary: key, start: version } = this.#plan;
+    const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version });
+    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, patience.options);
+    if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
 }
 

@@ -20,9 +20,12 @@ export const textCodec: DataCodec<string> = {
   },
 };
 
-/** @throws {TransactionError} with code `invalidArgument` for what is neither text nor bytes. */
+/** @throws {TransactionError} with code `invalidArgument` for what is neither well-formed text nor bytes. */
 export function toBytes(field: string, data: DataInput): Uint8Array {
-  if (typeof data === 'string') return Buffer.from(data);
+  if (typeof data === 'string') {
+    if (!/\p{Surrogate}/u.test(data)) return Buffer.from(data);
+    throw new TransactionError('invalidArgument', `${field}: has half of a surrogate pair, which UTF-8 cannot hold`);
+  }
   if (data instanceof Uint8Array) return data;
   throw new TransactionError('invalidArgument', `${field}: must be text or bytes, got ${typeof data}`);
 }

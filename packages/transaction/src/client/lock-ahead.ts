@@ -3,17 +3,12 @@ import type { ClientParts } from './client-parts.ts';
 import { yieldTo } from './lock-wait.ts';
 import type { Patience } from './patience.ts';
 import { refusalOf } from './prewriter.ts';
-import type { Placed } from './region-requests.ts';
-import { placed } from './write-buffer.ts';
+import { type PlacedKey, placed, without } from './region-requests.ts';
 
 /** A transaction that locks keys before it reads anything. */
 export interface EarlyLocker {
   readonly start: bigint;
   readonly ttlMs: () => number;
-}
-
-interface PlacedKey extends Placed {
-  readonly key: Uint8Array;
 }
 
 /**
@@ -48,11 +43,10 @@ export async function lockAhead(
     const { items, response } = await requests.group(open, request, patience.options);
     const [error] = response.errors;
     if (error === undefined) {
-      const done = new Set(items);
-      open = open.filter((one) => !done.has(one));
+      open = without(open, items);
     } else if (error.locked !== undefined) {
       const primary = open.length < keys.length ? primaryLock : undefined;
-      await yieldTo(error.locked, { start, primary }, parts, patience);
+      await yieldTo([error.locked], { start, primary }, parts, patience);
     } else if (error.conflict === undefined) {
       throw refusalOf(error);
     } else {

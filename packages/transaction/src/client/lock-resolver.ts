@@ -1,9 +1,10 @@
 import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { clusterKeyOf } from '../key-encoding.ts';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
-import type { RegionRequests } from './region-requests.ts';
+import { neverAborted } from './patience.ts';
+import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
+import { eachPart } from './side-by-side.ts';
 
 /** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =
@@ -12,10 +13,22 @@ export type TransactionFate =
   /** The transaction is still running; `mayPass` means that it will commit after the reader's snapshot. */
   | { readonly type: 'alive'; readonly mayPass: boolean };
 
+/** Locks of one transaction. */
+export type Locks = readonly [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]];
+
+/** Groups locks, so that each transaction is asked about once. */
+export function byTransaction(locks: readonly kvrpcpb.LockInfo[]): Locks[] {
+  const groups = new Map<bigint, [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]]>();
+  for (const lock of locks) {
+    const group = groups.get(lock.lockVersion);
+    if (group === undefined) groups.set(lock.lockVersion, [lock]);
+    else group.push(lock);
+  }
+  return [...groups.values()];
+}
+
 /** The most cached outcomes, so that not every lock of a large transaction costs a status request. */
 const maxKnownFates = 2_048;
-/** The most locks of one transaction that are resolved singly; after that all its locks in a region are resolved at once. */
-const maxSingleResolutions = 16;
 
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
@@ -24,7 +37,7 @@ const { Transactions } = flotillapb;
 export class LockResolver {
   readonly #requests: RegionRequests;
   readonly #timestamps: TimestampSource;
-  readonly #known = new Map<bigint, { readonly fate: TransactionFate; resolutions: number }>();
+  readonly #known = new Map<bigint, TransactionFate>();
 
   constructor(requests: RegionRequests, timestamps: TimestampSource) {
     this.#requests = requests;
@@ -36,7 +49,7 @@ export class LockResolver {
    * that the lock is in the way of; 0 for a writer.
    */
   async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, options: CallOptions): Promise<TransactionFate> {
-    const known = this.#known.get(lock.lockVersion)?.fate;
+    const known = this.#known.get(lock.lockVersion);
     if (known !== undefined) return known;
     const now = await this.#timestamps.next();
     const question = { currentTs: now, callerStartTs: reader };
@@ -59,18 +72,32 @@ export class LockResolver {
     return (await this.#ask(lock, { currentTs: maxTimestamp }, options)) ?? { type: 'rolledBack' };
   }
 
-  /** Ends a lock whose transaction has ended. */
-  async resolve(lock: kvrpcpb.LockInfo, fate: TransactionFate, options: CallOptions): Promise<void> {
+  /** Whether a transaction is known to have ended. */
+  hasEnded(start: bigint): boolean {
+    return this.#known.has(start);
+  }
+
+  /** Ends locks of a transaction that has ended. */
+  async resolve(locks: Locks, fate: TransactionFate, options: CallOptions): Promise<void> {
     if (fate.type === 'alive') return;
-    const { key, lockVersion: startVersion } = lock;
-    const known = this.#remember(startVersion, fate);
-    known.resolutions += 1;
-    const keys = known.resolutions > maxSingleResolutions ? [] : [key];
+    const startVersion = locks[0].lockVersion;
+    this.#remember(startVersion, fate);
     const commitVersion = fate.type === 'committed' ? fate.commit : 0n;
-    const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.ResolveLockRequest.create({ context, startVersion, commitVersion, keys });
+    const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {
+      return kvrpcpb.ResolveLockRequest.create({
+        context,
+        startVersion,
+        commitVersion,
+        keys: some.map(({ key }) => key),
+      });
     };
-    await this.#requests.single('resolve lock', key, TinyKv.kvResolveLock, build, options);
+    const request = { name: 'resolve lock', method: TinyKv.kvResolveLock, build };
+    const parts = await this.#requests.partByRegion(
+      locks.map(placed),
+      ({ key }) => key.length,
+      options.signal ?? neverAborted,
+    );
+    await eachPart(parts, (part) => this.#requests.sendAll(part, request, options));
   }
 
   async #isAlive(lock: kvrpcpb.LockInfo, options: CallOptions): Promise<boolean> {
@@ -93,13 +120,12 @@ export class LockResolver {
     };
     const status = await this.#requests.single('check txn status', primaryKey, TinyKv.kvCheckTxnStatus, build, options);
     if (status.error?.txnNotFound !== undefined) return undefined;
-    if (status.commitVersion > 0n)
-      return this.#remember(lockTs, { type: 'committed', commit: status.commitVersion }).fate;
+    if (status.commitVersion > 0n) return this.#remember(lockTs, { type: 'committed', commit: status.commitVersion });
     if (status.lockInfo !== undefined) return this.#askSecondaries(lock, status, question, options);
     if (status.lockTtl > 0) {
       return { type: 'alive', mayPass: status.action === kvrpcpb.Action.MinCommitTsPushed };
     }
-    return this.#remember(lockTs, { type: 'rolledBack' }).fate;
+    return this.#remember(lockTs, { type: 'rolledBack' });
   }
 
   /**
@@ -117,7 +143,7 @@ export class LockResolver {
     const isExpired = currentTs === maxTimestamp || physicalOf(start) + status.lockTtl < physicalOf(currentTs);
     if (!isExpired) return { type: 'alive', mayPass: false };
     let commit = status.lockInfo?.minCommitTs ?? 0n;
-    let open = (status.lockInfo?.secondaries ?? []).map((key) => ({ key, clusterKey: clusterKeyOf(key) }));
+    let open: readonly PlacedKey[] = (status.lockInfo?.secondaries ?? []).map((key) => placed({ key }));
     while (open.length > 0) {
       const { items, response } = await this.#requests.group(
         open,
@@ -139,20 +165,19 @@ export class LockResolver {
         return fate ?? { type: 'alive', mayPass: false };
       }
       for (const { minCommitTs } of response.locks) commit = laterOf(commit, minCommitTs);
-      const asked = new Set(items);
-      open = open.filter((one) => !asked.has(one));
+      open = without(open, items);
     }
     return this.#settle({ ...lock, key: primaryLock }, { type: 'committed', commit }, options);
   }
 
   /** Records at the primary key the outcome that the transaction's keys have decided. */
   async #settle(lock: kvrpcpb.LockInfo, fate: TransactionFate, options: CallOptions): Promise<TransactionFate> {
-    await this.resolve({ ...lock, key: lock.primaryLock }, fate, options);
+    await this.resolve([{ ...lock, key: lock.primaryLock }], fate, options);
     return fate;
   }
 
-  #remember(start: bigint, fate: TransactionFate): { readonly fate: TransactionFate; resolutions: number } {
-    let known = this.#known.get(start);
+  #remember(start: bigint, fate: TransactionFate): TransactionFate {
+    const known = this.#known.get(start);
     if (known !== undefined) return known;
     if (this.#known.size >= maxKnownFates) {
       for (const oldest of this.#known.keys()) {
@@ -160,8 +185,7 @@ export class LockResolver {
         break;
       }
     }
-    known = { fate, resolutions: 0 };
-    this.#known.set(start, known);
-    return known;
+    this.#known.set(start, fate);
+    return fate;
   }
 }

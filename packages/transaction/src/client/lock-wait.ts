@@ -1,10 +1,17 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { physicalOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
+import type { Locks } from './lock-resolver.ts';
 import type { Patience } from './patience.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
 const maxChainLength = 64;
+
+/** Most locks are those of a commit under way, and gone within this time. Waiting for that is cheaper than asking for its status. */
+const briefMs = 50;
+/** The lock of a transaction that began this much earlier than the waiter is not expected to go soon. */
+const maxBriefAgeMs = 1_000;
 
 const { Transactions } = flotillapb;
 
@@ -16,9 +23,14 @@ export interface WaitingTransaction {
 }
 
 /** Waits until a lock goes, or a little while; tells whether to look at the key again, or at the lock's transaction. */
-export async function awaitUnlock(lock: kvrpcpb.LockInfo, parts: ClientParts, patience: Patience): Promise<boolean> {
+export async function awaitUnlock(
+  lock: kvrpcpb.LockInfo,
+  parts: ClientParts,
+  patience: Patience,
+  mostMs = parts.maxWaitMs,
+): Promise<boolean> {
   const { key, lockVersion } = lock;
-  const waitMs = Math.ceil(Math.min(parts.maxWaitMs, patience.remainingMs));
+  const waitMs = Math.ceil(Math.min(mostMs, patience.remainingMs));
   if (waitMs === 0) return false;
   const build = (context: kvrpcpb.Context) => {
     return kvrpcpb.AwaitUnlockRequest.create({ context, key, lockVersion, waitMs });
@@ -32,40 +44,42 @@ export async function awaitUnlock(lock: kvrpcpb.LockInfo, parts: ClientParts, pa
 }
 
 /**
- * Makes way for a writer: ends the lock of a transaction that has ended, and waits for one that goes on.
+ * Makes way for a writer: ends the locks of a transaction that has ended, and waits for one that goes on.
  *
  * @throws {TransactionError} with code `lockTimeout` when the time to wait is over, `deadlock` when the holder, or one
  * that it waits for, waits for this transaction.
  */
 export async function yieldTo(
-  lock: kvrpcpb.LockInfo,
+  locks: Locks,
   waiter: WaitingTransaction,
   parts: ClientParts,
   patience: Patience,
 ): Promise<void> {
+  const [lock] = locks;
   const { primary, start } = waiter;
   const { key, lockVersion: other } = lock;
   const holder = { startVersion: other, primaryLock: lock.primaryLock };
   let isNoted = false;
   // Who closes a circle is refused at once. One that is closed later is for the other to open, and only looked at twice.
   let isOurs = true;
+  const isInCircle = async (): Promise<boolean> => {
+    if (primary === undefined) return false;
+    isNoted = true;
+    await noteWait({ start, primary }, holder, parts, patience);
+    return waitsFor(holder, start, parts, patience);
+  };
   try {
+    const mayGoSoon = physicalOf(start) - physicalOf(other) < maxBriefAgeMs && !parts.resolver.hasEnded(other);
+    if (mayGoSoon && patience.meetsFirst(other) && !(await isInCircle())) {
+      if (await awaitUnlock(lock, parts, patience, Math.min(briefMs, parts.maxWaitMs))) return;
+      isOurs = false;
+    }
     do {
       patience.check();
       const fate = await parts.resolver.fateOf(lock, 0n, patience.options);
-      if (fate.type !== 'alive') return await parts.resolver.resolve(lock, fate, patience.options);
-      if (patience.remainingMs <= 0) {
-        const waitedMs = patience.spentMs;
-        const who = parts.isOwn(other)
-          ? 'another transaction of this client, which goes on (was one begun inside the closure of the other?)'
-          : 'a transaction that goes on';
-        const text = `a key is locked by ${who}; waited for ${Math.round(waitedMs)} ms`;
-        throw new TransactionError('lockTimeout', text, { key, other, waitedMs });
-      }
-      if (primary === undefined) continue;
-      isNoted = true;
-      await noteWait({ start, primary }, holder, parts, patience);
-      const isCircle = await waitsFor(holder, start, parts, patience);
+      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, patience.options);
+      if (patience.remainingMs <= 0) throw lockTimeout(lock, parts, patience.spentMs);
+      const isCircle = await isInCircle();
       if (isCircle && isOurs) {
         throw new TransactionError('deadlock', 'transactions wait for each other in a circle', { key, other });
       }
@@ -74,6 +88,18 @@ export async function yieldTo(
   } finally {
     if (isNoted) await noteWait({ start, primary: primary as Uint8Array }, nobody, parts, patience).catch(() => {});
   }
+}
+
+function lockTimeout(
+  { key, lockVersion: other }: kvrpcpb.LockInfo,
+  parts: ClientParts,
+  waitedMs: number,
+): TransactionError {
+  const who = parts.isOwn(other)
+    ? 'another transaction of this client, which goes on (was one begun inside the closure of the other?)'
+    : 'a transaction that goes on';
+  const text = `a key is locked by ${who}; waited for ${Math.round(waitedMs)} ms`;
+  return new TransactionError('lockTimeout', text, { key, other, waitedMs });
 }
 
 /** Whether a transaction waits for another, over any number of others. */

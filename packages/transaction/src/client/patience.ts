@@ -13,6 +13,7 @@ export class Patience {
   readonly #startMs: number;
   readonly #endMs: number;
   readonly #requestTimeoutMs: number;
+  #met: Set<bigint> | undefined;
 
   constructor(clock: Clock, config: TransactionConfig, waitMs: number, signal?: AbortSignal) {
     this.signal = signal;
@@ -38,6 +39,14 @@ export class Patience {
   /** The options of the next request, which gets its own timeout even if the caller does not wait for locks. */
   get options(): CallOptions {
     return { signal: this.signal, timeoutMs: this.#requestTimeoutMs };
+  }
+
+  /** Notes that another transaction is in the way; returns whether this is the first time in this operation. */
+  meetsFirst(other: bigint): boolean {
+    this.#met ??= new Set();
+    if (this.#met.has(other)) return false;
+    this.#met.add(other);
+    return true;
   }
 
   /** @throws {TransactionError} with code `cancelled` once the caller has given up. */

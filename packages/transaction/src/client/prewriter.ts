@@ -2,9 +2,11 @@ import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { laterOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
+import { byTransaction } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
 import type { Patience } from './patience.ts';
-import type { Placed } from './region-requests.ts';
+import { type Placed, without } from './region-requests.ts';
+import { eachPart } from './side-by-side.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** A mutation with its place in the cluster. */
@@ -19,6 +21,8 @@ export interface CommitPlan {
   readonly mutations: readonly PlacedMutation[];
   /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
   readonly isOneGo: boolean;
+  /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
+  readonly mayHaveLocks: boolean;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
   readonly ttlMs: () => number;
 }
@@ -39,13 +43,22 @@ export interface PrewriteResult {
   readonly hasLocks: boolean;
 }
 
+/**
+ * What a conflict has left of a transaction. A store locks all keys of a request or none, and a late copy meets the same conflict: so
+ * `nothing` is left where one request had all keys, and none was locked before.
+ */
+export type LeftByConflict = 'nothing' | 'locks';
+
 /** Prewrites a transaction: locks its keys, with their mutations, in all regions at once. */
 export class Prewriter {
-  /** Whether one request with all keys has met a conflict. A store locks all keys of a request or none, and a late copy meets the same conflict. */
-  isRefusedWhole = false;
+  /** `undefined` while no request has met a conflict. */
+  leftByConflict: LeftByConflict | undefined;
+  /** Whether the answer to a prewrite was lost. That prewrite may have locked or committed its keys, or may yet. */
+  hasLostAnswer = false;
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
   readonly #parts: ClientParts;
+  #conflict: TransactionError | undefined;
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
@@ -58,8 +71,8 @@ export class Prewriter {
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
   run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<void> {
-    const prewrites = groups.map((group) => this.#prewrite(group, patience));
-    return prewrites.length === 1 ? (prewrites[0] as Promise<void>) : allEnded(prewrites);
+    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[], patience);
+    return eachPart(groups, (group) => this.#prewrite(group, patience), mostCertain);
   }
 
   /** The outcome, once `run` has resolved. */
@@ -73,62 +86,73 @@ export class Prewriter {
     const { requests } = this.#parts;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
     const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context);
+    const onDoubt = (): void => {
+      this.hasLostAnswer = true;
+    };
+    const request = { name: 'prewrite', method, build, onDoubt };
     let open = group;
     while (open.length > 0) {
-      const { items, response } = await requests.group(open, { name: 'prewrite', method, build }, patience.options);
+      const { items, response } = await requests.group(open, request, patience.options);
       if (response.errors.length > 0) {
-        this.isRefusedWhole =
-          items.length === this.#plan.mutations.length &&
-          response.errors.some(({ conflict }) => conflict !== undefined);
-        await this.#makeWay(response.errors, patience);
+        const { mayHaveLocks, mutations } = this.#plan;
+        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, patience);
         continue;
       }
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
       else if (response.minCommitTs > 0n) this.#latest = laterOf(this.#latest, response.minCommitTs);
       else this.#isAllAsync = false;
-      if (items.length === open.length) return;
-      const done = new Set(items);
-      open = open.filter((one) => !done.has(one));
+      open = without(open, items);
     }
   }
 
   #request(items: readonly PlacedMutation[], context: kvrpcpb.Context): kvrpcpb.PrewriteRequest {
     const { mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
-    const hasPrimary = isAsync && items.some(({ mutation }) => compareKeys(mutation.key, primary) === 0);
-    const others = hasPrimary ? mutations.filter(({ mutation }) => compareKeys(mutation.key, primary) !== 0) : [];
+    const sent: kvrpcpb.Mutation[] = [];
+    for (const { mutation } of items) sent.push(mutation);
+    const secondaries: Uint8Array[] = [];
+    if (isAsync && sent.some(({ key }) => compareKeys(key, primary) === 0)) {
+      for (const { mutation } of mutations)
+        if (compareKeys(mutation.key, primary) !== 0) secondaries.push(mutation.key);
+    }
     return kvrpcpb.PrewriteRequest.create({
       context,
-      mutations: items.map(({ mutation }) => mutation),
+      mutations: sent,
       primaryLock: primary,
       startVersion: start,
       lockTtl: ttlMs(),
       minCommitTs,
       useAsyncCommit: isAsync,
-      secondaries: others.map(({ mutation }) => mutation.key),
+      secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
     });
   }
 
   /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
-  async #makeWay(errors: readonly kvrpcpb.KeyError[], patience: Patience): Promise<void> {
+  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, patience: Patience): Promise<void> {
+    const lost = errors.find(({ conflict }) => conflict !== undefined);
+    if (lost !== undefined) {
+      this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
+      this.#conflict ??= refusalOf(lost);
+      throw this.#conflict;
+    }
     for (const error of errors) {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined) throw refusalOf(error);
     }
     const { primary, start } = this.#plan;
-    for (const { locked } of errors) {
-      if (locked !== undefined) await yieldTo(locked, { start, primary }, this.#parts, patience);
+    const waiter = { start, primary: mayHaveLocks ? primary : undefined };
+    for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
+      // Waiting for this part is useless once another part has met a conflict.
+      if (this.#conflict !== undefined) throw this.#conflict;
+      await yieldTo(locks, waiter, this.#parts, patience);
     }
   }
 }
 
-/** Waits for all prewrites. Of several failures, one that certainly keeps the transaction from being committed is thrown. */
-async function allEnded(prewrites: readonly Promise<void>[]): Promise<void> {
-  const outcomes = await Promise.allSettled(prewrites);
-  const failures = outcomes.flatMap((one) => (one.status === 'rejected' ? [one.reason as unknown] : []));
-  const certain = failures.find((error) => error instanceof TransactionError && error.code !== 'lockTimeout');
-  if (failures.length > 0) throw certain ?? failures[0];
+/** Of several failures, one that certainly keeps the transaction from being committed. */
+function mostCertain(failures: readonly unknown[]): unknown {
+  return failures.find((error) => error instanceof TransactionError && error.code !== 'lockTimeout') ?? failures[0];
 }
 
 /**

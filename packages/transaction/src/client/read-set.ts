@@ -4,15 +4,18 @@ import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from 
 import type { ClientParts } from './client-parts.ts';
 import type { Patience } from './patience.ts';
 import { refusalOf } from './prewriter.ts';
+import { type PlacedKey, placed, without } from './region-requests.ts';
+import { eachPart, sideBySide } from './side-by-side.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
-import { placed } from './write-buffer.ts';
 
 /** Keys that were read, whether or not they were there; an absent end is open. */
 interface ReadRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
 }
+
+const maxRangesUnderWay = 32;
 
 const { Transactions } = flotillapb;
 
@@ -60,9 +63,9 @@ export class ReadSet {
     const signal = patience.anySignal;
     const groups = await parts.requests.partByRegion(keys, ({ key }) => key.length, signal);
     const base = { startVersion: start, version: commit };
-    const checkKeys = async (group: typeof keys): Promise<void> => {
+    const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
       for (let open = group; open.length > 0; ) {
-        const build = (items: typeof keys | readonly (typeof keys)[number][], context: kvrpcpb.Context) => {
+        const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
           const { passLocks } = reader;
           return kvrpcpb.ValidateReadsRequest.create({
             ...base,
@@ -73,9 +76,7 @@ export class ReadSet {
         };
         const request = { name: 'validate reads', method: Transactions.kvValidateReads, build };
         const { items, response } = await parts.requests.group(open, request, patience.options);
-        if (!(await check(response.error))) continue;
-        const done = new Set(items);
-        open = open.filter((one) => !done.has(one));
+        if (await check(response.error)) open = without(open, items);
       }
     };
     const checkRange = async (range: ReadRange): Promise<void> => {
@@ -94,7 +95,7 @@ export class ReadSet {
         from = answer.region.endKey;
       }
     };
-    await Promise.all([...groups.map(checkKeys), ...this.#ranges.map(checkRange)]);
+    await Promise.all([eachPart(groups, checkKeys), sideBySide(this.#ranges, maxRangesUnderWay, checkRange)]);
   }
 }
 

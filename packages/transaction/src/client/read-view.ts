@@ -2,6 +2,7 @@ import { compareKeys } from '@flotilla/region';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
 import type { ReadSet } from './read-set.ts';
+import { sideBySide } from './side-by-side.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 import type { WriteBuffer } from './write-buffer.ts';
@@ -48,6 +49,8 @@ export interface ViewOptions {
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
 
+const maxReadsUnderWay = 256;
+
 /** Reads a snapshot together with the reader's own writes. */
 export class ViewReader<Data> implements ReadView<Data> {
   readonly #reader: SnapshotReader;
@@ -73,8 +76,12 @@ export class ViewReader<Data> implements ReadView<Data> {
     return value === undefined ? undefined : this.#codec.decode(value);
   }
 
-  getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]> {
-    return Promise.all(keys.map((key) => this.get(key)));
+  async getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]> {
+    const values = new Array<Data | undefined>(keys.length);
+    await sideBySide([...keys], maxReadsUnderWay, async (key, position) => {
+      values[position] = await this.get(key);
+    });
+    return values;
   }
 
   async *scan(options: ScanOptions = {}): AsyncGenerator<Pair<Data>> {
@@ -107,7 +114,7 @@ export class ViewReader<Data> implements ReadView<Data> {
       const order = compareKeys(left, right);
       return range.isReverse ? order > 0 : order < 0;
     };
-    const firstPairs = Number.isFinite(limit) ? limit + (writes?.size ?? 0) : firstPagePairs;
+    const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
     const pages = this.#reader.scan(range, patience, firstPairs);
     let write = own.next();
     while (true) {

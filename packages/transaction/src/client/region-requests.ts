@@ -3,6 +3,7 @@ import type { CachedRegion, RegionCaller, RegionDirectory } from '@flotilla/clie
 import type { errorpb, kvrpcpb, MethodDefinition, metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
+import { Parting } from './parting.ts';
 
 /** Every answer can tell that the region refused the request. */
 export interface RegionResponse {
@@ -15,6 +16,8 @@ export interface GroupRequest<Item, Request, Response> {
   readonly method: MethodDefinition<Request, Response>;
   /** The request for those items that one region holds. */
   readonly build: (items: readonly Item[], context: kvrpcpb.Context) => Request;
+  /** Called for each attempt whose outcome is unknown. */
+  readonly onDoubt?: () => void;
 }
 
 /** The answer of one region, with the items that it is for. */
@@ -28,9 +31,15 @@ export interface Placed {
   readonly clusterKey: Uint8Array;
 }
 
-/** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
-const maxGroupItems = 256;
-const maxGroupBytes = 1024 * 1024;
+/** A user's key with its key of the cluster. */
+export interface PlacedKey extends Placed {
+  readonly key: Uint8Array;
+}
+
+/** Gives a user's key its place in the cluster. */
+export function placed({ key }: { readonly key: Uint8Array }): PlacedKey {
+  return { key, clusterKey: clusterKeyOf(key) };
+}
 
 /** Sends the requests of transactions to the regions of their keys. All of them may be repeated: a store notices. */
 export class RegionRequests {
@@ -49,8 +58,9 @@ export class RegionRequests {
     method: MethodDefinition<Request, Response>,
     build: (context: kvrpcpb.Context) => Request,
     options: CallOptions,
+    onDoubt?: () => void,
   ): Promise<Response> {
-    return (await this.byClusterKey(name, clusterKeyOf(key), method, build, options)).response;
+    return (await this.byClusterKey(name, clusterKeyOf(key), method, build, options, onDoubt)).response;
   }
 
   /** Asks the region of a key of the cluster; tells which region answered, too. */
@@ -60,8 +70,9 @@ export class RegionRequests {
     method: MethodDefinition<Request, Response>,
     build: (context: kvrpcpb.Context, region: metapb.Region) => Request,
     options: CallOptions,
+    onDoubt?: () => void,
   ): Promise<{ readonly response: Response; readonly region: metapb.Region }> {
-    return this.#caller.call({ name, key, isWrite: false, readPreference: 'leader', method, build }, options);
+    return this.#caller.call({ name, key, isWrite: false, readPreference: 'leader', method, build, onDoubt }, options);
   }
 
   /**
@@ -70,58 +81,73 @@ export class RegionRequests {
    */
   group<Item extends Placed, Request, Response extends RegionResponse>(
     items: readonly Item[],
-    { build, method, name }: GroupRequest<Item, Request, Response>,
+    { build, method, name, onDoubt }: GroupRequest<Item, Request, Response>,
     options: CallOptions,
   ): Promise<GroupAnswer<Item, Response>> {
     let sent: readonly Item[] = [];
     const [first] = items as readonly [Item];
     const buildFor = (context: kvrpcpb.Context, region: metapb.Region): Request => {
-      sent = items.filter(({ clusterKey }) => isKeyInRegion(clusterKey, region));
+      const isHere = ({ clusterKey }: Item): boolean => isKeyInRegion(clusterKey, region);
+      sent = items.every(isHere) ? items : items.filter(isHere);
       return build(sent, context);
     };
-    return this.byClusterKey(name, first.clusterKey, method, buildFor, options).then(({ response }) => ({
+    return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onDoubt).then(({ response }) => ({
       items: sent,
       response,
     }));
   }
 
-  /** Whether the items fit into one request to a region that is known. */
-  isOnePart<Item extends Placed>(items: readonly Item[], sizeOf: (item: Item) => number): boolean {
-    const known = items[0] === undefined ? undefined : this.#directory.cache.find(items[0].clusterKey);
-    if (known === undefined || items.length > maxGroupItems) return false;
-    let bytes = 0;
-    for (const item of items) {
-      if (!isKeyInRegion(item.clusterKey, known.region)) return false;
-      bytes += sizeOf(item);
-    }
-    return bytes <= maxGroupBytes;
+  /** Sends a request for all items of a part, to several regions in a row if the part's region has split. Answers are not looked at. */
+  async sendAll<Item extends Placed, Request, Response extends RegionResponse>(
+    part: readonly Item[],
+    request: GroupRequest<Item, Request, Response>,
+    options: CallOptions,
+  ): Promise<void> {
+    for (let open = part; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
   }
 
-  /** Parts items by the regions that hold them, as far as those are known, and so that each part fits into a request. */
-  async partByRegion<Item extends Placed>(
+  /** Parts items by the regions that hold them, so that each part fits into a request. Waits only for regions that are not cached. */
+  partByRegion<Item extends Placed>(
     items: readonly Item[],
     sizeOf: (item: Item) => number,
     signal: AbortSignal,
-  ): Promise<Item[][]> {
-    const parts: Item[][] = [];
-    const open = new Map<number, { readonly part: Item[]; bytes: number }>();
-    let known: CachedRegion | undefined;
-    for (const item of items) {
-      const { clusterKey } = item;
-      if (known === undefined || !isKeyInRegion(clusterKey, known.region)) {
-        known = this.#directory.cache.find(clusterKey) ?? (await this.#directory.locate(clusterKey, signal));
-      }
-      const regionId = known?.region.id ?? 0;
-      let group = open.get(regionId);
-      const size = sizeOf(item);
-      if (group === undefined || group.part.length >= maxGroupItems || group.bytes + size > maxGroupBytes) {
-        group = { part: [], bytes: 0 };
-        open.set(regionId, group);
-        parts.push(group.part);
-      }
-      group.part.push(item);
-      group.bytes += size;
-    }
-    return parts;
+  ): Item[][] | Promise<Item[][]> {
+    const parting = new Parting(sizeOf);
+    const from = this.#partKnown(items, 0, parting);
+    return from === items.length ? parting.parts : this.#partRest(items, from, parting, signal);
   }
+
+  /** Returns the position of the first item whose region is not cached. */
+  #partKnown<Item extends Placed>(items: readonly Item[], from: number, parting: Parting<Item>): number {
+    let known: CachedRegion | undefined;
+    for (let at = from; at < items.length; at += 1) {
+      const item = items[at] as Item;
+      const { clusterKey } = item;
+      if (known === undefined || !isKeyInRegion(clusterKey, known.region))
+        known = this.#directory.cache.find(clusterKey);
+      if (known === undefined) return at;
+      parting.add(item, known.region.id);
+    }
+    return items.length;
+  }
+
+  async #partRest<Item extends Placed>(
+    items: readonly Item[],
+    from: number,
+    parting: Parting<Item>,
+    signal: AbortSignal,
+  ): Promise<Item[][]> {
+    for (let at = from; at < items.length; at = this.#partKnown(items, at + 1, parting)) {
+      const item = items[at] as Item;
+      parting.add(item, (await this.#directory.locate(item.clusterKey, signal))?.region.id ?? 0);
+    }
+    return parting.parts;
+  }
+}
+
+/** The items that are left when `done`, which are some of them, have been answered. */
+export function without<Item>(items: readonly Item[], done: readonly Item[]): readonly Item[] {
+  if (done.length === items.length) return [];
+  const answered = new Set(done);
+  return items.filter((item) => !answered.has(item));
 }

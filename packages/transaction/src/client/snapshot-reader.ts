@@ -2,6 +2,7 @@ import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
+import { byTransaction, type Locks } from './lock-resolver.ts';
 import { awaitUnlock } from './lock-wait.ts';
 import type { Patience } from './patience.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -81,7 +82,7 @@ export class SnapshotReader {
       throw new TransactionError('snapshotExpired', refusal.abort || 'a store refuses to read the snapshot');
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
-    await Promise.all(locks.map((lock) => this.#pass(lock, patience)));
+    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, patience)));
   }
 
   /** The locks that do not block, for requests that read in other ways. */
@@ -89,7 +90,8 @@ export class SnapshotReader {
     return [...this.#passLocks];
   }
 
-  async #pass(lock: kvrpcpb.LockInfo, patience: Patience): Promise<void> {
+  async #pass(locks: Locks, patience: Patience): Promise<void> {
+    const [lock] = locks;
     const { inBackground, resolver } = this.#parts;
     const { key, lockVersion: other } = lock;
     const fate = await resolver.fateOf(lock, this.version, patience.options);
@@ -100,11 +102,11 @@ export class SnapshotReader {
       return;
     }
     if (fate.type === 'committed' && fate.commit <= this.version) {
-      await resolver.resolve(lock, fate, patience.options);
+      await resolver.resolve(locks, fate, patience.options);
       return;
     }
     this.#passLocks.add(other);
-    inBackground(() => resolver.resolve(lock, fate, {}));
+    inBackground(() => resolver.resolve(locks, fate, {}));
   }
 
   async #scanRegion(

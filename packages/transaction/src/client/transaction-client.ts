@@ -1,6 +1,6 @@
 import type { LocalStore, RawClientConfig, StoreChannels } from '@flotilla/client';
 import { createRouting } from '@flotilla/client/routing';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, TransientMap } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
@@ -13,6 +13,7 @@ import { LockResolver } from './lock-resolver.ts';
 import { Patience } from './patience.ts';
 import { type ReadView, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
+import { Retries } from './retries.ts';
 import { RetryQueue } from './retry-queue.ts';
 import { SnapshotHold } from './snapshot-hold.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
@@ -90,10 +91,8 @@ export function createTransactionClient(
   return new RoutingTransactionClient(options, bytesCodec);
 }
 
-/** A run that wrote more keys than this locks none ahead. */
-const maxKeysAhead = 64;
-/** The longest that a retry waits for its turn. */
-const maxQueueMs = 250;
+/** The longest that one retry keeps others of the client waiting. */
+const maxTurnMs = 1_000;
 
 class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   readonly #parts: ClientParts;
@@ -101,8 +100,8 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   readonly #routing: ReturnType<typeof createRouting>;
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
-  readonly #retries: RetryQueue;
-  readonly #background = new Set<Promise<unknown>>();
+  readonly #retryQueue: RetryQueue;
+  readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
   #isClosed = false;
 
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
@@ -120,7 +119,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
     this.#codec = codec;
-    this.#retries = new RetryQueue(runtime.timers);
+    this.#retryQueue = new RetryQueue(runtime.timers, maxTurnMs);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
     this.#parts = {
@@ -154,17 +153,13 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
     const patience = new Patience(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
-    let contended: readonly Uint8Array[] = [];
-    let leave: (() => void) | undefined;
+    const { isolation, signal } = options;
+    let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
-        const tx = await this.#begin(
-          { isolation: options.isolation, signal: options.signal, timeoutMs: patience.remainingMs },
-          attempt,
-          true,
-        );
+        const tx = await this.#begin({ isolation, signal, timeoutMs: patience.remainingMs }, attempt, true);
         try {
-          if (contended.length > 0) await tx.lockAhead(contended);
+          if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
           await tx.commit();
           return result;
@@ -173,23 +168,14 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
           const failure = tx.error;
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
-          if (!isOurs || attempt >= attempts || patience.remainingMs <= 0) throw error;
-          leave?.();
-          leave = undefined;
-          const locksAhead = attempt >= config.lockAheadAfter && options.isolation !== 'serializable';
-          // Without reads, the second run is too short to be likely to meet another writer.
-          if (attempt > 1 || tx.hasRead || locksAhead) {
-            const { ownKeys } = tx;
-            const keys = ownKeys.length <= maxKeysAhead ? ownKeys : [];
-            if (locksAhead) contended = keys;
-            if (attempt > 1) await this.#pause(attempt - 1, patience);
-            leave = await this.#retries.enter(keys, Math.min(maxQueueMs, patience.remainingMs));
-          }
-          patience.check();
+          if (!isOurs || attempt >= attempts) throw error;
+          retries ??= new Retries(this.#retryQueue.ticket(), this.#parts, patience, isolation !== 'serializable');
+          await retries.after(tx);
+          if (patience.remainingMs <= 0) throw error;
         }
       }
     } finally {
-      leave?.();
+      retries?.end();
     }
   }
 
@@ -235,7 +221,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     this.#isClosed = true;
     this.#hold.close();
     this.#parts.heartBeats.close();
-    while (this.#background.size > 0) await Promise.allSettled([...this.#background]);
+    while (this.#background.size > 0) await Promise.allSettled(this.#background.values());
     this.#routing.close();
   }
 
@@ -258,21 +244,13 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     }, rethrow);
   }
 
-  /** Backs off, longer each time and with jitter, so that conflicting transactions do not collide again. */
-  async #pause(count: number, patience: Patience): Promise<void> {
-    const { config, runtime } = this.#parts;
-    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(count - 1, 30));
-    const delayMs = Math.min(patience.remainingMs, ceiling * (0.5 + runtime.random.fraction() / 2));
-    await runtime.timers.sleep(delayMs, patience.signal).catch(() => {});
-  }
-
   #follow(work: Promise<unknown>): void {
-    const followed = work
-      .catch((error: unknown) => {
-        this.#parts.runtime.logger.debug('a transaction is left for others to clean up', { error });
-      })
-      .finally(() => this.#background.delete(followed));
-    this.#background.add(followed);
+    const forget = (): boolean => this.#background.delete(work);
+    this.#background.set(work, work);
+    work.then(forget, (error: unknown) => {
+      forget();
+      this.#parts.runtime.logger.debug('a transaction is left for others to clean up', { error });
+    });
   }
 }
 

@@ -80,6 +80,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #startMs: number;
   #primary: Uint8Array | undefined;
   #heartBeat: HeartBeat | undefined;
+  /** The last `getForUpdate`. Such calls run one after another: the first decides the start timestamp and the primary key. */
+  #locking: Promise<unknown> | undefined;
   /** How many calls it has had. */
   #calls = 0;
   /** Whether a commit has been tried: what it has locked can no longer be changed. */
@@ -141,8 +143,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     checkMs('waitMs', waitMs);
     const patience = this.#patience(waitMs);
     let value: Uint8Array | undefined;
+    const lock = () => this.#guard(() => this.#lock(key, isFirst, patience));
+    const locking = this.#locking?.then(lock, lock) ?? lock();
+    this.#locking = locking;
     try {
-      value = await this.#guard(() => this.#lock(key, isFirst, patience));
+      value = await locking;
     } catch (error) {
       // It has still seen nothing, and may begin anew with the next call.
       const isGivenUp = error instanceof TransactionError && error.code === 'lockTimeout';
@@ -162,11 +167,13 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
     await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#patience()));
     this.#keepAlive(this.#primary);
-    this.#version = await this.#parts.timestamps.next();
+    this.#version = await this.#guard(() => this.#parts.timestamps.next());
     this.#reader = undefined;
   }
 
   async commit(): Promise<void> {
+    // The prewrite has to know every key that is locked.
+    if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
     if (this.#writes.size === 0 && this.#locked.size === 0) {
       this.#end({ type: 'committed' });
@@ -188,7 +195,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         ? undefined
         : (commit: bigint, round: number, patience: Patience) =>
             reads.validate(start, { commit, round }, this.#parts, patience);
-    const plan = { start, primary, mutations, isOneGo, ttlMs: () => this.#ttlMs() };
+    const plan = { start, primary, mutations, isOneGo, mayHaveLocks, ttlMs: () => this.#ttlMs() };
     const committer = new Committer(plan, this.#parts, validate);
     try {
       await committer.run(this.#patience());
@@ -201,8 +208,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       }
       this.#end({ type: 'failed', error });
       // Others need not wait for the rollback by hand. What may be committed is left alone.
-      if (error.code === 'outcomeUnknown' || (committer.hasLockedNothing && !mayHaveLocks)) this.#isUndone = true;
-      else this.#parts.inBackground(() => this.#undo());
+      if (error.code === 'outcomeUnknown' || committer.leftByConflict === 'nothing') this.#isUndone = true;
+      else this.#parts.inBackground(() => this.#undo(committer.leftByConflict === 'locks'));
       throw error;
     }
   }
@@ -216,7 +223,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       );
     }
     if (type !== 'failed') this.#end({ type: 'rolledBack' });
-    await this.#undo().catch((error: unknown) => {
+    await this.#undo(false).catch((error: unknown) => {
       this.#parts.runtime.logger.debug('locks of a transaction are left to their ttl', { error });
     });
   }
@@ -254,6 +261,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** @throws {TransactionError} when the transaction has ended, with its error if it has failed. */
   #use(): void {
     this.#calls += 1;
+    this.#checkActive();
+  }
+
+  #checkActive(): void {
     if (this.#state.type === 'failed') throw this.#state.error;
     if (this.#state.type === 'active') return;
     const what = this.#state.type === 'committing' ? 'is being committed' : 'has ended';
@@ -279,30 +290,53 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     } catch (cause) {
       const error = toTransactionError(cause);
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
-      // Its locks stay until it is rolled back: the caller decides when others may go on.
-      if (isEnd && this.#state.type === 'active') {
-        this.#state = { type: 'failed', error };
-        this.#parts.onEnd(this);
-      }
-      throw error;
+      throw isEnd ? this.#fail(error) : error;
     }
+  }
+
+  /** The locks stay until the transaction is rolled back: the caller decides when others may go on. */
+  #fail(error: TransactionError): TransactionError {
+    if (this.#state.type === 'active') {
+      this.#state = { type: 'failed', error };
+      this.#parts.onEnd(this);
+    }
+    return error;
   }
 
   #patience(waitMs = this.#options.timeoutMs ?? this.#parts.config.timeoutMs): Patience {
     return new Patience(this.#parts.runtime.clock, this.#parts.config, waitMs, this.#options.signal);
   }
 
-  /** Locks a key and reads it. A transaction that has done nothing yet begins anew where that helps. */
+  /**
+   * Locks a key and reads it. A failure after a lost answer ends the transaction: the key may be locked, and a prewrite would take that
+   * lock for its own work and write nothing.
+   */
   async #lock(key: Uint8Array, isFirst: boolean, patience: Patience): Promise<Uint8Array | undefined> {
-    const { requests, runtime, timestamps } = this.#parts;
+    let hasLostAnswer = false;
+    try {
+      return await this.#acquire(key, isFirst, patience, () => {
+        hasLostAnswer = true;
+      });
+    } catch (cause) {
+      if (!hasLostAnswer) throw cause;
+      const error = toTransactionError(cause);
+      const text = 'the answer to a request for a lock was lost';
+      throw this.#fail(error.code === 'lockTimeout' ? new TransactionError('conflict', text, { key, cause }) : error);
+    }
+  }
+
+  /** A transaction that has done nothing yet begins anew where that helps. */
+  async #acquire(
+    key: Uint8Array,
+    isFirst: boolean,
+    patience: Patience,
+    onDoubt: () => void,
+  ): Promise<Uint8Array | undefined> {
+    const { inBackground, requests } = this.#parts;
     const { kvPessimisticLock } = flotillapb.Transactions;
     while (true) {
-      if (isFirst) {
-        this.#startMs = runtime.clock.monotonicMs();
-        this.#start = await timestamps.next();
-        this.#version = this.#start;
-        this.#reader = undefined;
-      }
+      if (isFirst) await this.#beginAnew();
+      this.#checkActive();
       const start = this.#start;
       const build = (context: kvrpcpb.Context) => {
         return kvrpcpb.PessimisticLockRequest.create({
@@ -315,9 +349,16 @@ export class ClientTransaction<Data> implements Transaction<Data> {
           returnValues: true,
         });
       };
-      const answer = await requests.single('lock', key, kvPessimisticLock, build, patience.options);
+      const answer = await requests.single('lock', key, kvPessimisticLock, build, patience.options, onDoubt);
       const [error] = answer.errors;
       if (error === undefined) {
+        if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
+          // The transaction has ended meanwhile, without knowing of this lock.
+          inBackground(() =>
+            undo({ start, primary: key, keys: [key], isPrewritten: false, hasLost: false }, this.#parts),
+          );
+        }
+        this.#checkActive();
         this.#locked.set(keyText(key), Uint8Array.from(key));
         this.#primary ??= Uint8Array.from(key);
         this.#keepAlive(this.#primary);
@@ -325,11 +366,21 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         return value?.isFound === true ? value.value : undefined;
       }
       if (error.locked === undefined) {
-        if (isFirst && error.conflict !== undefined) continue;
+        if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo(error.locked, { start, primary: this.#primary }, this.#parts, patience);
+      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, patience);
     }
+  }
+
+  /** Moves the start to now, unless another call has begun to read the snapshot, or to commit. */
+  async #beginAnew(): Promise<void> {
+    const startMs = this.#parts.runtime.clock.monotonicMs();
+    const start = await this.#parts.timestamps.next();
+    if (this.hasRead || this.#isFixed) return;
+    this.#startMs = startMs;
+    this.#start = start;
+    this.#version = start;
   }
 
   /** Counts from the start timestamp, as locks do. */
@@ -354,7 +405,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const names = [...writes.keys()];
     for (const name of this.#locked.keys()) if (!writes.has(name)) names.push(name);
     assert(names.length > 0, 'a commit has something to write');
-    return names.sort().map((name) => {
+    const mutations: PlacedMutation[] = [];
+    for (const name of names.sort()) {
       const write = writes.get(name);
       const key = write?.key ?? (this.#locked.get(name) as Uint8Array);
       const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
@@ -364,18 +416,19 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         value: write?.value ?? noBytes,
         pessimistic: this.#locked.has(name),
       });
-      return { mutation, clusterKey: clusterKeyOf(key) };
-    });
+      mutations.push({ mutation, clusterKey: clusterKeyOf(key) });
+    }
+    return mutations;
   }
 
   /** Rolls back the transaction's locks in the cluster, once. */
-  async #undo(): Promise<void> {
+  async #undo(hasLost: boolean): Promise<void> {
     this.#heartBeat?.stop();
     const primary = this.#primary;
     if (primary === undefined || this.#isUndone) return;
     this.#isUndone = true;
     const isPrewritten = this.#isFixed;
     const keys = isPrewritten ? this.#mutations().map(({ mutation }) => mutation.key) : [...this.#locked.values()];
-    await undo({ start: this.#start, primary, keys, isPrewritten }, this.#parts);
+    await undo({ start: this.#start, primary, keys, isPrewritten, hasLost }, this.#parts);
   }
 }

@@ -2,8 +2,8 @@ import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { neverAborted, Patience } from './patience.ts';
-import type { GroupAnswer, GroupRequest, Placed, RegionResponse } from './region-requests.ts';
-import { placed } from './write-buffer.ts';
+import { type PlacedKey, placed } from './region-requests.ts';
+import { eachPart } from './side-by-side.ts';
 
 /** A transaction that is being rolled back. */
 export interface GivenUp {
@@ -12,23 +12,24 @@ export interface GivenUp {
   readonly keys: readonly Uint8Array[];
   /** Whether a commit was tried; else its locks only kept others away. */
   readonly isPrewritten: boolean;
-}
-
-interface PlacedKey extends Placed {
-  readonly key: Uint8Array;
+  /** Whether a prewrite has met a conflict, so that one key can never be locked. */
+  readonly hasLost: boolean;
 }
 
 /**
  * Removes what a transaction has in the cluster. What cannot be reached ends by itself after the ttl.
  *
  * Once prewritten, its keys may all be locked, and others may have found out that this makes it committed: so the primary is asked
- * first, which decides for everybody.
+ * first, which decides for everybody. A conflict has decided already.
  */
-export async function undo({ isPrewritten, keys, primary, start }: GivenUp, parts: ClientParts): Promise<void> {
+export async function undo(
+  { hasLost, isPrewritten, keys, primary, start }: GivenUp,
+  parts: ClientParts,
+): Promise<void> {
   const { config, requests, resolver, runtime } = parts;
-  const patience = new Patience(runtime.clock, config, config.timeoutMs);
-  if (isPrewritten) {
-    const fate = await resolver.finish(start, primary, patience.options);
+  const { options } = new Patience(runtime.clock, config, config.timeoutMs);
+  if (isPrewritten && !hasLost) {
+    const fate = await resolver.finish(start, primary, options);
     if (fate.type !== 'rolledBack') return;
   }
   const items: readonly PlacedKey[] = keys.map((key) => placed({ key }));
@@ -52,15 +53,7 @@ export async function undo({ isPrewritten, keys, primary, start }: GivenUp, part
         keys: keysOf(some),
       }),
   };
-  const send = async <Request, Response extends RegionResponse>(
-    group: readonly PlacedKey[],
-    request: GroupRequest<PlacedKey, Request, Response>,
-  ): Promise<void> => {
-    for (let open = group; open.length > 0; ) {
-      const answer: GroupAnswer<PlacedKey, Response> = await requests.group(open, request, patience.options);
-      const done = new Set(answer.items);
-      open = open.filter((one) => !done.has(one));
-    }
-  };
-  await Promise.all(groups.map((group) => (isPrewritten ? send(group, rollBack) : send(group, unlock))));
+  await eachPart(groups, (group) =>
+    isPrewritten ? requests.sendAll(group, rollBack, options) : requests.sendAll(group, unlock, options),
+  );
 }

@@ -4,6 +4,7 @@ import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-clie
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
+import { byTransaction } from './lock-resolver.ts';
 import { Patience } from './patience.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
 
@@ -17,13 +18,13 @@ const { Transactions } = flotillapb;
 export interface Collection {
   /** Snapshots before this can no longer be read. */
   readonly safePoint: bigint;
-  /** Regions in which old locks of live transactions were in the way. */
+  /** Regions in which old locks of live transactions were in the way. Nothing since the oldest of those transactions was collected. */
   readonly skippedRegions: number;
 }
 
 /**
- * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended,
- * then each region collects.
+ * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended
+ * in all regions, and only then each region collects. The fate of a lock is recorded at its primary key, which may lie in any region.
  */
 export async function collectVersions(
   parts: ClientParts,
@@ -40,31 +41,32 @@ export async function collectVersions(
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
   const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
+  const patience = new Patience(parts.runtime.clock, parts.config, 0, signal);
+  const unclean: Uint8Array[] = [];
   let skippedRegions = 0;
-  for (let start = transactionKeyStart; compareKeys(start, transactionKeyEnd) < 0; ) {
-    signal?.throwIfAborted();
-    const patience = new Patience(parts.runtime.clock, parts.config, 0, signal);
-    const { region, state } = await endOldLocks(start, safePoint, parts, patience);
-    if (state === 'free') {
-      const build = (context: kvrpcpb.Context) => kvrpcpb.GcRequest.create({ context, safePoint });
-      await parts.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
-    } else if (state === 'locked') {
-      skippedRegions += 1;
-    }
-    if (region.endKey.length === 0) break;
+  let upTo = safePoint;
+  for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
+    const { isClean, live, region } = await endOldLocks(start, safePoint, parts, patience);
+    if (!isClean) unclean.push(start);
+    if (live.length > 0) skippedRegions += 1;
+    for (const began of live) if (began <= upTo) upTo = began - 1n;
     start = region.endKey;
+  }
+  const build = (context: kvrpcpb.Context) => kvrpcpb.GcRequest.create({ context, safePoint: upTo });
+  for (const start of unclean) {
+    await parts.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
   }
   return { safePoint, skippedRegions };
 }
 
-/** Ends locks from before the safe point; tells whether any is left in the region, or nothing is there to do at all. */
+/** Ends locks from before the safe point; tells the start timestamps of those that live on, and whether the region has nothing to collect. */
 async function endOldLocks(
   start: Uint8Array,
   maxVersion: bigint,
   parts: ClientParts,
   patience: Patience,
-): Promise<{ readonly state: 'free' | 'locked' | 'clean'; readonly region: metapb.Region }> {
-  let state: 'free' | 'locked' = 'free';
+): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
+  const live: bigint[] = [];
   for (let from = start; ; ) {
     const startKey = userKeyOf(from) ?? new Uint8Array(0);
     const build = (context: kvrpcpb.Context) => {
@@ -72,14 +74,14 @@ async function endOldLocks(
     };
     const { kvScanLocks } = Transactions;
     const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, patience.options);
-    if (response.isClean) return { state: 'clean', region };
-    for (const lock of response.locks) {
-      const fate = await parts.resolver.fateOf(lock, 0n, patience.options);
-      if (fate.type === 'alive') state = 'locked';
-      else await parts.resolver.resolve(lock, fate, patience.options);
+    for (const locks of byTransaction(response.locks)) {
+      const fate = await parts.resolver.fateOf(locks[0], 0n, patience.options);
+      if (fate.type === 'alive') live.push(locks[0].lockVersion);
+      else await parts.resolver.resolve(locks, fate, patience.options);
     }
     const last = response.locks.at(-1);
-    if (last === undefined || response.locks.length < locksPerRequest) return { state, region };
+    if (last === undefined || response.locks.length < locksPerRequest)
+      return { isClean: response.isClean, live, region };
     from = clusterKeyOf(Buffer.concat([last.key, Buffer.of(0)]));
   }
 }

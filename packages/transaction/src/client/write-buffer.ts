@@ -1,7 +1,7 @@
 import { keyText } from '@flotilla/region';
-import { clusterKeyOf } from '../key-encoding.ts';
 import type { TransactionConfig } from './config.ts';
 import type { ByteRange } from './snapshot-reader.ts';
+import { SortedNames } from './sorted-names.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** The change that a transaction is going to make to a key; a deletion has no value. */
@@ -16,7 +16,8 @@ type Limits = Pick<TransactionConfig, 'maxKeyBytes' | 'maxValueBytes' | 'maxTran
 export class WriteBuffer {
   readonly #limits: Limits;
   readonly #writes = new Map<string, BufferedWrite>();
-  #sorted: readonly (readonly [string, BufferedWrite])[] | undefined;
+  /** Made at the first scan. */
+  #sorted: SortedNames | undefined;
   #bytes = 0;
 
   constructor(limits: Limits) {
@@ -62,18 +63,14 @@ export class WriteBuffer {
       key: Buffer.from(key),
       value: value === undefined ? undefined : Buffer.from(value),
     });
-    if (before === undefined) this.#sorted = undefined;
+    if (before === undefined) this.#sorted?.add(name);
   }
 
   /** Writes of a range in its order. */
   *within({ end, isReverse, start }: ByteRange): Generator<BufferedWrite> {
-    this.#sorted ??= [...this.#writes].sort(([left], [right]) => (left < right ? -1 : 1));
-    const names = isReverse ? this.#sorted.toReversed() : this.#sorted;
-    const from = keyText(start);
-    const to = end === undefined ? undefined : keyText(end);
-    for (const [name] of names) {
-      const write = this.#writes.get(name);
-      if (write !== undefined && name >= from && (to === undefined || name < to)) yield write;
+    this.#sorted ??= new SortedNames(this.#writes.keys());
+    for (const name of this.#sorted.within(keyText(start), end && keyText(end), isReverse)) {
+      yield this.#writes.get(name) as BufferedWrite;
     }
   }
 }
@@ -83,13 +80,6 @@ export function checkKeySize(key: Uint8Array, { maxKeyBytes }: Pick<TransactionC
   if (key.length === 0) throw new TransactionError('invalidArgument', 'key: empty, at least 1 byte is needed');
   if (key.length <= maxKeyBytes) return;
   throw new TransactionError('invalidArgument', `key: ${key.length} bytes, the limit is ${maxKeyBytes}`);
-}
-
-/** A key with its place in the cluster. */
-export function placed<Item extends { readonly key: Uint8Array }>(
-  item: Item,
-): Item & { readonly clusterKey: Uint8Array } {
-  return { ...item, clusterKey: clusterKeyOf(item.key) };
 }
 
 function sizeOf({ key, value }: BufferedWrite): number {

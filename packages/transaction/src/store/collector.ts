@@ -16,7 +16,7 @@ export interface CollectableKey {
 
 /**
  * Passes the keys of a region that have versions which no reader from the safe point on can see. `onLeft` hears of each key that has
- * something to collect at a later safe point.
+ * a lock, or something to collect at a later safe point.
  */
 export async function* findCollectable(
   snapshot: RecordSnapshot,
@@ -29,7 +29,7 @@ export async function* findCollectable(
     return false;
   };
   const range = transactionalRange(snapshot);
-  for await (const { clusterKey, key } of walkKeys(snapshot, {
+  for await (const { clusterKey, key, lock } of walkKeys(snapshot, {
     ...range,
     isReverse: false,
     pagePairs: 256,
@@ -42,7 +42,7 @@ export async function* findCollectable(
     const collectable = of.filter((version) => version.at <= safePoint && version !== kept);
     const oldestLater = of.findLast(({ at, write }) => at > safePoint && write.kind !== 'rollback')?.at ?? 0n;
     const left = of.length - collectable.length;
-    if (left > 1 || (left === 1 && of[0]?.write.kind !== 'put')) onLeft();
+    if (lock !== undefined || left > 1 || (left === 1 && of[0]?.write.kind !== 'put')) onLeft();
     if (collectable.length > 0) yield { key, clusterKey, kept, oldestLater, collectable };
   }
 }
@@ -80,12 +80,15 @@ export function unlinkCollectable(found: CollectableKey, safePoint: bigint, read
   return changes;
 }
 
-/** Deletes the unlinked records, which no reader can reach any more. */
+/**
+ * Deletes the unlinked records, the oldest first. Scans do not follow the links: if a deletion's record went before the puts that it hides,
+ * the key would come back.
+ */
 export function deleteCollectable({ clusterKey, collectable }: CollectableKey): RecordChange[] {
-  return collectable.flatMap(({ at, write: { kind, start, value } }) => {
+  return collectable.toReversed().flatMap(({ at, write: { kind, start, value } }) => {
     const write: RecordChange = { family: 'write', key: versionKeyOf(clusterKey, at), value: undefined };
     if (kind !== 'put' || value !== undefined) return [write];
-    return [write, { family: 'default', key: versionKeyOf(clusterKey, start), value: undefined }];
+    return [{ family: 'default', key: versionKeyOf(clusterKey, start), value: undefined }, write];
   });
 }
 

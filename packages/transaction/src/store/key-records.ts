@@ -1,5 +1,6 @@
 import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
 import { laterOf } from '../timestamp.ts';
+import type { KeyState } from './known-keys.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import type { RecordReader } from './region-storage.ts';
@@ -38,11 +39,11 @@ export class KeyRecords {
   #lock: Lock | undefined | 'unread';
   #newest: Newest | undefined;
 
-  /** `unlocked` holds the key's newest commit and rollback, when the caller knows them and knows that the key has no lock. */
-  constructor(key: Uint8Array, name: string, reader: RecordReader, unlocked: Newest | undefined) {
+  /** `known` saves reading the lock and the pointer to the newest records. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, known: KeyState | undefined) {
     this.name = name;
-    this.#newest = unlocked;
-    this.#lock = unlocked === undefined ? 'unread' : undefined;
+    this.#newest = known;
+    this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
     this.#clusterKey = clusterKeyOf(key);
     this.#reader = reader;
@@ -101,7 +102,11 @@ export class KeyRecords {
     const { value } = lock;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);
-    changes.put('lock', this.#clusterKey, encodeLock(isInline ? lock : { ...lock, value: undefined }));
+    const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
+    changes.put('lock', this.#clusterKey, record);
+    if (this.#newest === undefined) return;
+    const { commit, rollback } = this.#newest;
+    changes.states.push({ name: this.name, commit, rollback, lock: record });
   }
 
   /** Ends a lock with a record of the commit. */
@@ -157,9 +162,9 @@ export class KeyRecords {
       const key = versionKeyOf(this.#clusterKey, next.commit);
       changes.put('write', key, encodeWrite({ ...next.write, previous: commit }));
     } else {
-      const committed = { name: this.name, commit, rollback: newest.rollback };
+      const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined };
       this.#putNewest(changes, committed);
-      changes.committed.push(committed);
+      changes.states.push(committed);
     }
     const write = { kind, start, hidesRollback, previous, value };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));

@@ -1,4 +1,5 @@
 import { assert } from '@flotilla/runtime';
+import { readTimestamp, writeTimestamp } from '../timestamp.ts';
 
 /** The write that a lock will become; a pessimistic lock only keeps other writers away. */
 export type LockKind = 'put' | 'delete' | 'lock' | 'pessimistic';
@@ -40,10 +41,10 @@ export function encodeLock(lock: Lock): Uint8Array {
   const bytes = Buffer.allocUnsafe(length);
   bytes[0] = kinds.indexOf(kind);
   bytes[1] = (value === undefined ? 0 : hasValueFlag) | (secondaries === undefined ? 0 : isAsyncFlag);
-  bytes.writeBigUInt64BE(lock.start, 2);
-  bytes.writeBigUInt64BE(BigInt(lock.ttl), 10);
-  bytes.writeBigUInt64BE(lock.forUpdate, 18);
-  bytes.writeBigUInt64BE(lock.min, 26);
+  writeTimestamp(bytes, 2, lock.start);
+  writeTimestamp(bytes, 10, BigInt(lock.ttl));
+  writeTimestamp(bytes, 18, lock.forUpdate);
+  writeTimestamp(bytes, 26, lock.min);
   let at = headBytes;
   for (const part of parts) {
     bytes.writeUInt32BE(part.length, at);
@@ -55,7 +56,7 @@ export function encodeLock(lock: Lock): Uint8Array {
 
 /** The inverse of `encodeLock`. */
 export function decodeLock(record: Uint8Array): Lock {
-  const bytes = Buffer.from(record.buffer, record.byteOffset, record.length);
+  const bytes = Buffer.isBuffer(record) ? record : Buffer.from(record.buffer, record.byteOffset, record.length);
   const kind = kinds[bytes[0] ?? kinds.length];
   assert(kind !== undefined && bytes.length >= headBytes, 'a lock record can be read');
   const flags = bytes[1] as number;
@@ -74,10 +75,10 @@ export function decodeLock(record: Uint8Array): Lock {
   }
   return {
     kind,
-    start: bytes.readBigUInt64BE(2),
-    ttl: Number(bytes.readBigUInt64BE(10)),
-    forUpdate: bytes.readBigUInt64BE(18),
-    min: bytes.readBigUInt64BE(26),
+    start: readTimestamp(bytes, 2),
+    ttl: Number(readTimestamp(bytes, 10)),
+    forUpdate: readTimestamp(bytes, 18),
+    min: readTimestamp(bytes, 26),
     primary,
     secondaries,
     value,

@@ -1,6 +1,6 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import type { RaftStoreHandle, RegionSnapshot } from '@flotilla/raftstore';
-import type { Timers } from '@flotilla/runtime';
+import { type Timers, TransientMap } from '@flotilla/runtime';
 import type { RecordChange, RecordSnapshot, RegionStorage, RegionView, WriteOutcome } from './region-storage.ts';
 
 const { CmdType } = raft_cmdpb;
@@ -29,13 +29,22 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
     const value: RegionView = { regionId, startKey, endKey, term, version, get };
     return { type: 'done', value };
   };
+  /** By region, the confirmations that have not been asked for yet. A later request needs a later confirmation. */
+  const gathering = new TransientMap<number, Promise<errorpb.Error | undefined>>();
+  const confirmSoon = async (context: kvrpcpb.Context, key: Uint8Array): Promise<errorpb.Error | undefined> => {
+    await Promise.resolve();
+    gathering.delete(context.regionId);
+    const get = raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: 'default', key } });
+    return (await execute(context, 0, [get])).error;
+  };
   return {
     view,
-    async confirm(context) {
+    confirm(context) {
       const seen = view(context);
-      if (seen.type === 'refused') return seen.error;
-      const get = { cf: 'default', key: seen.value.startKey };
-      return (await execute(context, 0, [raft_cmdpb.Request.create({ cmdType: CmdType.Get, get })])).error;
+      if (seen.type === 'refused') return Promise.resolve(seen.error);
+      const confirmed = gathering.get(context.regionId) ?? confirmSoon(context, seen.value.startKey);
+      gathering.set(context.regionId, confirmed);
+      return confirmed;
     },
     async snapshot(context) {
       const snap = raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: {} });

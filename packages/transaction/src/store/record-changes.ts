@@ -1,12 +1,12 @@
 import type { ColumnFamily } from '@flotilla/engine';
+import type { KeyState } from './known-keys.ts';
 import type { RecordChange } from './region-storage.ts';
-import type { Newest } from './write-record.ts';
 
 /** The changes of a request, which take effect together or not at all. */
 export class RecordChanges {
   readonly list: RecordChange[] = [];
-  /** The keys that the changes leave committed and without a lock, by their `keyText`. */
-  readonly committed: (Newest & { readonly name: string })[] = [];
+  /** The state in which the changes leave keys, where it is known without a further read. `name` is the `keyText`. */
+  readonly states: (KeyState & { readonly name: string })[] = [];
 
   put(family: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     this.list.push({ family, key, value });

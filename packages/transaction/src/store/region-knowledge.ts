@@ -74,8 +74,19 @@ export class RegionKnowledge {
     return this.#of(view).isClean;
   }
 
-  noteClean(view: RegionView, isClean: boolean): void {
-    this.#of(view).isClean = isClean;
+  /** Takes the region for clean until it is written to, or the returned function is called. */
+  presumeClean(view: RegionView): () => void {
+    const known = this.#of(view);
+    known.isClean = true;
+    return () => {
+      known.isClean = false;
+    };
+  }
+
+  /** Notes that a write has begun or ended. */
+  noteWrite(regionId: number): void {
+    const known = this.#regions.get(regionId);
+    if (known !== undefined) known.isClean = false;
   }
 
   /** Moves the safe point forward; the change belongs to the region's data. */

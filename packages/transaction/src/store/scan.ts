@@ -3,8 +3,9 @@ import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
 import { conflictError, lockedError } from './key-error.ts';
 import { transactionalRange, type Version, type WalkedKey, walkKeys } from './key-walk.ts';
-import { isBlocking, type ReaderView } from './read.ts';
+import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 import type { RecordSnapshot } from './region-storage.ts';
+import type { RequestScope } from './request-scope.ts';
 
 /** A scan ends early, and says so, once its pairs are as large as this. */
 const maxScanBytes = 4 * 1024 * 1024;
@@ -53,6 +54,25 @@ export async function findChange(
     if (lock !== undefined && isBlocking(lock, key, reader)) return lockedError(key, lock);
   }
   return undefined;
+}
+
+/** The same for the single keys of a request. Below the safe point a change may have been collected, so the request is refused. */
+export function findChangedKey(
+  request: kvrpcpb.ValidateReadsRequest,
+  scope: RequestScope,
+): kvrpcpb.KeyError | undefined {
+  const { keys, passLocks, startVersion, version } = request;
+  const reader = { version, passLocks: [...passLocks, startVersion] };
+  for (const key of keys) {
+    const records = scope.records(key);
+    const newest = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
+    if (newest !== undefined && newest.commit > startVersion && newest.write.start !== startVersion) {
+      return conflictError(key, key, startVersion, newest.commit);
+    }
+    const { lock } = records;
+    if (lock !== undefined && isBlocking(lock, key, reader)) return lockedError(key, lock);
+  }
+  return snapshotRefusal(startVersion, scope.safePoint);
 }
 
 async function readWalked(

@@ -1,9 +1,9 @@
 import { type errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
-import { type CollectableKey, deleteCollectable, findCollectable, unlinkCollectable } from './collector.ts';
+import { Collections } from './collections.ts';
 import { commit, resolveKey } from './commit.ts';
-import { CommittedKeys } from './committed-keys.ts';
+import { KnownKeys } from './known-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { LockWaiters } from './lock-waiters.ts';
@@ -13,10 +13,10 @@ import { readKey, snapshotRefusal } from './read.ts';
 import { ReadHorizon } from './read-horizon.ts';
 import { type ClusterTime, RegionKnowledge } from './region-knowledge.ts';
 import { scanLocks } from './region-locks.ts';
-import type { RecordChange, RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
+import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope } from './request-scope.ts';
 import { batchRollback } from './rollback.ts';
-import { findChange, scanRegion } from './scan.ts';
+import { findChange, findChangedKey, scanRegion } from './scan.ts';
 import { checkTxnStatus } from './status.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
 import { WaitTable } from './wait-table.ts';
@@ -45,9 +45,8 @@ interface Change<Response> {
   readonly isFinal?: (response: Response) => boolean;
 }
 
-/** Keys that a collection or a resolution changes in one go. */
+/** Keys that a resolution changes in one go. */
 const keysPerStep = 64;
-const changesPerWrite = 512;
 
 /**
  * The store's side of transactions: answers the requests of `tinykvpb.TinyKv` and `flotillapb.Transactions` for the regions that
@@ -60,9 +59,10 @@ const changesPerWrite = 512;
 export class TransactionStore {
   readonly #storage: RegionStorage;
   readonly #latches = new Latches();
-  readonly #committed = new CommittedKeys();
+  readonly #known = new KnownKeys();
   readonly #horizon = new ReadHorizon(this.#latches);
   readonly #knowledge: RegionKnowledge;
+  readonly #collections: Collections;
   readonly #waiters: LockWaiters;
   readonly #waits: WaitTable;
   readonly #counts = new TransactionCounts();
@@ -70,6 +70,7 @@ export class TransactionStore {
   constructor({ runtime, storage, time }: TransactionStoreOptions) {
     this.#storage = storage;
     this.#knowledge = new RegionKnowledge(time, this.#horizon, runtime.timers, runtime.logger);
+    this.#collections = new Collections(this.#knowledge, () => this.#counts.add('collectedKeys'));
     this.#waiters = new LockWaiters(runtime.timers);
     this.#waits = new WaitTable(runtime.clock);
   }
@@ -202,8 +203,10 @@ export class TransactionStore {
 
   /** Locks of transactions that may have been forgotten. */
   async scanLocks(request: kvrpcpb.ScanLocksRequest): Promise<kvrpcpb.ScanLocksResponse> {
+    // A transaction that locks after this look commits above the safe point.
+    this.#horizon.raise(request.maxVersion);
     const view = this.#storage.view(contextOf(request));
-    if (view.type === 'done' && this.#knowledge.isClean(view.value)) {
+    if (view.type === 'done' && this.#collections.isClean(view.value)) {
       return kvrpcpb.ScanLocksResponse.create({ isClean: true });
     }
     return this.#withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) => scanLocks(snapshot, request));
@@ -219,12 +222,13 @@ export class TransactionStore {
     for (const key of keys) await this.#horizon.beforeKey(key, version);
     for (const { endKey, startKey } of ranges) await this.#horizon.beforeRange(startKey, endKey, version);
     return this.#withSnapshot(request, kvrpcpb.ValidateReadsResponse.create, async (snapshot) => {
-      const single = keys.map((key) => ({ startKey: key, endKey: Buffer.concat([key, Buffer.of(0)]) }));
-      for (const range of [...single, ...ranges]) {
+      for (const range of ranges) {
         const error = await findChange(snapshot, range, request);
         if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
       }
-      return kvrpcpb.ValidateReadsResponse.create();
+      const view = this.#storage.view(contextOf(request));
+      if (view.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: view.error });
+      return kvrpcpb.ValidateReadsResponse.create({ error: findChangedKey(request, this.#scopeOf(view.value)) });
     });
   }
 
@@ -248,74 +252,27 @@ export class TransactionStore {
 
   /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
   async gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
-    const { safePoint } = request;
-    const answer = kvrpcpb.GcResponse.create;
-    const raised = await this.#change(request, answer, {
-      keys: [],
-      decide: ({ changes }, view) => {
-        const change = this.#knowledge.raiseSafePoint(view, safePoint);
-        if (change !== undefined) changes.list.push(change);
-        return answer();
-      },
-    });
-    if (raised.regionError !== undefined) return raised;
-    let isLeft = false;
-    let isChanged = false;
-    const before = this.#storage.view(contextOf(request));
-    // Whatever is written from now on is noticed.
-    if (before.type === 'done') this.#knowledge.noteClean(before.value, true);
-    const collected = await this.#withSnapshot(request, answer, async (snapshot) => {
-      const noteLeft = (): void => {
-        isLeft = true;
-      };
-      for await (const found of findCollectable(snapshot, safePoint, noteLeft)) {
-        isChanged = true;
-        const error = await this.#collect(request, found, safePoint);
-        if (error !== undefined) return answer({ regionError: error });
-        this.#counts.add('collectedKeys');
-      }
-      return answer();
-    });
-    // Its own writes make a region unclean too: the next collection finds nothing, and leaves it so.
-    const after = this.#storage.view(contextOf(request));
-    const isDone = collected.regionError === undefined && !isLeft && !isChanged;
-    if (after.type === 'done' && !isDone) this.#knowledge.noteClean(after.value, false);
-    return collected;
-  }
-
-  async #collect(
-    request: kvrpcpb.GcRequest,
-    found: CollectableKey,
-    safePoint: bigint,
-  ): Promise<errorpb.Error | undefined> {
-    const { regionError } = await this.#change(request, kvrpcpb.GcResponse.create, {
-      keys: [found.key],
-      decide: ({ changes }, view) => {
-        changes.list.push(...unlinkCollectable(found, safePoint, view));
-        return kvrpcpb.GcResponse.create();
-      },
-    });
-    return regionError ?? this.#delete(request, deleteCollectable(found));
-  }
-
-  /** Deletes unreachable records, which needs no latches. */
-  async #delete(
-    request: { readonly context: kvrpcpb.Context | undefined },
-    changes: readonly RecordChange[],
-  ): Promise<errorpb.Error | undefined> {
     const context = contextOf(request);
-    for (let from = 0; from < changes.length; from += changesPerWrite) {
-      const view = this.#storage.view(context);
-      if (view.type === 'refused') return view.error;
-      const some = changes.slice(from, from + changesPerWrite);
-      const { error } = await this.#storage.write(context, view.value.term, some);
-      if (error !== undefined) return error;
-    }
-    return undefined;
+    const { create } = kvrpcpb.GcResponse;
+    const regionError = await this.#collections.run(context.regionId, request.safePoint, {
+      view: () => this.#storage.view(context),
+      read: async (work) => {
+        const read = async (snapshot: RecordSnapshot) => create({ regionError: await work(snapshot) });
+        return (await this.#withSnapshot(request, create, read)).regionError;
+      },
+      change: async (keys, changesOf) => {
+        const decide = ({ changes }: RequestScope, view: RegionView) => {
+          changes.list.push(...changesOf(view));
+          return create();
+        };
+        return (await this.#change(request, create, { keys, decide })).regionError;
+      },
+    });
+    return create({ regionError });
   }
 
   #scopeOf(view: RegionView): RequestScope {
-    return new RequestScope(view, this.#knowledge.safePoint(view), this.#committed);
+    return new RequestScope(view, this.#knowledge.safePoint(view), this.#known);
   }
 
   /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
@@ -348,17 +305,18 @@ export class TransactionStore {
       const changes = scope.changes.list;
       if (changes.length === 0) {
         if (isFinal?.(response) === true) return response;
-        const error = await this.#storage.confirm(context);
-        return error === undefined ? response : refuse(error);
+        // Not awaited here, so that the latches are free meanwhile: refusals on a busy key would each hold it for a round trip.
+        return this.#storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
-      this.#knowledge.noteClean(view.value, false);
-      for (const name of held.names) this.#committed.forget(name);
+      this.#knowledge.noteWrite(view.value.regionId);
+      for (const name of held.names) this.#known.forget(name);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const outcome = await this.#storage.write(context, view.value.term, changes);
+      this.#knowledge.noteWrite(view.value.regionId);
       settled = outcome.settled;
       if (outcome.error !== undefined) return refuse(outcome.error);
-      for (const newest of scope.changes.committed) this.#committed.note(newest.name, view.value, newest);
+      for (const state of scope.changes.states) this.#known.note(state.name, view.value, state);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.#waiters.wake(key);
       return response;

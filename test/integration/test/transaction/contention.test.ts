@@ -21,6 +21,27 @@ test('clients that count with the same keys all get their turn, and no count is 
   const db = cluster.createTransactionClient('reader');
   const counts = await cluster.run(db.transaction((tx) => tx.getMany(keys)));
   expect(counts.map((one) => Buffer.from(one ?? []).toString())).toEqual(['16', '16', '16']);
-  // Who has lost twice locks first.
+  // A transaction that keeps losing locks first.
   expect(Math.max(...runs)).toBeLessThanOrEqual(10);
 }, 180_000);
+
+test('the callers of one client take turns, however long their queue is', async () => {
+  await using cluster = await TestCluster.start(3);
+  const db = cluster.createTransactionClient('shared');
+  const callers = 40;
+  let runs = 0;
+  const count = () =>
+    db.transaction(
+      async (tx) => {
+        runs += 1;
+        const next = Number(Buffer.from((await tx.get('count')) ?? []).toString()) + 1;
+        await cluster.clock.timers.sleep(50);
+        tx.put('count', String(next));
+        return next;
+      },
+      { timeoutMs: Number.POSITIVE_INFINITY },
+    );
+  const counts = await cluster.run(Promise.all(Array.from({ length: callers }, count)));
+  expect(new Set(counts).size).toBe(callers);
+  expect(runs).toBeLessThan(2 * callers);
+});

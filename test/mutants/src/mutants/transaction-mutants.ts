@@ -56,14 +56,14 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'locked-key-remembered-as-free',
     description: 'a leader still takes a key that it has committed for unlocked after a later write to it',
     profile,
-    edits: [{ module: 'transaction/store/transaction-store', find: 'this.#committed.forget(name);', replace: ';' }],
+    edits: [{ module: 'transaction/store/transaction-store', find: 'this.#known.forget(name);', replace: ';' }],
   },
   {
     id: 'commits-of-an-earlier-term-remembered',
     description: 'a store that leads again takes its own last commit of a key for the newest',
     profile,
     edits: [
-      { module: 'transaction/store/committed-keys', find: 'entry?.term !== term', replace: '(entry?.term ?? -1) < 0' },
+      { module: 'transaction/store/known-keys', find: 'entry?.term !== term', replace: '(entry?.term ?? -1) < 0' },
     ],
   },
   {

@@ -1,45 +1,61 @@
+import { TransientMap } from '@flotilla/runtime';
 import type { RegionView } from './region-storage.ts';
 import type { Newest } from './write-record.ts';
 
 /** A region in one raft term and one version of its range. Meanwhile only that term's leader writes to the range. */
 type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
 
+/** The newest commit and rollback of a key, and its lock record if it has one. */
+export interface KeyState extends Newest {
+  readonly lock: Uint8Array | undefined;
+}
+
 /** Changed in place, so that a commit leaves no object behind for the old generation. A term of -1 marks an entry that is forgotten. */
-type Entry = { -readonly [Field in keyof (RegionTerm & Newest)]: (RegionTerm & Newest)[Field] };
+type Entry = { -readonly [Field in keyof (RegionTerm & KeyState)]: (RegionTerm & KeyState)[Field] };
 
 const maxNameLength = 128;
+const maxLocks = 8_192;
+const maxLockBytes = 2_048;
 
 /**
- * The keys that this store has committed lately, by their `keyText`: each has no lock, and its newest commit is known. Reading these two
- * records from the database is a quarter of a leader's work for a transaction.
+ * The state of the keys that this store has locked or committed lately, by their `keyText`. Reading that state
+ * from the database is a quarter of a leader's work for a transaction.
  *
  * An entry counts only for the region, term and version in which it was made. The holder of a key's latch forgets the key before it writes to it.
  * Only a restore writes these records without latches, and it needs a cluster without any.
  */
-export class CommittedKeys {
+export class KnownKeys {
   readonly #keysPerGeneration: number;
   #recent = new Map<string, Entry>();
   #older = new Map<string, Entry>();
+  /** Locked keys are kept apart: they are larger, and stay only until their commit. */
+  readonly #locked = new TransientMap<string, Entry>();
 
   /** Holds two generations, at about 200 bytes a key. */
   constructor(keysPerGeneration = 65_536) {
     this.#keysPerGeneration = keysPerGeneration;
   }
 
-  /** The newest records of a key that is known to have no lock. */
-  get(name: string, { regionId, term, version }: RegionTerm): Newest | undefined {
-    const entry = this.#find(name);
+  get(name: string, { regionId, term, version }: RegionTerm): KeyState | undefined {
+    const entry = this.#locked.get(name) ?? this.#find(name);
     if (entry?.term !== term || entry.regionId !== regionId || entry.version !== version) return undefined;
     return entry;
   }
 
   forget(name: string): void {
+    if (this.#locked.size > 0) this.#locked.delete(name);
     const entry = this.#find(name);
     if (entry !== undefined) entry.term = -1;
   }
 
-  /** Notes a commit that has been applied. */
-  note(name: string, { regionId, term, version }: RegionTerm, { commit, rollback }: Newest): void {
+  /** Notes the state in which an applied write has left a key that was forgotten before the write. */
+  note(name: string, { regionId, term, version }: RegionTerm, { commit, lock, rollback }: KeyState): void {
+    if (name.length > maxNameLength) return;
+    if (lock !== undefined) {
+      if (this.#locked.size >= maxLocks) this.#locked.clear();
+      if (lock.length <= maxLockBytes) this.#locked.set(name, { regionId, term, version, commit, rollback, lock });
+      return;
+    }
     const entry = this.#recent.get(name);
     if (entry !== undefined) {
       entry.regionId = regionId;
@@ -47,9 +63,9 @@ export class CommittedKeys {
       entry.version = version;
       entry.commit = commit;
       entry.rollback = rollback;
-    } else if (name.length <= maxNameLength) {
+    } else {
       if (this.#recent.size >= this.#keysPerGeneration) [this.#older, this.#recent] = [this.#recent, new Map()];
-      this.#recent.set(name, { regionId, term, version, commit, rollback });
+      this.#recent.set(name, { regionId, term, version, commit, rollback, lock });
     }
   }
 

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
-import { CommittedKeys } from '../src/store/committed-keys.ts';
+import { KnownKeys } from '../src/store/known-keys.ts';
 
 const regionTerm = { regionId: 2, term: 6, version: 1 };
-const at = (commit: bigint) => ({ commit, rollback: 0n });
+const at = (commit: bigint) => ({ commit, rollback: 0n, lock: undefined });
 
 test('a commit is known only in the region, term and version in which it was made', () => {
-  const keys = new CommittedKeys();
+  const keys = new KnownKeys();
   keys.note('a', regionTerm, at(5n));
   expect(keys.get('a', regionTerm)).toMatchObject(at(5n));
   for (const field of Object.keys(regionTerm)) expect(keys.get('a', { ...regionTerm, [field]: 9 })).toBeUndefined();
 });
 
 test('the older generation never brings a former commit back, and goes in the end', () => {
-  const keys = new CommittedKeys(2);
+  const keys = new KnownKeys(2);
   for (const name of ['a', 'b', 'c']) keys.note(name, regionTerm, at(5n));
   expect(keys.get('b', regionTerm)).toMatchObject(at(5n));
   keys.note('a', regionTerm, at(7n));
@@ -21,4 +21,20 @@ test('the older generation never brings a former commit back, and goes in the en
   expect(keys.get('a', regionTerm)).toBeUndefined();
   keys.note('d', regionTerm, at(8n));
   expect([keys.get('a', regionTerm), keys.get('b', regionTerm)]).toEqual([undefined, undefined]);
+});
+
+test('a lock is known until its key is written again, and too many locks are forgotten', () => {
+  const keys = new KnownKeys();
+  const locked = { ...at(5n), lock: Buffer.from('lock') };
+  const write = (name: string, state: Parameters<KnownKeys['note']>[2]) => {
+    keys.forget(name);
+    keys.note(name, regionTerm, state);
+  };
+  write('a', locked);
+  expect(keys.get('a', regionTerm)).toMatchObject(locked);
+  write('a', at(7n));
+  expect(keys.get('a', regionTerm)).toMatchObject(at(7n));
+  write('a', locked);
+  for (let other = 0; other < 10_000; other += 1) write(String(other), locked);
+  expect(keys.get('a', regionTerm)).toBeUndefined();
 });

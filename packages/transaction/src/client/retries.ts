@@ -1,0 +1,68 @@
+import type { ClientParts } from './client-parts.ts';
+import type { Patience } from './patience.ts';
+import type { RetryTicket } from './retry-queue.ts';
+
+/** A run of a closure that has met a conflict or a deadlock. */
+export interface LostRun {
+  readonly attempt: number;
+  readonly hasRead: boolean;
+  readonly ownKeys: readonly Uint8Array[];
+}
+
+/** A run that wrote more keys than this takes no turn and locks none ahead. */
+const maxContendedKeys = 64;
+
+/** The steps between the runs of one closure: back off, wait for a turn, and in the end lock the keys first. */
+export class Retries {
+  /** The keys that the next run locks before it reads. */
+  keysAhead: readonly Uint8Array[] = [];
+  readonly #ticket: RetryTicket;
+  readonly #parts: ClientParts;
+  readonly #patience: Patience;
+  readonly #mayLockAhead: boolean;
+
+  constructor(ticket: RetryTicket, parts: ClientParts, patience: Patience, mayLockAhead: boolean) {
+    this.#ticket = ticket;
+    this.#parts = parts;
+    this.#patience = patience;
+    this.#mayLockAhead = mayLockAhead;
+  }
+
+  /**
+   * Resolves when the next run is to begin, or the time is over.
+   *
+   * @throws {TransactionError} with code `cancelled`.
+   */
+  async after({ attempt, hasRead, ownKeys }: LostRun): Promise<void> {
+    const keys = ownKeys.length <= maxContendedKeys ? ownKeys : [];
+    if (this.#mayLockAhead && attempt >= this.#parts.config.lockAheadAfter) this.keysAhead = keys;
+    if (attempt > 1) await this.#backOff(attempt - 1);
+    this.#patience.check();
+    // Without reads, the second run is too short to be likely to meet another writer.
+    if (attempt > 1 || hasRead) await this.#awaitTurn(keys);
+    this.#patience.check();
+  }
+
+  end(): void {
+    this.#ticket.leave();
+  }
+
+  /** Waits longer each time and with jitter, so that transactions of different clients do not collide again. */
+  async #backOff(count: number): Promise<void> {
+    const { config, runtime } = this.#parts;
+    const { remainingMs, signal } = this.#patience;
+    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(count - 1, 30));
+    const delayMs = Math.min(remainingMs, ceiling * (0.5 + runtime.random.fraction() / 2));
+    await runtime.timers.sleep(delayMs, signal).catch(() => {});
+  }
+
+  async #awaitTurn(keys: readonly Uint8Array[]): Promise<void> {
+    const { remainingMs, signal } = this.#patience;
+    const leave = (): void => this.#ticket.leave();
+    const timer = Number.isFinite(remainingMs) ? this.#parts.runtime.timers.after(remainingMs, leave) : undefined;
+    signal?.addEventListener('abort', leave);
+    await this.#ticket.awaitTurn(keys);
+    signal?.removeEventListener('abort', leave);
+    timer?.cancel();
+  }
+}

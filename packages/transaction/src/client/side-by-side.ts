@@ -1,0 +1,40 @@
+/** About how many keys the requests of one call have under way. More would only wait in the stores, until the requests time out. */
+const keysUnderWay = 4_096;
+
+/**
+ * Works on up to `width` items at once, and begins no further one after a failure. Resolves when all work that was begun has ended, or rejects
+ * then with the failure that `choose` picks, the first one unless given.
+ */
+export async function sideBySide<Item>(
+  items: readonly Item[],
+  width: number,
+  work: (item: Item, position: number) => Promise<unknown>,
+  choose: (failures: readonly unknown[]) => unknown = ([first]) => first,
+): Promise<void> {
+  const failures: unknown[] = [];
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    try {
+      while (next < items.length && failures.length === 0) {
+        next += 1;
+        await work(items[next - 1] as Item, next - 1);
+      }
+    } catch (error) {
+      failures.push(error);
+    }
+  };
+  const workers: Promise<void>[] = [];
+  while (workers.length < width && next < items.length) workers.push(worker());
+  await Promise.all(workers);
+  if (failures.length > 0) throw choose(failures);
+}
+
+/** The same for the parts of a transaction's keys, which are all under way at once unless the transaction is large. */
+export function eachPart<Item>(
+  parts: readonly (readonly Item[])[],
+  work: (part: readonly Item[]) => Promise<unknown>,
+  choose?: (failures: readonly unknown[]) => unknown,
+): Promise<void> {
+  const largest = parts.reduce((most, { length }) => Math.max(most, length), 1);
+  return sideBySide(parts, keysUnderWay / largest, work, choose);
+}
