@@ -48,8 +48,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   leases: ['ambushes', 'rivals', 'leaseReads', 'transfers'],
   /** Ambushes while members come and go. */
   upheaval: ['ambushes', 'rivals', 'members', 'loss', 'crashes'],
-  /** Many transactions, while what they read and lock moves. */
-  transactions: ['transfers', 'splits', 'clientLoss'],
+  /** Many transactions, while their regions split, merge and move, leaders are lost and clocks are apart. */
+  transactions: ['transfers', 'splits', 'merges', 'members', 'crashes', 'clockJumps', 'clockDrift', 'clientLoss'],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
   /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */

@@ -1,31 +1,28 @@
-import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
-import { type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import type { Random, SimulatedRuntime } from '@flotilla/runtime';
-import type { HistoryRecorder, Json, ListStep, TestCluster } from '@flotilla/test-harness';
-import { type Transaction, type TransactionClient, TransactionError } from '@flotilla/transaction';
+import type { Random } from '@flotilla/runtime';
+import type { HistoryRecorder, Json, ListStep } from '@flotilla/test-harness';
+import { type TransactionBody, TransactionError } from '@flotilla/transaction';
 import type { EventTrace } from './event-trace.ts';
-import type { TxnAnswers } from './txn-answers.ts';
+import { Life, type LifeOptions } from './txn-life.ts';
 
 /** Lists that transactions append to at one time; others follow, so that they stay short. */
 const listCount = 6;
 const generationMs = 15_000;
 const accounts = ['anna', 'bert', 'carl', 'dora', 'emil'] as const;
 const firstBalance = 100;
+/** In a history, a second caller of a client has the number of the client plus this. */
+const secondCaller = 100;
 
 /** The accounts that transactions move money between. */
 export const transactionalBank = { balances: Object.fromEntries(accounts.map((account) => [account, firstBalance])) };
 
 /** The state that transactional clients share. */
-export interface TxnClientOptions {
-  readonly cluster: TestCluster;
+export interface TxnClientOptions extends LifeOptions {
   readonly trace: EventTrace;
-  readonly timeScale: number;
   readonly meanPauseMs: number;
   /** Appends and reads of lists. */
   readonly lists: HistoryRecorder;
   /** Transfers, and counts of all money. */
   readonly banks: HistoryRecorder;
-  readonly answers: TxnAnswers;
 }
 
 /** A client of transactions that dies now and then in the middle of one, and is followed by another. */
@@ -36,6 +33,7 @@ export class TxnClient {
   #life: Life;
   #lives = 0;
   #elements = 0;
+  #isJudged = false;
 
   constructor(number: number, options: TxnClientOptions) {
     this.number = number;
@@ -46,32 +44,35 @@ export class TxnClient {
 
   /** Writes the initial balances of the bank. */
   async open(): Promise<void> {
-    await this.#life.client.transaction(async (tx) => {
+    const client = this.#options.cluster.createTransactionClient('opening the bank', {
+      config: { requestTimeoutMs: 30_000 },
+    });
+    await client.transaction(async (tx) => {
       for (const account of accounts) tx.put(accountKey(account), String(firstBalance));
     });
+    await client.close();
   }
 
   async work(isOver: () => boolean): Promise<void> {
     const { cluster, meanPauseMs } = this.#options;
     while (!isOver()) {
-      const dice = this.#random.fraction();
       // Somewhere among the messages of the next transaction.
-      if (dice < 0.08) this.#life.dieAfter(this.#random.integer(1, 12));
-      if (dice < 0.2) await this.#transfer();
-      else if (dice < 0.35) await this.#count();
-      else await this.#edit();
+      if (this.#random.fraction() < 0.08) this.#life.dieAfter(this.#random.integer(1, 12));
+      const callers = this.#random.fraction() < 0.15 ? [this.number, this.number + secondCaller] : [this.number];
+      await Promise.all(callers.map((caller) => this.#transact(caller)));
       await cluster.clock.timers.sleep(this.#random.fraction() * 2 * meanPauseMs);
     }
   }
 
   /** Reads all lists in one snapshot, for the judge: without locks and pauses, by a client that does not die of an earlier draw. */
   async readAll(): Promise<void> {
+    this.#isJudged = true;
     this.#life = this.#begin();
     const steps: ListStep[] = [];
     for (let generation = 0; generation <= this.#generation; generation += 1) {
       for (let list = 0; list < listCount; list += 1) steps.push(['r', listKey(generation, list), null]);
     }
-    await this.#play(steps, 'snapshot', { locks: false, pauseMs: 0 });
+    await this.#play(this.number, steps, 'snapshot', { locks: false, pauseMs: 0 });
   }
 
   /** Resolves the locks of dead clients; returns the number of locks that had to be left. */
@@ -91,8 +92,32 @@ export class TxnClient {
     return Promise.race([this.#life.client.close(), this.#life.died]);
   }
 
+  #transact(caller: number): Promise<void> {
+    const dice = this.#random.fraction();
+    if (dice < 0.05) return this.#deal(caller);
+    if (dice < 0.2) return this.#transfer(caller);
+    if (dice > 0.98) return this.#collect();
+    return dice < 0.35 ? this.#count(caller) : this.#edit(caller);
+  }
+
+  /** Collects versions so early that some transactions outlive them. */
+  async #collect(): Promise<void> {
+    const { cluster, timeScale, trace } = this.#options;
+    const life = this.#life;
+    const impatience = new AbortController();
+    const timer = cluster.clock.timers.after(20_000 * timeScale, () => impatience.abort());
+    const collected = life.client.collect(this.#random.integer(0, 8_000) * timeScale, impatience.signal).then(
+      ({ safePoint }) => `up to ${safePoint}`,
+      (error: TransactionError) => error.code,
+    );
+    const outcome = await Promise.race([collected, life.died]);
+    timer.cancel();
+    trace.note(`txn client ${this.number}: collect versions → ${outcome ?? 'the client has died'}`);
+    if (outcome === undefined && this.#life === life) this.#life = this.#begin();
+  }
+
   /** Appends to some lists and reads others. */
-  async #edit(): Promise<void> {
+  async #edit(caller: number): Promise<void> {
     const generation = this.#generation;
     const steps: ListStep[] = [];
     for (let count = this.#random.integer(1, 5); count > 0; count -= 1) {
@@ -107,16 +132,17 @@ export class TxnClient {
     const isolation = this.#random.fraction() < 0.2 ? 'serializable' : 'snapshot';
     const locks = this.#random.fraction() < 0.25;
     const pauseMs = this.#random.fraction() < 0.2 ? this.#options.meanPauseMs : 0;
-    await this.#play(steps, isolation, { locks, pauseMs });
+    await this.#play(caller, steps, isolation, { locks, pauseMs });
   }
 
   async #play(
+    caller: number,
     steps: readonly ListStep[],
     isolation: 'snapshot' | 'serializable',
     { locks, pauseMs }: { readonly locks: boolean; readonly pauseMs: number },
   ): Promise<void> {
-    const call = this.#options.lists.invoke(this.number, 'txn', '', steps as unknown as Json);
-    const run = async (tx: Transaction<Uint8Array>): Promise<Json> => {
+    const call = this.#options.lists.invoke(caller, 'txn', '', steps as unknown as Json);
+    const run = async (tx: TransactionBody<Uint8Array>): Promise<Json> => {
       const answers: Json[] = [];
       for (const [kind, key, element] of steps) {
         if (pauseMs > 0) await this.#options.cluster.clock.timers.sleep(pauseMs);
@@ -130,12 +156,12 @@ export class TxnClient {
     await this.#settle(`txn ${JSON.stringify(steps)}`, call, isolation, run);
   }
 
-  async #transfer(): Promise<void> {
+  async #transfer(caller: number): Promise<void> {
     const from = this.#random.integer(0, accounts.length);
     const to = (from + this.#random.integer(1, accounts.length)) % accounts.length;
     const [giver, taker] = [accounts[from] ?? 'anna', accounts[to] ?? 'bert'];
     const amount = this.#random.integer(1, 30);
-    const call = this.#options.banks.invoke(this.number, 'transfer', '', { giver, taker, amount });
+    const call = this.#options.banks.invoke(caller, 'transfer', '', { giver, taker, amount });
     await this.#settle(`transfer ${amount} from ${giver} to ${taker}`, call, 'snapshot', async (tx) => {
       const [left, right] = [await balanceOf(tx, giver), await balanceOf(tx, taker)];
       const moved = Math.min(amount, left);
@@ -145,8 +171,20 @@ export class TxnClient {
     });
   }
 
-  async #count(): Promise<void> {
-    const call = this.#options.banks.invoke(this.number, 'read', '');
+  /** Deals all money out anew without reading, which lets a closure commit as of its start. */
+  async #deal(caller: number): Promise<void> {
+    const step = this.#random.integer(-30, 30);
+    const call = this.#options.banks.invoke(caller, 'deal', '', step);
+    await this.#settle(`deal in steps of ${step}`, call, 'snapshot', async (tx) => {
+      const middle = (accounts.length - 1) / 2;
+      for (const [at, account] of accounts.entries())
+        tx.put(accountKey(account), String(firstBalance + (at - middle) * step));
+      return null;
+    });
+  }
+
+  async #count(caller: number): Promise<void> {
+    const call = this.#options.banks.invoke(caller, 'read', '');
     await this.#settle('count all money', call, 'snapshot', async (tx) => {
       const found: Record<string, Json> = {};
       for await (const { key, value } of tx.scan({ start: accountKey(''), end: accountKey('~') })) {
@@ -156,16 +194,20 @@ export class TxnClient {
     });
   }
 
-  /** Runs a transaction once, and notes what the client knows of its end. */
+  /** Runs a transaction, by hand or as a closure that is run again, and notes what the client knows of its end. */
   async #settle(
     what: string,
     call: ReturnType<HistoryRecorder['invoke']>,
     isolation: 'snapshot' | 'serializable',
-    run: (tx: Transaction<Uint8Array>) => Promise<Json>,
+    run: (tx: TransactionBody<Uint8Array>) => Promise<Json>,
   ): Promise<void> {
     const life = this.#life;
+    // Some callers give up on a lock soon.
+    const isHasty = !this.#isJudged && this.#random.fraction() < 0.2;
+    const timeoutMs = isHasty ? this.#random.integer(0, 1_500) * this.#options.timeScale : undefined;
     const attempt = async (): Promise<Json> => {
-      await using tx = await life.client.begin({ isolation });
+      if (this.#random.fraction() < 0.4) return life.client.transaction(run, { isolation, timeoutMs, attempts: 4 });
+      await using tx = await life.client.begin({ isolation, timeoutMs });
       const answer = await run(tx);
       await tx.commit();
       return answer;
@@ -186,7 +228,7 @@ export class TxnClient {
     if (ended.type === 'dead') {
       trace.note(`txn client ${this.number}: ${what} → the client has died`);
       call.info();
-      this.#life = this.#begin();
+      if (this.#life === life) this.#life = this.#begin();
       return;
     }
     const { error } = ended;
@@ -207,106 +249,7 @@ export class TxnClient {
   }
 }
 
-/**
- * One process of a client. When it dies nothing of it goes on, and what it had under way is never answered. Now and then it stands still
- * for longer than its locks live; and some of its requests to lock keys come late, or once more.
- */
-class Life {
-  readonly client: TransactionClient<Uint8Array>;
-  readonly died: Promise<void>;
-  readonly #runtime: SimulatedRuntime;
-  readonly #cluster: TestCluster;
-  readonly #random: Random;
-  readonly #answers: TxnAnswers;
-  readonly #lockTtlMs: number;
-  #die: () => void = () => {};
-  #messagesLeft = Number.POSITIVE_INFINITY;
-
-  constructor(name: string, { answers, cluster, timeScale }: TxnClientOptions) {
-    this.#answers = answers;
-    this.#cluster = cluster;
-    this.#random = cluster.world.random.fork(name);
-    this.#runtime = cluster.world.createRuntime(name);
-    this.#lockTtlMs = 3_000 * timeScale;
-    this.died = new Promise((resolve) => {
-      this.#die = resolve;
-    });
-    this.client = cluster.createTransactionClient(name, {
-      runtime: this.#runtime,
-      through: (channels) => this.#mortal(channels),
-      routing: { attemptTimeoutMs: 1_000 * timeScale, retryMaxMs: 100 * timeScale },
-      config: {
-        timeoutMs: 10_000 * timeScale,
-        requestTimeoutMs: 5_000 * timeScale,
-        lockTtlMs: this.#lockTtlMs,
-        retryMaxMs: 500 * timeScale,
-        holdAfterMs: 30_000 * timeScale,
-        // Each way to commit has its turn.
-        onePhaseCommit: this.#random.fraction() < 0.5,
-        maxAsyncCommitKeys: this.#random.fraction() < 0.5 ? 0 : 256,
-      },
-    });
-  }
-
-  /** Dies with one of the next messages: before it leaves, or when its answer comes. */
-  dieAfter(messages: number): void {
-    this.#messagesLeft = messages;
-  }
-
-  #mortal(inner: StoreChannels): StoreChannels {
-    const never = new Promise<never>(() => {});
-    let repeatLastPrewrite = (): void => {};
-    return {
-      attempt: async <Request, Response>(
-        storeId: number,
-        method: MethodDefinition<Request, Response>,
-        request: Request,
-        signal: AbortSignal,
-        timeoutMs?: number,
-      ): Promise<AttemptOutcome<Response>> => {
-        if (!this.#step()) return never;
-        const { timers } = this.#cluster.clock;
-        const send = async (until = signal): Promise<AttemptOutcome<Response>> => {
-          const judge = this.#answers.expect(method.path, request);
-          const outcome = await inner.attempt(storeId, method, request, until, timeoutMs);
-          if (outcome.type === 'answered') judge(outcome.response);
-          return outcome;
-        };
-        if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
-          const dice = this.#random.fraction();
-          const lateMs = this.#random.fraction() * 2 * this.#lockTtlMs;
-          if (dice < 0.05) await timers.sleep(lateMs / 2);
-          repeatLastPrewrite = () => void send(new AbortController().signal);
-          if (dice > 0.9) timers.after(lateMs, repeatLastPrewrite);
-        }
-        const outcome = await send();
-        // The worst moment for a copy: no other transaction has taken the keys yet.
-        if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite();
-        return this.#step() ? outcome : never;
-      },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
-      doubt: (storeId) => inner.doubt(storeId),
-      close: () => inner.close(),
-    };
-  }
-
-  /** Notes that a message comes or goes; says whether the process lives on. */
-  #step(): boolean {
-    this.#messagesLeft -= 1;
-    if (this.#messagesLeft <= 0) {
-      this.#runtime.halt();
-      this.#die();
-      return false;
-    }
-    if (this.#random.fraction() < 0.002) {
-      this.#runtime.pause();
-      this.#cluster.clock.timers.after(this.#lockTtlMs * (1 + this.#random.fraction()), () => this.#runtime.resume());
-    }
-    return true;
-  }
-}
-
-async function balanceOf(tx: Transaction<Uint8Array>, account: string): Promise<number> {
+async function balanceOf(tx: TransactionBody<Uint8Array>, account: string): Promise<number> {
   return Number(Buffer.from((await tx.get(accountKey(account))) ?? []).toString());
 }
 

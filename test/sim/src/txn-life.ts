@@ -1,0 +1,113 @@
+import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
+import { type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import type { Random, SimulatedRuntime } from '@flotilla/runtime';
+import type { TestCluster } from '@flotilla/test-harness';
+import type { TransactionClient } from '@flotilla/transaction';
+import type { TxnAnswers } from './txn-answers.ts';
+
+/** The surroundings of a client's process. */
+export interface LifeOptions {
+  readonly cluster: TestCluster;
+  readonly timeScale: number;
+  readonly answers: TxnAnswers;
+}
+
+/**
+ * One process of a client. When it dies nothing of it goes on, and what it had under way is never answered. Now and then it stands still
+ * for longer than its locks live; and some of its requests to lock keys come late, or once more.
+ */
+export class Life {
+  readonly client: TransactionClient<Uint8Array>;
+  readonly died: Promise<void>;
+  readonly #runtime: SimulatedRuntime;
+  readonly #cluster: TestCluster;
+  readonly #random: Random;
+  readonly #answers: TxnAnswers;
+  readonly #lockTtlMs: number;
+  #die: () => void = () => {};
+  #messagesLeft = Number.POSITIVE_INFINITY;
+
+  constructor(name: string, { answers, cluster, timeScale }: LifeOptions) {
+    this.#answers = answers;
+    this.#cluster = cluster;
+    this.#random = cluster.world.random.fork(name);
+    this.#runtime = cluster.world.createRuntime(name);
+    this.#lockTtlMs = 3_000 * timeScale;
+    this.died = new Promise((resolve) => {
+      this.#die = resolve;
+    });
+    this.client = cluster.createTransactionClient(name, {
+      runtime: this.#runtime,
+      through: (channels) => this.#mortal(channels),
+      routing: { attemptTimeoutMs: 1_000 * timeScale, retryMaxMs: 100 * timeScale },
+      config: {
+        timeoutMs: 10_000 * timeScale,
+        requestTimeoutMs: 5_000 * timeScale,
+        lockTtlMs: this.#lockTtlMs,
+        retryMaxMs: 500 * timeScale,
+        holdAfterMs: 30_000 * timeScale,
+        lockAheadAfter: this.#random.integer(1, 4),
+        // Each way to commit has its turn.
+        onePhaseCommit: this.#random.fraction() < 0.5,
+        maxAsyncCommitKeys: this.#random.fraction() < 0.5 ? 0 : 256,
+      },
+    });
+  }
+
+  /** Dies with one of the next messages: before it leaves, or when its answer comes. */
+  dieAfter(messages: number): void {
+    this.#messagesLeft = messages;
+  }
+
+  #mortal(inner: StoreChannels): StoreChannels {
+    const never = new Promise<never>(() => {});
+    let repeatLastPrewrite = (): void => {};
+    return {
+      attempt: async <Request, Response>(
+        storeId: number,
+        method: MethodDefinition<Request, Response>,
+        request: Request,
+        signal: AbortSignal,
+        timeoutMs?: number,
+      ): Promise<AttemptOutcome<Response>> => {
+        if (!this.#step()) return never;
+        const { timers } = this.#cluster.clock;
+        const send = async (until = signal): Promise<AttemptOutcome<Response>> => {
+          const judge = this.#answers.expect(method.path, request);
+          const outcome = await inner.attempt(storeId, method, request, until, timeoutMs);
+          if (outcome.type === 'answered') judge(outcome.response);
+          return outcome;
+        };
+        if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
+          const dice = this.#random.fraction();
+          const lateMs = this.#random.fraction() * 2 * this.#lockTtlMs;
+          if (dice < 0.05) await timers.sleep(lateMs / 2);
+          repeatLastPrewrite = () => void send(new AbortController().signal);
+          if (dice > 0.9) timers.after(lateMs, repeatLastPrewrite);
+        }
+        const outcome = await send();
+        // The worst moment for a copy: no other transaction has taken the keys yet.
+        if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite();
+        return this.#step() ? outcome : never;
+      },
+      stream: (storeId, method, request) => inner.stream(storeId, method, request),
+      doubt: (storeId) => inner.doubt(storeId),
+      close: () => inner.close(),
+    };
+  }
+
+  /** Notes that a message comes or goes; says whether the process lives on. */
+  #step(): boolean {
+    this.#messagesLeft -= 1;
+    if (this.#messagesLeft <= 0) {
+      this.#runtime.halt();
+      this.#die();
+      return false;
+    }
+    if (this.#random.fraction() < 0.002) {
+      this.#runtime.pause();
+      this.#cluster.clock.timers.after(this.#lockTtlMs * (1 + this.#random.fraction()), () => this.#runtime.resume());
+    }
+    return true;
+  }
+}
