@@ -27,7 +27,7 @@ import {
   registerStoreMetrics,
   registerTransactionMetrics,
 } from '@flotilla/server';
-import { openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
+import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -223,6 +223,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
     storeHeartbeatIntervalMs: config.storeHeartbeatIntervalMs,
+    maxKeyBytes: maxRecordKeyBytes,
     maxValueBytes,
   };
 }

@@ -3,7 +3,7 @@ import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flot
 import { createSystemRuntime, silentLogger, type TimerHandle } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
-import { openTransactionStore } from '@flotilla/transaction/store';
+import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { Database } from './database.ts';
 
 /** How a database is opened. */
@@ -23,7 +23,12 @@ const versionLifetimeMs = 600_000;
  */
 export async function open(directory?: string, { timeoutMs = 10_000 }: OpenOptions = {}): Promise<Database> {
   const runtime = createSystemRuntime({ logger: silentLogger });
-  const node = await openLocalNode({ runtime, dataDirectory: directory, machines: [createCoordinationMachine()] });
+  const node = await openLocalNode({
+    runtime,
+    dataDirectory: directory,
+    machines: [createCoordinationMachine()],
+    storeConfig: { maxKeyBytes: maxRecordKeyBytes },
+  });
   const { schedulerClient, store } = node;
   const transactions = openTransactionStore({ store, schedulerClient, runtime });
   const localStore = createLocalStore(store, undefined, transactions);

@@ -35,3 +35,9 @@ describe('resolveRaftStoreConfig', () => {
     expect(error?.message).toContain('nonsense is not a setting');
   });
 });
+
+it('a configuration that leaves just enough room for the default key limit is valid', () => {
+  const maxValueBytes = 1024;
+  const config = resolveRaftStoreConfig({ maxValueBytes, maxEntryBytes: maxValueBytes + 8 * 1024 + 16 });
+  expect(config.maxKeyBytes).toBe(8 * 1024 + 16);
+});

@@ -5,6 +5,7 @@ import {
   MemorySnapshotDirectory,
   openRaftStore,
   type RaftStore,
+  type RaftStoreConfig,
   type RegionMachineKind,
   type Transport,
 } from '@flotilla/raftstore';
@@ -19,6 +20,7 @@ export interface LocalNodeOptions {
   /** Where it keeps its data, for one process at a time; in memory unless given. */
   readonly dataDirectory?: string | undefined;
   readonly machines: readonly RegionMachineKind[];
+  readonly storeConfig?: Partial<RaftStoreConfig>;
 }
 
 /** A store and its scheduler in this process, without a socket: a cluster of one. */
@@ -51,7 +53,7 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
 }
 
 async function openParts(
-  { dataDirectory, machines, runtime }: LocalNodeOptions,
+  { dataDirectory, machines, runtime, storeConfig = {} }: LocalNodeOptions,
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
@@ -70,6 +72,7 @@ async function openParts(
     storeAddress: '127.0.0.1:1',
     snapshotDirectory:
       dataDirectory === undefined ? new MemorySnapshotDirectory(runtime.clock) : join(dataDirectory, 'snapshots'),
+    config: storeConfig,
     taskWorkers: 'inline',
     machines,
   });

@@ -1,6 +1,6 @@
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
-export { type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
+export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
 export type { ClusterTime } from './region-knowledge.ts';
 export type {
   RecordChange,

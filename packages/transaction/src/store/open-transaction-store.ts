@@ -27,3 +27,6 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
     },
   });
 }
+
+/** The `maxKeyBytes` that a raftstore needs for transactions: room for an encoded key of 8 KiB with its version. */
+export const maxRecordKeyBytes: number = 10 * 1024;
