@@ -37,7 +37,7 @@ const writeAsync = promisify(write);
 const syncAsync = promisify(fdatasync);
 const syncDirectoryAsync = promisify(fsync);
 
-/** Longer writes go to the pool: a change of threads is little beside their own time. */
+/** Longer writes go to the pool: switching threads costs little compared with such a write. */
 const maxDirectBytes = 192 * 1024;
 
 class NodeSegmentFile implements SegmentFile {

@@ -154,7 +154,7 @@ export class Committer {
    * not committed, this rolls it back.
    *
    * @throws {TransactionError} with code `conflict` or `cancelled` when it certainly was not committed, `outcomeUnknown` when nobody
-   * could be asked.
+   * could be asked or the record of the commit may have been collected.
    */
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
     const { config, resolver, runtime } = this.#parts;

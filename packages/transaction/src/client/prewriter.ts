@@ -150,7 +150,7 @@ export class Prewriter {
   }
 }
 
-/** Of several failures, one that certainly keeps the transaction from being committed. */
+/** Picks the failure to report: a refusal says more than a timeout or a missing answer. */
 function mostCertain(failures: readonly unknown[]): unknown {
   return failures.find((error) => error instanceof TransactionError && error.code !== 'lockTimeout') ?? failures[0];
 }

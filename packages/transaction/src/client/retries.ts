@@ -1,3 +1,4 @@
+import { onceAborted } from '@flotilla/runtime';
 import type { ClientParts } from './client-parts.ts';
 import type { Patience } from './patience.ts';
 import type { RetryTicket } from './retry-queue.ts';
@@ -60,7 +61,7 @@ export class Retries {
     const { remainingMs, signal } = this.#patience;
     const leave = (): void => this.#ticket.leave();
     const timer = Number.isFinite(remainingMs) ? this.#parts.runtime.timers.after(remainingMs, leave) : undefined;
-    signal?.addEventListener('abort', leave);
+    onceAborted(signal, leave);
     await this.#ticket.awaitTurn(keys);
     signal?.removeEventListener('abort', leave);
     timer?.cancel();

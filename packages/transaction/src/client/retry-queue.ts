@@ -15,7 +15,7 @@ interface Retry {
   names: readonly string[];
   /** The line that the retry waits in. */
   line: Set<Retry> | undefined;
-  /** Set during the turn, and ends it. */
+  /** The timer that ends the retry's turn; `undefined` outside a turn. */
   turn: TimerHandle | undefined;
   proceed: () => void;
 }

@@ -4,6 +4,8 @@ const keysUnderWay = 4_096;
 /**
  * Works on up to `width` items at once, and begins no further one after a failure. Resolves when all work that was begun has ended, or rejects
  * then with the failure that `choose` picks, the first one unless given.
+ *
+ * Unlike the raw client's `runBounded`, this begins the first items before it returns, and keeps every failure.
  */
 export async function sideBySide<Item>(
   items: readonly Item[],

@@ -10,7 +10,7 @@ import { ClientError } from '@flotilla/client';
  * - `unavailable`: no store, or no scheduler, could be reached in time.
  *
  * Nobody knows:
- * - `outcomeUnknown`: the commit was sent, and neither its answer came nor could anybody be asked; it may have taken effect.
+ * - `outcomeUnknown`: the commit was sent, its answer was lost, and no store could tell what became of it; it may have taken effect.
  *
  * The program or its limits are in the way:
  * - `snapshotExpired`: the snapshot is so old that its versions are collected.

@@ -27,7 +27,7 @@ export interface TransactionBody<Data> extends ReadView<Data> {
   /** Deletes a key when the transaction commits. */
   delete(key: DataInput): void;
   /**
-   * Reads a key and keeps others from writing it until the end, whether or not it is there. As the very first call it sees the newest
+   * Reads a key and keeps others from writing it until the end, whether or not it is there. As the very first call, with no read beside it, it sees the newest
    * value; later on a key that has changed since the transaction began is a `conflict`.
    */
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
@@ -355,7 +355,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
           // The transaction has ended meanwhile, without knowing of this lock.
           inBackground(() =>
-            undo({ start, primary: key, keys: [key], isPrewritten: false, hasLost: false }, this.#parts),
+            undo({ start, primary: key, keys: [key], isPrewritten: false, hasConflict: false }, this.#parts),
           );
         }
         this.#checkActive();
@@ -422,13 +422,13 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /** Rolls back the transaction's locks in the cluster, once. */
-  async #undo(hasLost: boolean): Promise<void> {
+  async #undo(hasConflict: boolean): Promise<void> {
     this.#heartBeat?.stop();
     const primary = this.#primary;
     if (primary === undefined || this.#isUndone) return;
     this.#isUndone = true;
     const isPrewritten = this.#isFixed;
     const keys = isPrewritten ? this.#mutations().map(({ mutation }) => mutation.key) : [...this.#locked.values()];
-    await undo({ start: this.#start, primary, keys, isPrewritten, hasLost }, this.#parts);
+    await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#parts);
   }
 }

@@ -13,22 +13,22 @@ export interface GivenUp {
   /** Whether a commit was tried; else its locks only kept others away. */
   readonly isPrewritten: boolean;
   /** Whether a prewrite has met a conflict, so that one key can never be locked. */
-  readonly hasLost: boolean;
+  readonly hasConflict: boolean;
 }
 
 /**
  * Removes what a transaction has in the cluster. What cannot be reached ends by itself after the ttl.
  *
  * Once prewritten, its keys may all be locked, and others may have found out that this makes it committed: so the primary is asked
- * first, which decides for everybody. A conflict has decided already.
+ * first, which decides for everybody. After a conflict the transaction cannot be committed, so nobody is asked.
  */
 export async function undo(
-  { hasLost, isPrewritten, keys, primary, start }: GivenUp,
+  { hasConflict, isPrewritten, keys, primary, start }: GivenUp,
   parts: ClientParts,
 ): Promise<void> {
   const { config, requests, resolver, runtime } = parts;
   const { options } = new Patience(runtime.clock, config, config.timeoutMs);
-  if (isPrewritten && !hasLost) {
+  if (isPrewritten && !hasConflict) {
     const fate = await resolver.finish(start, primary, options);
     if (fate.type !== 'rolledBack') return;
   }

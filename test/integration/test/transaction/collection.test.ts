@@ -1,10 +1,8 @@
 import { TestCluster } from '@flotilla/test-harness';
-import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, losingFirstAnswer, lostAnswer } from './faulty-channels.ts';
-
-const clientOf = (cluster: TestCluster, ...args: Parameters<TestCluster['transactionClientOptions']>) =>
-  createTransactionClient({ ...cluster.transactionClientOptions(...args), encoding: 'text' });
+import { clientOf } from './text-client.ts';
 
 test.each([
   { when: 'at once', earlier: 0 },

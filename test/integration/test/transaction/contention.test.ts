@@ -21,7 +21,7 @@ test('clients that count with the same keys all get their turn, and no count is 
   const db = cluster.createTransactionClient('reader');
   const counts = await cluster.run(db.transaction((tx) => tx.getMany(keys)));
   expect(counts.map((one) => Buffer.from(one ?? []).toString())).toEqual(['16', '16', '16']);
-  // A transaction that keeps losing locks first.
+  // After four conflicts a transaction locks its keys before it reads.
   expect(Math.max(...runs)).toBeLessThanOrEqual(10);
 }, 180_000);
 

@@ -1,10 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
-import { createTransactionClient } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, lostAnswer } from './faulty-channels.ts';
-
-const clientOf = (cluster: TestCluster, ...args: Parameters<TestCluster['transactionClientOptions']>) =>
-  createTransactionClient({ ...cluster.transactionClientOptions(...args), encoding: 'text' });
+import { clientOf } from './text-client.ts';
 
 test('keys that are locked side by side are committed in the first run', async () => {
   await using cluster = await TestCluster.start(1);

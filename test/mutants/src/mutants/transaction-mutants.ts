@@ -54,7 +54,7 @@ export const transactionMutants: readonly Mutant[] = [
   },
   {
     id: 'locked-key-remembered-as-free',
-    description: 'a leader still takes a key that it has committed for unlocked after a later write to it',
+    description: 'a leader keeps the cached state of a key after a later write to it',
     profile,
     edits: [{ module: 'transaction/store/transaction-store', find: 'this.#known.forget(name);', replace: ';' }],
   },
