@@ -35,10 +35,11 @@ export async function measureClusters(
 ): Promise<ClusterBenchResult> {
   const systems = await startSystems(options, parts, planOf(options, 'put', 1, 0));
   const measurements: Measurement[] = [];
-  for (const operation of options.operations) {
+  for (const operations of inSharedRounds(options.operations)) {
+    const loads = systems.flatMap((system) => operations.map((operation) => ({ system, operation })));
     for (const clients of options.clients) {
       for (let round = 1; round <= options.rounds; round += 1) {
-        for (const system of systems) {
+        for (const { operation, system } of loads) {
           const plan = planOf(options, operation, clients, round);
           const measurement = { system: system.name, round, ...(await measure(system, plan)) };
           measurements.push(measurement);
@@ -53,6 +54,12 @@ export async function measureClusters(
   const children = parts.workshop.children;
   const peakBytes = Object.fromEntries(children.map((child) => [child.name, child.usage?.peakBytes ?? 0]));
   return { measurements, failovers, peakBytes };
+}
+
+/** Groups operations by the rounds that measure them: `write1` is compared with `put`, and every other operation has its own. */
+function inSharedRounds(operations: readonly OperationName[]): OperationName[][] {
+  const compared: OperationName[] = operations.filter((name) => name === 'put' || name === 'write1');
+  return [compared, ...operations.filter((name) => !compared.includes(name)).map((name) => [name])];
 }
 
 /** Loads one system once. */

@@ -18,6 +18,8 @@ export interface Row {
   readonly ratio: number | undefined;
   /** The same for the median time of an operation. */
   readonly p50Ratio: number | undefined;
+  /** For `write1`: its median time as a multiple of that of the same system's `put` in the same round. */
+  readonly putRatio?: number | undefined;
   /** CPU of all servers for one operation; with the client embedded it is in there. */
   readonly serverCpuUs: number;
   /** CPU of the load generator for one operation; 0 with the client embedded. */
@@ -67,7 +69,7 @@ function failoverRows(all: readonly FailoverMeasurement[]): FailoverRow[] {
   return [...new Set(all.map(({ system }) => system))].map((system) => {
     const own = all.filter((one) => one.system === system);
     const rivalIn = (round: number) => all.find((other) => other.system === 'etcd' && other.round === round);
-    const ratio = ratioToEtcd(
+    const ratio = ratioToRival(
       own,
       ({ round }) => rivalIn(round),
       ({ pauseMs }) => pauseMs,
@@ -76,8 +78,8 @@ function failoverRows(all: readonly FailoverMeasurement[]): FailoverRow[] {
   });
 }
 
-/** The median of the ratios within each round; `undefined` without etcd, and for etcd. */
-function ratioToEtcd<One extends { readonly system: SystemName }>(
+/** The median of the ratios within each round; `undefined` without a rival, and for the rival itself. */
+function ratioToRival<One extends { readonly system: SystemName }>(
   group: readonly One[],
   rivalOf: (one: One) => One | undefined,
   value: (one: One) => number,
@@ -93,14 +95,12 @@ function rowOf(group: readonly Measurement[], all: readonly Measurement[]): Row 
   const [first] = group as [Measurement];
   const { operation, clients, system } = first;
   const rates = group.map(rateOf);
-  const rivalOf = (one: Measurement): Measurement | undefined =>
+  const beside = (rival: SystemName, name: OperationName) => (one: Measurement) =>
     all.find(
       (other) =>
-        other.system === 'etcd' &&
-        other.operation === operation &&
-        other.clients === clients &&
-        other.round === one.round,
+        other.system === rival && other.operation === name && other.clients === clients && other.round === one.round,
     );
+  const rivalOf = beside('etcd', operation);
   const cpuUs = (counts: (name: string) => boolean): number =>
     median(group.map((one) => (cpuOf(one, counts) * 1e6) / Math.max(1, one.result.operations)));
   return {
@@ -108,11 +108,12 @@ function rowOf(group: readonly Measurement[], all: readonly Measurement[]): Row 
     clients,
     system,
     operationsPerSecond: median(rates),
-    p50Ms: median(group.map(({ result }) => result.p50Ms)),
+    p50Ms: median(group.map(p50Of)),
     p99Ms: median(group.map(({ result }) => result.p99Ms)),
     spread: [Math.min(...rates), Math.max(...rates)],
-    ratio: ratioToEtcd(group, rivalOf, rateOf),
-    p50Ratio: ratioToEtcd(group, rivalOf, ({ result }) => result.p50Ms),
+    ratio: ratioToRival(group, rivalOf, rateOf),
+    p50Ratio: ratioToRival(group, rivalOf, p50Of),
+    putRatio: operation === 'write1' ? ratioToRival(group, beside(system, 'put'), p50Of) : undefined,
     serverCpuUs: cpuUs((name) => !isGenerator(name)),
     generatorCpuUs: cpuUs(isGenerator),
     errors: sum(group.map(({ result }) => result.errors)),
@@ -125,6 +126,10 @@ function isGenerator(name: string): boolean {
 
 function rateOf({ result }: Measurement): number {
   return result.operations / result.seconds;
+}
+
+function p50Of({ result }: Measurement): number {
+  return result.p50Ms;
 }
 
 function cpuOf({ cpuSeconds }: Measurement, counts: (name: string) => boolean): number {
@@ -163,6 +168,10 @@ export function renderSummary({ rows, failovers, processes }: Summary): string {
       row.errors,
     ]);
   }
+  const costs = table(['write1: system', 'clients', 'p50 × put']);
+  for (const { clients, putRatio, system } of rows) {
+    if (putRatio !== undefined) costs.push([systemNames[system], clients, putRatio.toFixed(2)]);
+  }
   const kills = table(['leader killed: system', 'first put after ms', '× etcd']);
   for (const { system, pauseMs, ratio } of failovers) {
     kills.push([systemNames[system], whole(pauseMs), ratio?.toFixed(2) ?? '']);
@@ -171,7 +180,7 @@ export function renderSummary({ rows, failovers, processes }: Summary): string {
   for (const { name, cpuSeconds, peakBytes } of processes) {
     usage.push([name, cpuSeconds.toFixed(2), whole(peakBytes / 1024 ** 2)]);
   }
-  return [loads, kills, usage]
+  return [loads, costs, kills, usage]
     .filter((one) => one.length > 0)
     .map((one) => one.toString())
     .join('\n\n');

@@ -60,3 +60,11 @@ it('shows a line for each row and each process', () => {
   expect(text).toMatch(/put.*100.*Flotilla, embedded.*2,000.*2\.50/);
   expect(text).toMatch(/node-1.*3\.00.*5/);
 });
+
+it('compares the time of a transaction with that of a put in the same system and round', () => {
+  const put = measurement('embedded', 2, 10);
+  const write = { ...put, operation: 'write1', result: { ...put.result, p50Ms: 2.5 } } as const;
+  const summary = summarize({ measurements: [...measurements, write], failovers: [], peakBytes: {} });
+  expect(summary.rows.map(({ putRatio }) => putRatio)).toEqual([undefined, undefined, 1.25]);
+  expect(renderSummary(summary)).toMatch(/p50 × put.*\n.*embedded.*100.*1\.25/);
+});
