@@ -64,7 +64,7 @@ export class LockResolver {
   }
 
   /**
-   * Settles the client's own transaction when its outcome is in doubt: rolls it back, unless it turns out to be
+   * Settles a transaction without regard to its ttl: rolls it back, unless it turns out to be
    * committed. Other clients would do the same after its ttl, so all reach the same outcome.
    */
   async finish(start: bigint, primary: Uint8Array, options: CallOptions): Promise<TransactionFate> {

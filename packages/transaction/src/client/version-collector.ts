@@ -8,7 +8,7 @@ import { byTransaction } from './lock-resolver.ts';
 import { Patience } from './patience.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
 
-/** A hold is respected for this long; then its transaction has to begin anew. */
+/** A hold or a live lock is respected for this long; then its transaction has to begin anew. */
 const maxHeldMs = 3_600_000;
 const locksPerRequest = 256;
 
@@ -46,7 +46,7 @@ export async function collectVersions(
   let skippedRegions = 0;
   let upTo = safePoint;
   for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
-    const { isClean, live, region } = await endOldLocks(start, safePoint, parts, patience);
+    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, patience);
     if (!isClean) unclean.push(start);
     if (live.length > 0) skippedRegions += 1;
     for (const began of live) if (began <= upTo) upTo = began - 1n;
@@ -62,7 +62,7 @@ export async function collectVersions(
 /** Ends locks from before the safe point; tells the start timestamps of those that live on, and whether the region has nothing to collect. */
 async function endOldLocks(
   start: Uint8Array,
-  maxVersion: bigint,
+  { nowMs, safePoint: maxVersion }: { readonly safePoint: bigint; readonly nowMs: number },
   parts: ClientParts,
   patience: Patience,
 ): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
@@ -75,8 +75,12 @@ async function endOldLocks(
     const { kvScanLocks } = Transactions;
     const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, patience.options);
     for (const locks of byTransaction(response.locks)) {
-      const fate = await parts.resolver.fateOf(locks[0], 0n, patience.options);
-      if (fate.type === 'alive') live.push(locks[0].lockVersion);
+      const [{ lockVersion, primaryLock }] = locks;
+      const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
+      const fate = isOverdue
+        ? await parts.resolver.finish(lockVersion, primaryLock, patience.options)
+        : await parts.resolver.fateOf(locks[0], 0n, patience.options);
+      if (fate.type === 'alive') live.push(lockVersion);
       else await parts.resolver.resolve(locks, fate, patience.options);
     }
     const last = response.locks.at(-1);

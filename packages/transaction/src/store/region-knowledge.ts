@@ -1,9 +1,8 @@
-import { compareKeys } from '@flotilla/region';
 import type { Logger, Timers } from '@flotilla/runtime';
-import { transactionKeyStart } from '../key-encoding.ts';
 import { laterOf } from '../timestamp.ts';
 import type { ReadHorizon } from './read-horizon.ts';
 import type { RecordChange, RegionView } from './region-storage.ts';
+import { readSafePoint, recordSafePoint } from './safe-point-record.ts';
 
 /** Timestamps and the safe point, which are the same for the whole cluster. */
 export interface ClusterTime {
@@ -17,6 +16,8 @@ interface Knowledge {
   readonly term: number;
   readonly version: number;
   safePoint: bigint;
+  /** Whether the leader found the safe point of its whole range in the region's data. */
+  readonly isRecorded: boolean;
   /** Whether the leader knows what its predecessors read and collected. */
   isComplete: boolean;
   learning: Promise<void> | undefined;
@@ -27,7 +28,7 @@ interface Knowledge {
   isClean: boolean;
 }
 
-/** The longest that a request waits for the leader to fetch timestamp and safe point; then it goes on without them. */
+/** The longest that a request waits for the leader to fetch timestamp and safe point. */
 const maxLearningMs = 500;
 
 /**
@@ -65,6 +66,12 @@ export class RegionKnowledge {
     return this.#of(view).isComplete;
   }
 
+  /** Whether `safePoint` holds for all keys of the region. */
+  knowsSafePoint(view: RegionView): boolean {
+    const { isComplete, isRecorded } = this.#of(view);
+    return isComplete || isRecorded;
+  }
+
   /** Up to where versions are collected. */
   safePoint(view: RegionView): bigint {
     return this.#of(view).safePoint;
@@ -92,23 +99,20 @@ export class RegionKnowledge {
   /** Moves the safe point forward; the change belongs to the region's data. */
   raiseSafePoint(view: RegionView, safePoint: bigint): RecordChange | undefined {
     const known = this.#of(view);
-    if (safePoint <= known.safePoint) return undefined;
-    known.safePoint = safePoint;
-    const value = Buffer.allocUnsafe(8);
-    value.writeBigUInt64BE(safePoint);
-    return { family: 'default', key: recordKeyOf(view.startKey), value };
+    known.safePoint = laterOf(known.safePoint, safePoint);
+    return recordSafePoint(view, known.safePoint);
   }
 
   #of(view: RegionView): Knowledge {
-    const { regionId, startKey, term, version } = view;
+    const { regionId, term, version } = view;
     const known = this.#regions.get(regionId);
     if (known?.term === term && known.version === version) return known;
-    const record = view.get('default', recordKeyOf(startKey));
-    const safePoint = record?.length === 8 ? Buffer.from(record).readBigUInt64BE() : 0n;
+    const { isCurrent, safePoint } = readSafePoint(view);
     const fresh = {
       term,
       version,
       safePoint,
+      isRecorded: isCurrent,
       isComplete: this.#time === undefined,
       learning: undefined,
       isClean: false,
@@ -128,9 +132,4 @@ export class RegionKnowledge {
       this.#logger.debug('a new leader has not learned of earlier reads yet', { regionId, error });
     }
   }
-}
-
-/** Where a region keeps its safe point: at its start, where no version of a key can lie. */
-function recordKeyOf(startKey: Uint8Array): Uint8Array {
-  return compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
 }

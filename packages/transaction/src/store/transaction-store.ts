@@ -1,4 +1,4 @@
-import { type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
@@ -43,7 +43,14 @@ interface Change<Response> {
   readonly computed?: () => bigint;
   /** Whether every later leader would give this answer too, so that no quorum has to confirm it. */
   readonly isFinal?: (response: Response) => boolean;
+  /** Whether the decision depends on the safe point. */
+  readonly needsSafePoint?: boolean;
 }
+
+const safePointUnknown = errorpb.Error.create({
+  message: 'the leader has not learned the safe point from the scheduler yet',
+  serverIsBusy: { reason: 'safe point unknown' },
+});
 
 /** Keys that a resolution changes in one go. */
 const keysPerStep = 64;
@@ -91,7 +98,7 @@ export class TransactionStore {
     if (before !== undefined) await before;
     const regionError = await this.#storage.confirm(context);
     if (regionError !== undefined) return kvrpcpb.GetResponse.create({ regionError });
-    const view = await this.#prepared(context);
+    const view = this.#withSafePoint(await this.#prepared(context));
     if (view.type === 'refused') return kvrpcpb.GetResponse.create({ regionError: view.error });
     const response = readKey(request, this.#scopeOf(view.value));
     if (response.error !== undefined) this.#counts.failed(response.error);
@@ -122,6 +129,7 @@ export class TransactionStore {
       },
       computed: () => computed,
       isFinal: hasOnlyConflicts,
+      needsSafePoint: true,
     });
     this.#counts.prewritten(response);
     return response;
@@ -183,7 +191,8 @@ export class TransactionStore {
     const { forUpdateTs, keys, returnValues } = request;
     if (returnValues) this.#horizon.raise(forUpdateTs);
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
-    const response = await this.#change(request, kvrpcpb.PessimisticLockResponse.create, { keys, decide });
+    const { create } = kvrpcpb.PessimisticLockResponse;
+    const response = await this.#change(request, create, { keys, decide, needsSafePoint: true });
     this.#counts.failed(response.errors[0]);
     return response;
   }
@@ -226,7 +235,7 @@ export class TransactionStore {
         const error = await findChange(snapshot, range, request);
         if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
       }
-      const view = this.#storage.view(contextOf(request));
+      const view = this.#withSafePoint(this.#storage.view(contextOf(request)));
       if (view.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: view.error });
       return kvrpcpb.ValidateReadsResponse.create({ error: findChangedKey(request, this.#scopeOf(view.value)) });
     });
@@ -265,7 +274,7 @@ export class TransactionStore {
           changes.list.push(...changesOf(view));
           return create();
         };
-        return (await this.#change(request, create, { keys, decide })).regionError;
+        return (await this.#change(request, create, { keys, decide, needsSafePoint: true })).regionError;
       },
     });
     return create({ regionError });
@@ -273,6 +282,12 @@ export class TransactionStore {
 
   #scopeOf(view: RegionView): RequestScope {
     return new RequestScope(view, this.#knowledge.safePoint(view), this.#known);
+  }
+
+  /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
+  #withSafePoint(view: RegionOutcome<RegionView>): RegionOutcome<RegionView> {
+    if (view.type === 'refused' || this.#knowledge.knowsSafePoint(view.value)) return view;
+    return { type: 'refused', error: safePointUnknown };
   }
 
   /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
@@ -286,7 +301,7 @@ export class TransactionStore {
   async #change<Response extends Answer>(
     request: { readonly context: kvrpcpb.Context | undefined },
     create: (fields: Partial<Response>) => Response,
-    { computed, decide, isFinal, keys }: Change<Response>,
+    { computed, decide, isFinal, keys, needsSafePoint = false }: Change<Response>,
   ): Promise<Response> {
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
@@ -298,7 +313,8 @@ export class TransactionStore {
     let settled: Promise<void> | undefined;
     try {
       // A view is valid until the next wait.
-      const view = prepared === preparing && held === latched ? prepared : this.#storage.view(context);
+      const current = prepared === preparing && held === latched ? prepared : this.#storage.view(context);
+      const view = needsSafePoint ? this.#withSafePoint(current) : current;
       if (view.type === 'refused') return refuse(view.error);
       const scope = this.#scopeOf(view.value);
       const response = decide(scope, view.value);
@@ -335,7 +351,7 @@ export class TransactionStore {
     if (prepared.type === 'refused') return create({ regionError: prepared.error } as Partial<Response>);
     const opened = await this.#storage.snapshot(context);
     if (opened.type === 'refused') return create({ regionError: opened.error } as Partial<Response>);
-    const view = this.#storage.view(context);
+    const view = this.#withSafePoint(this.#storage.view(context));
     try {
       if (view.type === 'refused') return create({ regionError: view.error } as Partial<Response>);
       return await read(opened.value, this.#knowledge.safePoint(view.value));

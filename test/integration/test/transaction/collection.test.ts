@@ -44,3 +44,16 @@ test.each([
     await expect(cluster.run(writing)).rejects.toMatchObject({ code: 'outcomeUnknown' });
   },
 );
+
+test('a lock that is kept alive holds collection back for an hour at most', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = clientOf(cluster, 'client', { config: { lockTtlMs: 60_000 } });
+  const forgotten = await cluster.run(db.begin());
+  await cluster.run(forgotten.getForUpdate('a'));
+  await cluster.sleep(1_000);
+  expect(await cluster.run(db.collect(0))).toMatchObject({ skippedRegions: 1 });
+  await cluster.sleep(3_600_000);
+  expect(await cluster.run(db.collect(0))).toMatchObject({ skippedRegions: 0 });
+  await cluster.run(db.transaction(async (tx) => tx.put('a', 'free')));
+  await expect(cluster.run(forgotten.commit())).rejects.toMatchObject({ code: 'snapshotExpired' });
+});

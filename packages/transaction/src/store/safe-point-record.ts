@@ -1,0 +1,35 @@
+import { compareKeys } from '@flotilla/region';
+import { transactionKeyStart } from '../key-encoding.ts';
+import type { RecordChange, RegionView } from './region-storage.ts';
+
+/** The safe point in a region's data. */
+export interface RecordedSafePoint {
+  /** 0 without a record. */
+  readonly safePoint: bigint;
+  /** Whether the record is for the region's present range. After a split or merge, versions may have been collected further. */
+  readonly isCurrent: boolean;
+}
+
+/** Reads the record: eight bytes of safe point, and then eight of the region's version, which may be missing. */
+export function readSafePoint(view: RegionView): RecordedSafePoint {
+  const record = Buffer.from(view.get('default', recordKeyOf(view)) ?? []);
+  return {
+    safePoint: record.length >= 8 ? record.readBigUInt64BE() : 0n,
+    isCurrent: record.length === 16 && record.readBigUInt64BE(8) === BigInt(view.version),
+  };
+}
+
+/** The change that records a safe point; `undefined` when the record says so already. */
+export function recordSafePoint(view: RegionView, safePoint: bigint): RecordChange | undefined {
+  const recorded = readSafePoint(view);
+  if (recorded.isCurrent && recorded.safePoint >= safePoint) return undefined;
+  const value = Buffer.allocUnsafe(16);
+  value.writeBigUInt64BE(safePoint);
+  value.writeBigUInt64BE(BigInt(view.version), 8);
+  return { family: 'default', key: recordKeyOf(view), value };
+}
+
+/** Where a region keeps its safe point: at its start, where no version of a key can lie. */
+function recordKeyOf({ startKey }: RegionView): Uint8Array {
+  return compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
+}
