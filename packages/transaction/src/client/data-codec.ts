@@ -9,8 +9,8 @@ export interface DataCodec<Data> {
   decode(bytes: Uint8Array): Data;
 }
 
-/** Keys and values as bytes. */
-export const bytesCodec: DataCodec<Uint8Array> = { decode: (bytes) => bytes };
+/** Keys and values as bytes. The caller gets copies, since buffered writes and scans go on using the originals. */
+export const bytesCodec: DataCodec<Uint8Array> = { decode: (bytes) => Buffer.from(bytes) };
 
 /** Keys and values as text. */
 export const textCodec: DataCodec<string> = {
@@ -20,12 +20,16 @@ export const textCodec: DataCodec<string> = {
   },
 };
 
-/** @throws {TransactionError} with code `invalidArgument` for what is neither well-formed text nor bytes. */
+/**
+ * Copies a key or value, so that the caller may reuse its bytes.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for what is neither well-formed text nor bytes.
+ */
 export function toBytes(field: string, data: DataInput): Uint8Array {
   if (typeof data === 'string') {
     if (!/\p{Surrogate}/u.test(data)) return Buffer.from(data);
     throw new TransactionError('invalidArgument', `${field}: has half of a surrogate pair, which UTF-8 cannot hold`);
   }
-  if (data instanceof Uint8Array) return data;
+  if (data instanceof Uint8Array) return Buffer.from(data);
   throw new TransactionError('invalidArgument', `${field}: must be text or bytes, got ${typeof data}`);
 }

@@ -6,13 +6,21 @@ import type { Patience } from './patience.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
 import { eachPart, sideBySide } from './side-by-side.ts';
-import { SnapshotReader } from './snapshot-reader.ts';
+import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** Keys that were read, whether or not they were there; an absent end is open. */
 interface ReadRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | undefined;
+}
+
+/** How far a scan has come. The scan keeps this up to date, since a caller may commit without ending the scan. */
+export interface ScanProgress {
+  readonly range: ByteRange;
+  /** The last key that the caller was given. */
+  last: Uint8Array | undefined;
+  isWhole: boolean;
 }
 
 const maxRangesUnderWay = 32;
@@ -22,14 +30,14 @@ const { Transactions } = flotillapb;
 /** The keys and ranges that a serializable transaction has read, to be checked when it commits. */
 export class ReadSet {
   readonly #keys = new Map<string, { readonly key: Uint8Array }>();
-  readonly #ranges: ReadRange[] = [];
+  readonly #scans: ScanProgress[] = [];
 
   addKey(key: Uint8Array): void {
     this.#keys.set(keyText(key), { key });
   }
 
-  addRange(start: Uint8Array, end: Uint8Array | undefined): void {
-    this.#ranges.push({ start, end });
+  addScan(scan: ScanProgress): void {
+    this.#scans.push(scan);
   }
 
   /**
@@ -95,8 +103,16 @@ export class ReadSet {
         from = answer.region.endKey;
       }
     };
-    await Promise.all([eachPart(groups, checkKeys), sideBySide(this.#ranges, maxRangesUnderWay, checkRange)]);
+    const scanned = this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);
+    await Promise.all([eachPart(groups, checkKeys), sideBySide(scanned, maxRangesUnderWay, checkRange)]);
   }
+}
+
+/** A scan that has not reached its end has read no further than its last pair. */
+function readRangeOf({ isWhole, last, range }: ScanProgress): ReadRange | undefined {
+  if (isWhole) return range;
+  if (last === undefined) return undefined;
+  return range.isReverse ? { ...range, start: last } : { ...range, end: Buffer.concat([last, Buffer.of(0)]) };
 }
 
 const noKey = new Uint8Array(0);

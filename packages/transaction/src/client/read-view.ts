@@ -1,11 +1,11 @@
 import { compareKeys } from '@flotilla/region';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
-import type { ReadSet } from './read-set.ts';
+import type { ReadSet, ScanProgress } from './read-set.ts';
 import { sideBySide } from './side-by-side.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
-import type { WriteBuffer } from './write-buffer.ts';
+import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
 
 /** A key with its value. */
 export interface Pair<Data> {
@@ -46,6 +46,12 @@ export interface ViewOptions {
   readonly guard: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
+/** A key to read, with the reader's own write to it at the time of the call. */
+interface Lookup {
+  readonly key: Uint8Array;
+  readonly own: BufferedWrite | undefined;
+}
+
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
 
@@ -64,46 +70,50 @@ export class ViewReader<Data> implements ReadView<Data> {
   }
 
   async get(data: DataInput): Promise<Data | undefined> {
-    const { guard, patience, reads, writes } = this.#options;
-    const key = toBytes('key', data);
-    const own = writes?.get(key);
-    let value = own?.value;
-    if (own === undefined) {
-      if (key.length === 0) throw new TransactionError('invalidArgument', 'key: empty, at least 1 byte is needed');
-      reads?.addKey(key);
-      value = await guard(() => this.#reader.get(key, patience()));
-    }
-    return value === undefined ? undefined : this.#codec.decode(value);
+    return this.#read(this.#lookUp(data));
   }
 
   async getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]> {
+    if (!Array.isArray(keys))
+      throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
+    const lookups = Array.from(keys, (key) => this.#lookUp(key));
     const values = new Array<Data | undefined>(keys.length);
-    await sideBySide([...keys], maxReadsUnderWay, async (key, position) => {
-      values[position] = await this.get(key);
+    await sideBySide(lookups, maxReadsUnderWay, async (lookup, position) => {
+      values[position] = await this.#read(lookup);
     });
     return values;
   }
 
   async *scan(options: ScanOptions = {}): AsyncGenerator<Pair<Data>> {
-    const { reads } = this.#options;
     const range = rangeOf(options);
     const limit = options.limit ?? Number.POSITIVE_INFINITY;
-    let count = 0;
-    let last: Uint8Array | undefined;
-    let isWhole = false;
     if (limit === 0) return;
-    try {
-      for await (const { key, value } of this.#merged(range, limit)) {
-        count += 1;
-        last = key;
-        yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
-        if (count >= limit) return;
-      }
-      isWhole = true;
-    } finally {
-      // Also where the caller has left its loop.
-      if (reads !== undefined && (isWhole || last !== undefined)) noteScan(reads, range, isWhole ? undefined : last);
+    const progress: ScanProgress = { range, last: undefined, isWhole: false };
+    this.#options.reads?.addScan(progress);
+    let count = 0;
+    for await (const { key, value } of this.#merged(range, limit)) {
+      count += 1;
+      progress.last = key;
+      yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+      if (count >= limit) return;
     }
+    progress.isWhole = true;
+  }
+
+  #lookUp(data: DataInput): Lookup {
+    const key = toBytes('key', data);
+    if (key.length === 0) throw new TransactionError('invalidArgument', 'key: empty, at least 1 byte is needed');
+    return { key, own: this.#options.writes?.get(key) };
+  }
+
+  async #read({ key, own }: Lookup): Promise<Data | undefined> {
+    const { guard, patience, reads } = this.#options;
+    let value = own?.value;
+    if (own === undefined) {
+      reads?.addKey(key);
+      value = await guard(() => this.#reader.get(key, patience()));
+    }
+    return value === undefined ? undefined : this.#codec.decode(value);
   }
 
   /** The snapshot's pairs with the own writes in their places. */
@@ -133,13 +143,6 @@ export class ViewReader<Data> implements ReadView<Data> {
       if (write.value.value !== undefined) yield write.value as BytePair;
     }
   }
-}
-
-/** A scan that was ended early has read no further than its last pair. */
-function noteScan(reads: ReadSet, { end, isReverse, start }: ByteRange, last: Uint8Array | undefined): void {
-  if (last === undefined) reads.addRange(start, end);
-  else if (isReverse) reads.addRange(last, end);
-  else reads.addRange(start, Buffer.concat([last, Buffer.of(0)]));
 }
 
 function rangeOf({ end, limit, reverse, start }: ScanOptions): ByteRange {

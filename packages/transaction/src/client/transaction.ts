@@ -142,6 +142,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
     const patience = this.#patience(waitMs);
+    const own = this.#writes.get(key);
     let value: Uint8Array | undefined;
     const lock = () => this.#guard(() => this.#lock(key, isFirst, patience));
     const locking = this.#locking?.then(lock, lock) ?? lock();
@@ -154,7 +155,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       if (isFirst && isGivenUp && this.#calls === 1) this.#calls = 0;
       throw error;
     }
-    const own = this.#writes.get(key);
     const current = own === undefined ? value : own.value;
     return current === undefined ? undefined : this.#codec.decode(current);
   }
@@ -359,8 +359,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
           );
         }
         this.#checkActive();
-        this.#locked.set(keyText(key), Uint8Array.from(key));
-        this.#primary ??= Uint8Array.from(key);
+        this.#locked.set(keyText(key), key);
+        this.#primary ??= key;
         this.#keepAlive(this.#primary);
         const [value] = answer.values;
         return value?.isFound === true ? value.value : undefined;

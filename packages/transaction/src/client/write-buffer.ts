@@ -51,18 +51,15 @@ export class WriteBuffer {
     }
     const name = keyText(key);
     const before = this.#writes.get(name);
-    const bytes = this.#bytes + sizeOf({ key, value }) - (before === undefined ? 0 : sizeOf(before));
+    const write = { key, value };
+    const bytes = this.#bytes + sizeOf(write) - (before === undefined ? 0 : sizeOf(before));
     if (bytes > maxTransactionBytes || (before === undefined && this.#writes.size >= maxTransactionKeys)) {
       const limits = `${maxTransactionKeys} keys and ${maxTransactionBytes} bytes`;
       const text = `a transaction writes at most ${limits}; write in several transactions, or with putMany of the raw client`;
       throw new TransactionError('transactionTooLarge', text);
     }
     this.#bytes = bytes;
-    // The caller may use its bytes for something else before the commit.
-    this.#writes.set(name, {
-      key: Buffer.from(key),
-      value: value === undefined ? undefined : Buffer.from(value),
-    });
+    this.#writes.set(name, write);
     if (before === undefined) this.#sorted?.add(name);
   }
 

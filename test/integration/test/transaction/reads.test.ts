@@ -1,6 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import type { TransactionError } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
+import { clientOf } from './text-client.ts';
 
 test.each([
   { changed: 'a', outcome: 'conflict' },
@@ -43,4 +44,48 @@ test('a snapshot that is still read is kept from being collected', async () => {
   await cluster.sleep(180_000);
   await cluster.run(db.collect(0));
   await expect(read()).rejects.toMatchObject({ code: 'snapshotExpired' });
+});
+
+test('a serializable transaction has read what it took from a scan that is still open', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = clientOf(cluster, 'client');
+  const write = () => cluster.run(db.transaction(async (tx) => tx.put('a', 'x')));
+  await write();
+  const tx = await cluster.run(db.begin({ isolation: 'serializable' }));
+  await cluster.run(tx.scan()[Symbol.asyncIterator]().next());
+  await write();
+  tx.put('sum', '1');
+  await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'conflict' });
+});
+
+test('the caller may reuse the bytes of a key that it has read', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = clientOf(cluster, 'client');
+  const tx = await cluster.run(db.begin({ isolation: 'serializable' }));
+  const key = Buffer.from('a');
+  await cluster.run(tx.get(key));
+  tx.put(key.fill('b'), '1');
+  await cluster.run(db.transaction(async (other) => other.put('a', 'x')));
+  await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'conflict' });
+});
+
+test('the caller may change the bytes that reads have returned', async () => {
+  await using cluster = await TestCluster.start(1);
+  const writing = cluster.createTransactionClient('writer').transaction(async (tx) => {
+    tx.put('a', '1');
+    (await tx.get('a'))?.fill(0);
+    (await tx.getForUpdate('a'))?.fill(0);
+    for await (const { key, value } of tx.scan()) for (const bytes of [key, value]) bytes.fill(0);
+  });
+  await cluster.run(writing);
+  expect(await cluster.run(clientOf(cluster, 'reader').transaction((tx) => tx.get('a')))).toBe('1');
+});
+
+test('reads do not see a put that was made after they were called', async () => {
+  await using cluster = await TestCluster.start(1);
+  const tx = await cluster.run(clientOf(cluster, 'client').begin());
+  const many = tx.getMany(Array.from({ length: 300 }, (_, index) => String(index)));
+  const reads = Promise.all([tx.get('299'), many.then((values) => values[299]), tx.getForUpdate('299')]);
+  tx.put('299', 'later');
+  expect(await cluster.run(reads)).toEqual([undefined, undefined, undefined]);
 });
