@@ -1,13 +1,24 @@
-import type { RaftStoreHandle } from '@flotilla/raftstore';
+import { initialIndex, type RaftStoreHandle } from '@flotilla/raftstore';
+import type { Clock } from '@flotilla/runtime';
 import type { Readiness } from '@flotilla/server';
 
 /** The lifecycle phase of a node. */
 export type NodePhase = 'starting' | 'serving' | 'stopping' | 'failed';
 
-/** Decides whether a node is ready: it serves, and every region here knows its leader. */
+/** How long a region that a split has made may take to elect its first leader. */
+const firstElectionMs = 5_000;
+
+/** Decides whether a node is ready: it serves, and every region here knows its leader or is just electing its first one. */
 export class ReadinessProbe {
   phase: NodePhase = 'starting';
   #store: Pick<RaftStoreHandle, 'status'> | undefined;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** When each new region without a leader was first seen. */
+  #newSinceMs = new Map<number, number>();
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
 
   /** The store whose regions count from now on. */
   watch(store: Pick<RaftStoreHandle, 'status'>): void {
@@ -21,7 +32,21 @@ export class ReadinessProbe {
 
   /** A store without regions is ready: its first ones come from elsewhere. */
   #leaderless(): string[] {
-    const regions = (this.#store?.status() ?? []).filter(({ leader }) => leader === undefined);
-    return regions.map(({ region }) => `region ${region?.id ?? 0} knows no leader`);
+    const regions = this.#store?.status() ?? [];
+    const leaderless = regions.filter(({ leader }) => leader === undefined);
+    // A cluster's first region is new too, but has no neighbour with a leader.
+    const mayHaveSplit = leaderless.length < regions.length;
+    const nowMs = this.#clock.monotonicMs();
+    const before = this.#newSinceMs;
+    this.#newSinceMs = new Map();
+    return leaderless.flatMap(({ lastIndex, region }) => {
+      const id = region?.id ?? 0;
+      if (mayHaveSplit && lastIndex === initialIndex) {
+        const sinceMs = before.get(id) ?? nowMs;
+        this.#newSinceMs.set(id, sinceMs);
+        if (nowMs - sinceMs < firstElectionMs) return [];
+      }
+      return [`region ${id} knows no leader`];
+    });
   }
 }

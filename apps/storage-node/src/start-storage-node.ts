@@ -69,7 +69,7 @@ export async function startStorageNode(
     signal: options.signal ?? new AbortController().signal,
     playground: options.playground,
     cleanup: new CleanupStack((name, error) => runtime.logger.error(`${name} could not be closed`, { error })),
-    probe: new ReadinessProbe(),
+    probe: new ReadinessProbe(runtime.clock),
     registry: new Registry(),
     access: new AccessList(),
   };

@@ -1,4 +1,5 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
+import { initialIndex } from '@flotilla/raftstore';
 import { expect, test } from 'vitest';
 import { ReadinessProbe } from '../src/readiness-probe.ts';
 
@@ -8,7 +9,7 @@ function regionOf(id: number, leaderId?: number): flotillapb.RegionStatus {
 }
 
 test('is ready while it serves and every region knows its leader', () => {
-  const probe = new ReadinessProbe();
+  const probe = new ReadinessProbe({ monotonicMs: () => 0 });
   expect(probe.read()).toEqual({ isReady: false, reasons: ['the node is starting'] });
   let regions = [regionOf(10, 11), regionOf(20)];
   probe.watch({ status: () => regions });
@@ -20,4 +21,17 @@ test('is ready while it serves and every region knows its leader', () => {
   expect(probe.read().isReady).toBe(true);
   probe.phase = 'stopping';
   expect(probe.read()).toEqual({ isReady: false, reasons: ['the node is stopping'] });
+});
+
+test('a region that a split has made has some time for its first election', () => {
+  let nowMs = 0;
+  const probe = new ReadinessProbe({ monotonicMs: () => nowMs });
+  const regions = [{ ...regionOf(20), lastIndex: initialIndex }];
+  probe.watch({ status: () => regions });
+  probe.phase = 'serving';
+  expect(probe.read().isReady).toBe(false);
+  regions.push(regionOf(10, 11));
+  expect(probe.read().isReady).toBe(true);
+  nowMs = 5_000;
+  expect(probe.read().reasons).toEqual(['region 20 knows no leader']);
 });

@@ -28,12 +28,7 @@ async function startNode(logName?: string): Promise<StartedNode> {
     await node.stop('SIGKILL');
     await rm(directory, { recursive: true, force: true });
   });
-  const answers = async (): Promise<boolean> => {
-    const { reasons } = (await (await fetch(`http://${http}/readyz`)).json()) as { reasons: string[] };
-    // A new node splits its first region, and each part is without a leader for a moment.
-    return reasons.every((reason) => reason.endsWith('knows no leader'));
-  };
-  return { node, directory, answers };
+  return { node, directory, answers: async () => (await fetch(`http://${http}/readyz`)).ok };
 }
 
 test('a terminal that goes away ends the node cleanly', async () => {
