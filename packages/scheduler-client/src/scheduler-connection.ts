@@ -176,6 +176,13 @@ export class SchedulerConnection {
     );
   }
 
+  /** Opens calls over frames to one member. The caller closes them. */
+  openFramedCalls(address: string): FramedCalls {
+    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
+    const patience = { keepaliveTimeMs, keepaliveTimeoutMs: Math.min(keepaliveTimeoutMs, requestTimeoutMs) };
+    return new FramedCalls({ address, clusterId: undefined, ...patience, runtime: this.#runtime });
+  }
+
   /** Fails the pending calls with `closed`. */
   close(): void {
     if (this.isClosed) return;
@@ -242,9 +249,7 @@ export class SchedulerConnection {
     if (this.#framed === undefined) return undefined;
     let calls = this.#framed.get(address);
     if (calls === undefined) {
-      const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
-      const patience = { keepaliveTimeMs, keepaliveTimeoutMs: Math.min(keepaliveTimeoutMs, requestTimeoutMs) };
-      calls = new FramedCalls({ address, clusterId: undefined, ...patience, runtime: this.#runtime });
+      calls = this.openFramedCalls(address);
       this.#framed.set(address, calls);
     }
     return calls;

@@ -33,7 +33,8 @@ const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {
   ...{ bootstrap: 'node', allocID: 'node', putStore: 'node', updateGCSafePoint: 'node' },
   ...{ storeHeartbeat: 'node', regionHeartbeat: 'node', askSplit: 'node', reportSplit: 'node' },
   ...{ getMembers: membership, isBootstrapped: membership, getClusterConfig: membership, getGCSafePoint: membership },
-  ...{ tso: membership, getStore: membership, getAllStores: membership, getRegion: membership },
+  ...{ tso: membership, allocTimestamps: membership },
+  ...{ getStore: membership, getAllStores: membership, getRegion: membership },
   ...{ getPrevRegion: membership, getRegionByID: membership, scanRegions: membership, getOperator: monitor },
   ...{ putClusterConfig: order, scatterRegion: order },
 };

@@ -38,6 +38,9 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
       ...regionCalls(core, unary),
       ...settingCalls(core, unary),
       tso: streams.tso,
+      allocTimestamps: serveUnary(schedulerpb.Scheduler.allocTimestamps, context, (request) =>
+        streams.answerTso(request),
+      ),
       regionHeartbeat: streams.regionHeartbeat,
     },
     drain: () => streams.drain(),

@@ -23,7 +23,7 @@ export class SchedulerStreams {
     void this.#serve<schedulerpb.TsoRequest, schedulerpb.TsoResponse>(
       schedulerpb.Scheduler.tso,
       call,
-      async (request) => this.#answerTso(request),
+      async (request) => this.answerTso(request),
     );
   };
 
@@ -105,7 +105,7 @@ export class SchedulerStreams {
     });
   }
 
-  async #answerTso(request: schedulerpb.TsoRequest): Promise<schedulerpb.TsoResponse> {
+  async answerTso(request: schedulerpb.TsoRequest): Promise<schedulerpb.TsoResponse> {
     const { clusterId } = this.#core;
     try {
       refuseOtherCluster(clusterId, request.header);

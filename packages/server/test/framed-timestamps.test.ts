@@ -1,0 +1,77 @@
+import { MemoryEngine } from '@flotilla/engine';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
+import { GrpcSchedulerClient, testGrpcSchedulerClientConfig } from '@flotilla/scheduler-client';
+import { type handleUnaryCall, status } from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import { testServerConfig } from '../src/config.ts';
+import { startGrpcServer } from '../src/grpc-server.ts';
+import { createSchedulerService } from '../src/scheduler-service.ts';
+
+const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
+
+/** A scheduler and its client. `frames.fault` decides what becomes of calls of `AllocTimestamps`. */
+async function start() {
+  const core = await SchedulerCore.open({ engine: new MemoryEngine(), runtime, config: testSchedulerConfig });
+  const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} };
+  const service = createSchedulerService({ core, context, member: { name: 'one', clientUrls: [] } });
+  const frames: { calls: number; fault?: status | 'silence' | undefined } = { calls: 0 };
+  const { allocTimestamps: serve } = service.implementation;
+  const allocTimestamps: handleUnaryCall<Buffer, unknown> = (call, callback) => {
+    frames.calls += 1;
+    if (frames.fault === undefined) (serve as typeof allocTimestamps)(call, callback);
+    else if (frames.fault !== 'silence') callback({ code: frames.fault });
+  };
+  const services = [{ ...service, implementation: { ...service.implementation, allocTimestamps } }];
+  const server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: testServerConfig, runtime });
+  const endpoints = [`127.0.0.1:${server.address.port}`];
+  const client = await GrpcSchedulerClient.connect({ endpoints, runtime, config: testGrpcSchedulerClientConfig });
+  onTestFinished(async () => {
+    await client.close();
+    await server.close();
+    await core.close();
+  });
+  let last = 0n;
+  const next = async (): Promise<void> => {
+    const { logical, physical } = await client.allocateTimestamps(3);
+    const timestamp = (BigInt(physical) << 18n) + BigInt(logical);
+    expect(timestamp - last).toBeGreaterThanOrEqual(3n);
+    last = timestamp;
+  };
+  const askUntil = async (calls: number): Promise<void> => {
+    while (frames.calls < calls) await next();
+  };
+  return { askUntil, client, frames, next };
+}
+
+test.each([status.UNAVAILABLE, 'silence'] as const)(
+  'timestamps rise over frames, and past a fault there: %s',
+  async (fault) => {
+    const { askUntil, frames, next } = await start();
+    await askUntil(10);
+    frames.fault = fault;
+    await next();
+    await next();
+    expect(frames.calls).toBe(11);
+    frames.fault = undefined;
+    await askUntil(20);
+  },
+);
+
+test('a scheduler that does not offer the call is tried once', async () => {
+  const { askUntil, frames, next } = await start();
+  frames.fault = status.UNIMPLEMENTED;
+  await askUntil(1);
+  for (let count = 0; count < 50; count += 1) await next();
+  expect(frames.calls).toBe(1);
+});
+
+test('a call over frames ends when its caller gives up, or the client is closed', async () => {
+  const { askUntil, client, frames } = await start();
+  await askUntil(10);
+  frames.fault = 'silence';
+  const closed = client.allocateTimestamps(1).catch((error: unknown) => error);
+  await expect(client.allocateTimestamps(1, AbortSignal.timeout(5))).rejects.toMatchObject({ code: 'cancelled' });
+  await client.close();
+  expect(await closed).toMatchObject({ code: 'closed' });
+});
