@@ -82,23 +82,27 @@ export class CommandStream {
     return this.#link !== undefined;
   }
 
+  /** Whether requests of a method can go this way. */
+  takes({ path }: { readonly path: string }): boolean {
+    return !this.#isUnsupported && !this.#isClosed && methodOfPath.has(path);
+  }
+
   /** Sends a request once. Never rejects. Returns nothing for what cannot go this way. */
   send<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
     { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: number | undefined },
   ): Promise<CommandOutcome<Response>> | undefined {
-    const name = methodOfPath.get(method.path);
-    if (this.#isUnsupported || this.#isClosed || name === undefined) return undefined;
+    if (!this.takes(method)) return undefined;
     if (signal.aborted) return Promise.resolve({ type: 'notSent', cause: signal.reason });
     return new Promise((resolve) => {
       let timer: TimerHandle | undefined;
-      const settle = (outcome: CommandOutcome): void => {
+      const settle = (outcome: CommandOutcome<Response>): void => {
         timer?.cancel();
         signal.removeEventListener('abort', giveUp);
-        resolve(outcome === 'unsupported' ? outcome : decoded(outcome, method));
+        resolve(outcome);
       };
-      const pending = this.begin(name, method.requestSerialize(request), settle);
+      const pending = this.start(method, request, settle);
       const giveUp = (): void => {
         const wasSent = this.giveUp(pending);
         if (wasSent === undefined) return;
@@ -107,6 +111,18 @@ export class CommandStream {
       };
       onceAborted(signal, giveUp);
       if (timeoutMs !== undefined) timer = this.#timers.after(timeoutMs, giveUp);
+    });
+  }
+
+  /** As `begin`, with encoding and decoding, for a method that the stream `takes`. */
+  start<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    settle: (outcome: CommandOutcome<Response>) => void,
+  ): PendingCommand {
+    const name = methodOfPath.get(method.path) as flotillapb.CommandMethod;
+    return this.begin(name, method.requestSerialize(request), (outcome) => {
+      settle(outcome === 'unsupported' ? outcome : decoded(outcome, method));
     });
   }
 

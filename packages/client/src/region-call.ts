@@ -12,7 +12,7 @@ import {
   UnavailableError,
 } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
-import { LocalAttempts } from './local-attempts.ts';
+import { FirstAttempts, type FirstAttemptsOptions } from './first-attempts.ts';
 import type { LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
@@ -29,6 +29,8 @@ export interface RegionCallerOptions {
   readonly runtime: Runtime;
   /** A store of this process, for requests that may be repeated. */
   readonly localStore?: LocalStore | undefined;
+  /** Open streams to other stores, for the same requests. */
+  readonly commandsTo?: FirstAttemptsOptions['commandsTo'];
 }
 
 /** How one round of a call ended: with an answer, for good, or to be repeated. */
@@ -46,21 +48,21 @@ type Round<Response> =
 export class RegionCaller {
   readonly #options: RegionCallerOptions;
   readonly #replicas: ReplicaChoice;
-  readonly #local: LocalAttempts | undefined;
+  readonly #first: FirstAttempts | undefined;
   readonly #underWay = new Set<CallDeadline>();
   #isClosed = false;
 
   constructor(options: RegionCallerOptions) {
     this.#options = options;
     this.#replicas = new ReplicaChoice(options.runtime.clock);
-    const { config, directory, localStore, runtime } = options;
-    this.#local = localStore && new LocalAttempts({ localStore, cache: directory.cache, config, runtime });
+    const { commandsTo, directory, localStore } = options;
+    this.#first = (localStore ?? commandsTo) && new FirstAttempts({ ...options, cache: directory.cache });
   }
 
   /** Ends the calls under way and refuses new ones. */
   close(): void {
     this.#isClosed = true;
-    this.#local?.close();
+    this.#first?.close();
     for (const deadline of this.#underWay) deadline.end(new ClosedError('the client was closed'));
   }
 
@@ -72,9 +74,9 @@ export class RegionCaller {
     const { runtime, config } = this.#options;
     if (this.#isClosed) throw new ClosedError('the client was closed');
     let leftMs = timeoutMs;
-    if (this.#local !== undefined && signal === undefined && timeoutMs >= config.attemptTimeoutMs) {
+    if (this.#first !== undefined && signal === undefined && timeoutMs >= config.attemptTimeoutMs) {
       const startMs = runtime.clock.monotonicMs();
-      const attempt = this.#local.run(request);
+      const attempt = this.#first.run(request);
       const answer = attempt === undefined ? undefined : await attempt;
       if (answer !== undefined) return answer;
       if (this.#isClosed) throw new ClosedError('the client was closed');

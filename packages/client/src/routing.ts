@@ -41,7 +41,8 @@ export function createRouting(options: RoutingOptions): Routing {
   const { config, localStore, runtime, schedulerClient } = options;
   const directory = new RegionDirectory(schedulerClient, config, runtime);
   const channels = options.channels ?? new GrpcStoreChannels(schedulerClient, config, runtime, localStore);
-  const caller = new RegionCaller({ directory, channels, config, runtime, localStore });
+  const commandsTo = channels instanceof GrpcStoreChannels ? channels.commandsTo.bind(channels) : undefined;
+  const caller = new RegionCaller({ directory, channels, commandsTo, config, runtime, localStore });
   return {
     caller,
     directory,

@@ -1,61 +1,17 @@
-import { flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import {
-  Client,
-  credentials,
-  Metadata,
-  Server,
-  ServerCredentials,
-  type ServerDuplexStream,
-  status,
-} from '@grpc/grpc-js';
-import { expect, it, onTestFinished } from 'vitest';
-import { CommandStream } from '../src/command-stream.ts';
+import { kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { status } from '@grpc/grpc-js';
+import { expect, it } from 'vitest';
+import type { CommandStream } from '../src/command-stream.ts';
+import { answer, start } from './command-server.ts';
 import { bytes, until } from './test-client.ts';
 
-type Call = ServerDuplexStream<flotillapb.CommandBatch, flotillapb.CommandAnswerBatch>;
-
 const { rawGet, rawScan } = tinykvpb.TinyKv;
-const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const never = new AbortController().signal;
-
-/** A server that leaves everything to the test, and a stream to it. */
-async function start(offersCommands = true) {
-  const calls: Call[] = [];
-  const batches: flotillapb.Command[][] = [];
-  const server = new Server();
-  if (offersCommands) {
-    const run = (call: Call): void => {
-      calls.push(call);
-      call.on('error', () => {});
-      call.on('data', ({ commands }: flotillapb.CommandBatch) => batches.push([...commands]));
-    };
-    server.addService(flotillapb.Commands, { run });
-  }
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-      error === null ? resolve(bound) : reject(error),
-    );
-  });
-  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  const stream = new CommandStream(client, new Metadata(), runtime.timers);
-  onTestFinished(() => {
-    stream.close();
-    client.close();
-    server.forceShutdown();
-  });
-  return { stream, calls, batches };
-}
 
 function get(stream: CommandStream, key: string, signal: AbortSignal = never, timeoutMs?: number) {
   const outcome = stream.send(rawGet, kvrpcpb.RawGetRequest.create({ key: bytes(key) }), { signal, timeoutMs });
   if (outcome === undefined) throw new Error('the stream takes gets');
   return outcome;
-}
-
-function answer(command: flotillapb.Command, value: string): flotillapb.CommandAnswer {
-  const response = rawGet.responseSerialize(kvrpcpb.RawGetResponse.create({ value: bytes(value) }));
-  return { id: command.id, code: 0, details: '', response };
 }
 
 it('sends what is asked in one turn as one message, and matches answers that come in any order', async () => {

@@ -1,0 +1,44 @@
+import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
+import { onTestFinished } from 'vitest';
+import { CommandStream } from '../src/command-stream.ts';
+import { bytes } from './test-client.ts';
+
+type Call = ServerDuplexStream<flotillapb.CommandBatch, flotillapb.CommandAnswerBatch>;
+
+const { rawGet } = tinykvpb.TinyKv;
+export const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
+
+/** A server that leaves everything to the test, and a stream to it. */
+export async function start(offersCommands = true) {
+  const calls: Call[] = [];
+  const batches: flotillapb.Command[][] = [];
+  const server = new Server();
+  if (offersCommands) {
+    const run = (call: Call): void => {
+      calls.push(call);
+      call.on('error', () => {});
+      call.on('data', ({ commands }: flotillapb.CommandBatch) => batches.push([...commands]));
+    };
+    server.addService(flotillapb.Commands, { run });
+  }
+  const port = await new Promise<number>((resolve, reject) => {
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
+      error === null ? resolve(bound) : reject(error),
+    );
+  });
+  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+  const stream = new CommandStream(client, new Metadata(), runtime.timers);
+  onTestFinished(() => {
+    stream.close();
+    client.close();
+    server.forceShutdown();
+  });
+  return { stream, calls, batches };
+}
+
+export function answer(command: flotillapb.Command, value: string): flotillapb.CommandAnswer {
+  const response = rawGet.responseSerialize(kvrpcpb.RawGetResponse.create({ value: bytes(value) }));
+  return { id: command.id, code: 0, details: '', response };
+}
