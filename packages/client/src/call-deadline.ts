@@ -49,13 +49,3 @@ export class CallDeadline {
     this.#controller.abort(reason);
   }
 }
-
-/** The promise's outcome, unless the signal aborts first: then its reason is thrown, and the promise is left to itself. */
-export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    else onceAborted(signal, onAbort);
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
-}

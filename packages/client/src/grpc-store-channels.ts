@@ -1,9 +1,8 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientUnaryCall, connectivityState, Metadata } from '@grpc/grpc-js';
-import { untilAborted } from './call-deadline.ts';
 import { failedOutcome } from './call-failure.ts';
 import { openOwnCommandLink } from './command-link.ts';
 import { CommandStream } from './command-stream.ts';

@@ -1,6 +1,5 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { untilAborted } from './call-deadline.ts';
 import type { RawClientConfig } from './config.ts';
 import { type CachedRegion, RegionCache } from './region-cache.ts';
 

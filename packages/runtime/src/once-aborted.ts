@@ -9,3 +9,13 @@ export function onceAborted(signal: AbortSignal | undefined, listener: () => voi
   setMaxListeners(0, signal);
   signal.addEventListener('abort', listener, { once: true });
 }
+
+/** The promise's outcome, unless the signal aborts first: then its reason is thrown, and the promise is left to itself. */
+export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    else onceAborted(signal, onAbort);
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}

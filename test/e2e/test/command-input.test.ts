@@ -1,9 +1,10 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
 import { programs } from '../src/programs.ts';
 
@@ -110,3 +111,20 @@ test('short commands load neither gRPC nor what encrypts, which would take most 
     expect([line, code, loaded]).toEqual([line, 0, ['NativeModule net']]);
   }
 });
+
+test.each(['txn', 'put key -', 'config set key -', 'load -'])(
+  'one Ctrl-C ends %s while it waits for input',
+  async (line) => {
+    // The command has its signal handlers by the time at which it reads.
+    const probe = "process.stdin.on('newListener', (name) => name === 'readable' && process.stdout.write('reading'));";
+    await writeFile(join(directory, 'reading.cjs'), probe);
+    const args = ['--require', join(directory, 'reading.cjs'), programs.flotilla, ...line.split(' ')];
+    const child = spawn(process.execPath, args, {
+      env: { ...process.env, FLOTILLA_SCHEDULER: cluster.schedulerAddress },
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await once(child.stdout, 'data');
+    child.kill('SIGINT');
+    expect(await once(child, 'exit')).toEqual([130, null]);
+  },
+);

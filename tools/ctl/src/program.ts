@@ -164,10 +164,13 @@ function addDataCommands(program: Command, run: Run): void {
     );
 }
 
+const charsetHelp = 'how the file is saved, unless as UTF-8 or with a byte order mark: windows-1252, …';
+
 function addTransaction(program: Command, run: Run): void {
   withEncoding(program.command('txn'))
     .description('apply operations, one a line, all at once or none; keys of transactions are apart from those of put')
     .argument('[file]', 'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; standard input unless given', '-')
+    .option('--charset <name>', charsetHelp)
     .action((file: string, options: EncodingOptions, command: Command) =>
       run(command, async () => (await import('./transaction/txn.ts')).txn, { ...options, file }),
     );
@@ -194,7 +197,7 @@ function addLoad(program: Command, run: Run): void {
       ]),
     )
     .option('--json-values', 'take values of JSON that are no strings, as their text')
-    .option('--charset <name>', 'how the file is saved, unless as UTF-8 or with a byte order mark: windows-1252, …')
+    .option('--charset <name>', charsetHelp)
     .option('--skip-bad', 'go on past lines that are no records, and count them')
     .option('--restart', 'begin at the first line even if an earlier load stopped midway')
     .addOption(

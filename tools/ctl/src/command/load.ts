@@ -1,10 +1,9 @@
 import type { Pair } from '@flotilla/client';
 import type { ClusterConnection } from '../cluster-connection.ts';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
 import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
-import { fileInput, type LoadInput, streamInput } from '../load/load-input.ts';
 import { type LoadEnd, Loader } from '../load/loader.ts';
 import { PrefixFingerprint } from '../load/prefix-fingerprint.ts';
 import { grouped, shortDuration } from '../load/progress.ts';
@@ -13,15 +12,12 @@ import { defaultPutBatcherConfig, PutBatcher } from '../load/put-batcher.ts';
 import { type RecordSource, recordSource, type SourceOptions } from '../load/record-source.ts';
 import { defaultRecordWriterConfig, RecordWriter } from '../load/record-writer.ts';
 import { findResumePoint, freshStart } from '../load/resume-point.ts';
-import { openText, type TextInput } from '../load/text-input.ts';
+import type { TextInput } from '../load/text-input.ts';
+import { type TextArguments, withText } from '../load/with-text.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 
 /** Arguments of `load`. */
-export interface LoadArguments extends EncodingOptions, Omit<SourceOptions, 'encoding'> {
-  /** Path of the input, or `-`. */
-  readonly file: string;
-  /** How the file is saved; told from its first bytes when absent. */
-  readonly charset?: string | undefined;
+export interface LoadArguments extends EncodingOptions, TextArguments, Omit<SourceOptions, 'encoding'> {
   /** Goes on past lines that are no records. */
   readonly skipBad?: boolean | undefined;
   /** Begins at the first line even if an earlier load of the file can be resumed. */
@@ -40,26 +36,11 @@ const namedSkips = 20;
  * `load FILE`: writes the records of a file or of standard input. Run again after a Ctrl-C, a crash or a bad line, it goes
  * on behind the last line up to which everything is acknowledged.
  */
-export const load: Command<LoadArguments> = async (context, args) => {
-  const input = await openInput(context, args.file);
-  try {
-    const text = await openText(input, args.charset);
+export const load: Command<LoadArguments> = (context, args) =>
+  withText(context, args, (text) => {
     const source = recordSource(text, { ...args, encoding: encodingOf(args) });
-    return await withConnection(context, (connection) => run(context, connection, text, source, args));
-  } finally {
-    await input.close();
-  }
-};
-
-async function openInput({ terminal, interrupt }: CommandContext, path: string): Promise<LoadInput> {
-  if (path === '-') return streamInput('standard input', terminal.input);
-  try {
-    return await fileInput(path, interrupt);
-  } catch (cause) {
-    interrupt.throwIfAborted();
-    throw new CommandError(`cannot read ${path}: ${describeFailure(cause).message}`, exitCode.usage, { cause });
-  }
-}
+    return withConnection(context, (connection) => run(context, connection, text, source, args));
+  });
 
 async function run(
   context: CommandContext,

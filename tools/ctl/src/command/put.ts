@@ -1,3 +1,4 @@
+import { untilAborted } from '@flotilla/runtime';
 import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
@@ -14,15 +15,11 @@ export const put: Command<{ readonly key: string; readonly value: string } & Enc
   return withConnection(context, async (connection) => {
     const { maxKeyBytes, maxValueBytes } = connection.limits;
     if (key.length > maxKeyBytes) throw new CommandError(tooLarge('key', key.length, maxKeyBytes), exitCode.badData);
+    const decode = (text: string) => bytesFromArgument('VALUE', text, encoding);
     const value =
       args.value === '-'
-        ? await readInput(
-            terminal.input,
-            maxValueBytes,
-            (text) => bytesFromArgument('VALUE', text, encoding),
-            encoding !== 'utf8',
-          )
-        : bytesFromArgument('VALUE', args.value, encoding);
+        ? await untilAborted(readInput(terminal.input, maxValueBytes, decode, encoding !== 'utf8'), context.interrupt)
+        : decode(args.value);
     if (value.length > maxValueBytes) {
       throw new CommandError(tooLarge('value', value.length, maxValueBytes), exitCode.badData);
     }

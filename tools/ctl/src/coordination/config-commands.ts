@@ -1,4 +1,5 @@
 import type { ConfigChange, ConfigValue, ConfigVersion } from '@flotilla/coordination';
+import { untilAborted } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { escapeTsvField } from '../tsv-field.ts';
@@ -31,7 +32,7 @@ export const configGet: Command<ConfigKeyArguments & { readonly at?: bigint | un
 
 /** `config set KEY VALUE`: sets a value and prints its version. */
 export const configSet: Command<ConfigWriteArguments & { readonly value: string }> = async (context, args) => {
-  const value = args.value === '-' ? await readInput(context) : args.value;
+  const value = args.value === '-' ? await untilAborted(readInput(context), context.interrupt) : args.value;
   return withCoordinator(context, async (coordinator) => {
     const { ifVersion: version, author, comment } = args;
     const options = { version, author, comment, signal: context.interrupt };

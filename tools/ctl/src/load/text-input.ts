@@ -39,7 +39,7 @@ const { badData } = exitCode;
 
 /** Binary formats in which tables often arrive: their first bytes in hex, their names, and the way to get text out of them. */
 const containers = [
-  ['1f8b08', 'compressed with gzip', 'gunzip -c FILE | flotilla load -'],
+  ['1f8b08', 'compressed with gzip', 'pipe it in with gunzip -c FILE, and give - as the file'],
   ['504b0304', 'a zip archive or a workbook (.xlsx, .ods)', 'unpack it, or save the sheet as CSV'],
   ['d0cf11e0', 'an Office document, such as a workbook (.xls)', 'save the sheet as CSV'],
 ] as const;

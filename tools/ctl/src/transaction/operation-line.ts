@@ -22,7 +22,8 @@ const usage = 'expected put KEY VALUE, delete KEY, get KEY or expect KEY [VALUE]
 export function parseOperation(line: string, encoding: TextEncoding): ParsedLine {
   const text = line.trim();
   if (text === '' || text.startsWith('#')) return { type: 'empty' };
-  const [, verb = '', rest = ''] = /^(\S+)\s*(.*)$/s.exec(text) ?? [];
+  const [, word = '', rest = ''] = /^(\S+)\s*(.*)$/s.exec(text) ?? [];
+  const verb = word.toLowerCase();
   if (verb !== 'put' && verb !== 'delete' && verb !== 'get' && verb !== 'expect') return malformed(usage);
   const words = splitWords(rest);
   if (words === undefined) return malformed('a double quote begins a JSON string, which does not end well here');

@@ -1,18 +1,17 @@
-import { createReadStream } from 'node:fs';
+import { untilAborted } from '@flotilla/runtime';
 import type { TransactionBody } from '@flotilla/transaction';
 import { jsonPair } from '../command/json-pair.ts';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { type TextArguments, withText } from '../load/with-text.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
-import { type TextEncoding, textFromBytes, utf8FromBytes } from '../text-encoding.ts';
+import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
-import { parseOperation, type TransactionOperation } from './operation-line.ts';
+import type { TransactionOperation } from './operation-line.ts';
+import { readOperations } from './read-operations.ts';
 
 /** Where the operations come from. */
-export interface TxnArguments extends EncodingOptions {
-  /** A file; without it, or with `-`, standard input. */
-  readonly file?: string | undefined;
-}
+export type TxnArguments = EncodingOptions & TextArguments;
 
 /** The result of a `get`: the value, if the key has one. */
 interface Found {
@@ -20,14 +19,16 @@ interface Found {
   readonly value: Uint8Array | undefined;
 }
 
-/** The input limit, since all operations are held in memory. Larger inputs should use `load`. */
-const maxInputBytes = 128 * 1024 * 1024;
-
 /** `txn [FILE]`: reads operations, one a line, and applies all of them at once or none. */
 export const txn: Command<TxnArguments> = async (context, args) => {
   const { interrupt, options, terminal } = context;
   const encoding = encodingOf(args);
-  const operations = await readOperations(context, args, encoding);
+  if (args.file === '-' && terminal.isErrorTty && terminal.isInputTty) {
+    terminal.writeError(
+      'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; Ctrl-D applies all of them, Ctrl-C none\n',
+    );
+  }
+  const operations = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
   return withConnection(context, async (connection) => {
     const apply = async (tx: TransactionBody<Uint8Array>): Promise<readonly Found[]> => {
       const found: Found[] = [];
@@ -74,9 +75,12 @@ function checkExpectation(
 ): void {
   const isSame = wanted === undefined || value === undefined ? wanted === value : Buffer.compare(wanted, value) === 0;
   if (isSame) return;
-  const state = value === undefined ? 'absent' : wanted === undefined ? 'there' : 'another value';
+  const state = value === undefined ? 'is absent' : wanted === undefined ? 'exists' : 'has another value';
   const name = JSON.stringify(textFromBytes(key, encoding));
-  throw new CommandError(`nothing was changed: ${name} is ${state}, against what was expected`, exitCode.notDone);
+  throw new CommandError(
+    `nothing was changed: the expectation of ${name} failed, since the key ${state}`,
+    exitCode.notDone,
+  );
 }
 
 /** As `scan` prints pairs; a key without a value has none. */
@@ -89,51 +93,4 @@ function resultLine(key: Uint8Array, value: Uint8Array | undefined, isJson: bool
     return encoding === 'utf8' ? Buffer.from(escapeTsvField(bytes)).toString() : textFromBytes(bytes, encoding);
   };
   return value === undefined ? field(key) : `${field(key)}\t${field(value)}`;
-}
-
-/** @throws {CommandError} that names the first line that is no operation; nothing is applied then. */
-async function readOperations(
-  { terminal }: CommandContext,
-  { file = '-' }: TxnArguments,
-  encoding: TextEncoding,
-): Promise<readonly TransactionOperation[]> {
-  if (file === '-' && terminal.isErrorTty && terminal.isInputTty) {
-    terminal.writeError(
-      'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; Ctrl-D applies all of them, Ctrl-C none\n',
-    );
-  }
-  const text = await readText(file === '-' ? terminal.input : createReadStream(file), file);
-  const operations: TransactionOperation[] = [];
-  for (const [index, line] of text.split('\n').entries()) {
-    const parsed = parseOperation(line, encoding);
-    if (parsed.type === 'malformed') {
-      throw new CommandError(`line ${index + 1}: ${parsed.reason}; nothing was changed`, exitCode.badData);
-    }
-    if (parsed.type === 'operation') operations.push(parsed.operation);
-  }
-  return operations;
-}
-
-async function readText(input: AsyncIterable<Uint8Array>, file: string): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of input) {
-      chunks.push(chunk);
-      length += chunk.length;
-      if (length > maxInputBytes) {
-        throw new CommandError(
-          `the input has more than ${maxInputBytes} bytes; \`load\` writes more`,
-          exitCode.badData,
-        );
-      }
-    }
-  } catch (cause) {
-    if (cause instanceof CommandError) throw cause;
-    throw new CommandError(`cannot read ${file}: ${(cause as Error).message}`, exitCode.usage, { cause });
-  }
-  const text = utf8FromBytes(Buffer.concat(chunks));
-  if (text === undefined)
-    throw new CommandError('the input is not valid UTF-8; --hex and --base64 write any bytes', exitCode.badData);
-  return text;
 }
