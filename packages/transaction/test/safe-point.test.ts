@@ -1,4 +1,4 @@
-import { MemoryEngine } from '@flotilla/engine';
+import { dataRange, MemoryEngine, userKey } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
@@ -57,4 +57,15 @@ test.each([
     expect((await request(15n)).regionError?.serverIsBusy, name).toBeDefined();
   }
   expect((await leaderOf(engine, region, 30n).get(15n)).error?.abort).toMatch(/30/);
+});
+
+test.each([
+  { start: '', end: '', keys: ['t\0\xff'] },
+  { start: 'tom', end: '', keys: ['tom\0\xff'] },
+  { start: 'tom', end: 'tom\0', keys: [] },
+])('the record lies within its region, at no key of raw calls: %j', async ({ end, keys, start }) => {
+  const engine = new MemoryEngine();
+  await leaderOf(engine, { startKey: Buffer.from(start), endKey: Buffer.from(end) }, 0n).gc(30n);
+  const pairs = await engine.scan(dataRange('default', Buffer.of(), Buffer.of()));
+  expect(pairs.map((pair) => Buffer.from(userKey('default', pair.key)).toString('latin1'))).toEqual(keys);
 });

@@ -1,5 +1,5 @@
 import { dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
-import { transactionalKeyLength } from '@flotilla/region';
+import { withoutVersion } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf, versionKeyOf, versionOf } from '@flotilla/transaction';
 import {
   decodeLock,
@@ -59,7 +59,7 @@ export async function printContent(engine: Engine): Promise<string[]> {
       const key = userKey(family, pair.key);
       const name = formatBytes(userKeyOf(key) ?? key);
       // What is newest of a key, and up to where versions are collected, tell nothing that the other records do not.
-      if (family !== 'lock' && key.length <= Math.max(1, transactionalKeyLength(key))) continue;
+      if (family !== 'lock' && withoutVersion(key).length === key.length) continue;
       if (family === 'default')
         lines.push(`default ${name} @${formatTimestamp(versionOf(key))} ${formatBytes(pair.value)}`);
       else if (family === 'lock') lines.push(...printLock(name, decodeLock(pair.value)));

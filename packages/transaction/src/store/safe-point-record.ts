@@ -1,4 +1,4 @@
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, isForTransactions } from '@flotilla/region';
 import { transactionKeyStart } from '../key-encoding.ts';
 import type { RecordChange, RegionView } from './region-storage.ts';
 
@@ -12,24 +12,31 @@ export interface RecordedSafePoint {
 
 /** Reads the record: eight bytes of safe point, and then eight of the region's version, which may be missing. */
 export function readSafePoint(view: RegionView): RecordedSafePoint {
-  const record = Buffer.from(view.get('default', recordKeyOf(view)) ?? []);
+  const key = recordKeyOf(view);
+  const record = Buffer.from((key && view.get('default', key)) ?? []);
   return {
     safePoint: record.length >= 8 ? record.readBigUInt64BE() : 0n,
     isCurrent: record.length === 16 && record.readBigUInt64BE(8) === BigInt(view.version),
   };
 }
 
-/** The change that records a safe point; `undefined` when the record says so already. */
+/** The change that records a safe point; `undefined` when the record says so already, or has no place. */
 export function recordSafePoint(view: RegionView, safePoint: bigint): RecordChange | undefined {
   const recorded = readSafePoint(view);
-  if (recorded.isCurrent && recorded.safePoint >= safePoint) return undefined;
+  const key = recordKeyOf(view);
+  if (key === undefined || (recorded.isCurrent && recorded.safePoint >= safePoint)) return undefined;
   const value = Buffer.allocUnsafe(16);
   value.writeBigUInt64BE(safePoint);
   value.writeBigUInt64BE(BigInt(view.version), 8);
-  return { family: 'default', key: recordKeyOf(view), value };
+  return { family: 'default', key, value };
 }
 
-/** Where a region keeps its safe point: at its start, where no version of a key can lie. */
-function recordKeyOf({ startKey }: RegionView): Uint8Array {
-  return compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
+/**
+ * Where a region keeps its safe point: at its start, where no version of a key can lie. A start that is a text may be a key of TinyKV's
+ * raw calls, so the record lies just behind it. `undefined` if the region ends before that.
+ */
+function recordKeyOf({ endKey, startKey }: RegionView): Uint8Array | undefined {
+  const start = compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
+  const key = isForTransactions(start) ? start : Buffer.concat([start, Buffer.of(0, 0xff)]);
+  return endKey.length === 0 || compareKeys(key, endKey) < 0 ? key : undefined;
 }
