@@ -21,6 +21,8 @@ const maxAsks = 16;
 const maxCounted = 1024;
 /** A new member may send messages before the scheduler knows it, but not this many times. */
 const patience = 8;
+/** How far a sender's `confVer` may be ahead of the scheduler's. A joint change counts once for each peer that it changes. */
+const maxUnreportedChanges = 16;
 
 /**
  * Asks the scheduler about raft messages between peers that this store does not know as members of a region: it may have missed
@@ -118,14 +120,16 @@ export function judgeSender(message: raft_serverpb.RaftMessage, { region }: Regi
 }
 
 /**
- * Whether a known member asks for the vote of a peer that the very next change has added. Only leaders report changes, and the region may
+ * Whether a known member asks for the vote of a peer that an unreported change has added. Only leaders report changes, and the region may
  * need this vote to have a leader again. If the claim is false, the peer that is made for it goes once the scheduler knows a later membership.
  */
 function asksUnreportedVoter(message: raft_serverpb.RaftMessage, region: metapb.Region): boolean {
   const { fromPeer, toPeer, message: raft } = message;
   if (fromPeer === undefined || toPeer === undefined || raft === undefined || !isVoteRequest(raft)) return false;
+  const unreported = epochOf(message).confVer - epochOf(region).confVer;
   return (
-    epochOf(message).confVer === epochOf(region).confVer + 1 &&
+    unreported > 0 &&
+    unreported <= maxUnreportedChanges &&
     findPeer(region, fromPeer.id)?.storeId === fromPeer.storeId &&
     region.peers.every(({ id, storeId }) => id !== toPeer.id && storeId !== toPeer.storeId)
   );

@@ -1,5 +1,6 @@
+import { eraftpb, metapb } from '@flotilla/protocol';
 import type { Random } from '@flotilla/runtime';
-import { RegisterClient, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { changePeerCommand, headerOf, RegisterClient, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
 
 /** Orders one change of membership, unless one is under way: between two and five replicas. */
@@ -80,17 +81,23 @@ describe('under changes of membership, crashes and loss', () => {
   }
 });
 
-it('a region whose leader died before it reported a new voter elects a leader with that vote', async () => {
+it.each([0, 1])('a new voter that was never reported gives its vote, also behind %i learners', async (learners) => {
   const cluster = await TestCluster.start(1, { config: { allowBlankSecondVoter: true } });
   const first = await cluster.awaitLeader();
   const { storeId } = await cluster.addNode();
+  const third = await cluster.addNode();
   const link = first.schedulerLink!;
   const report = link.regionHeartbeat.bind(link);
   link.regionHeartbeat = (heartbeat) => {
     if (heartbeat.region?.peers.length === 1) report(heartbeat);
   };
-  cluster.scheduler.addPeer(cluster.region.id, { id: cluster.scheduler.allocId(), storeId, role: 0 });
-  await cluster.until('the voter is added', () => cluster.regionOn(first).peers.length === 2);
+  const add = async (type: eraftpb.ConfChangeType, to: number) => {
+    const peer = metapb.Peer.create({ id: cluster.scheduler.allocId(), storeId: to });
+    await cluster.run(first.store!.execute(changePeerCommand(headerOf(cluster.regionOn(first)), type, peer)));
+    await cluster.until('the peer is added', () => cluster.regionOn(first).peers.some(({ id }) => id === peer.id));
+  };
+  if (learners > 0) await add(eraftpb.ConfChangeType.AddLearnerNode, third.storeId);
+  await add(eraftpb.ConfChangeType.AddNode, storeId);
   await cluster.stop(first);
   expect(cluster.region.peers).toHaveLength(1);
   await cluster.restart(first);
