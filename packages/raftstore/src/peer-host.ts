@@ -180,6 +180,11 @@ export class PeerHost implements PartHost {
     this.router.send(regionId, { type: 'raftCommand', request, reply });
   }
 
+  isMergeTarget(regionId: number): boolean {
+    for (const { merge } of this.#options.raftWorker.peers.values()) if (merge?.target?.id === regionId) return true;
+    return false;
+  }
+
   mergeTargetOf(regionId: number): metapb.Region | undefined {
     return this.peerOf(regionId)?.merge?.target;
   }

@@ -44,7 +44,7 @@ export function handleMergeMessage(peer: Replica, from: metapb.Peer, extra: raft
   const { merge } = peer;
   if (merge === undefined || merge.prepareIndex !== index) return;
   if (type === ExtraMessageType.MergeCheck) {
-    if (hasTarget(peer, merge)) sendExtra(peer, from, ExtraMessageType.MergeReady, index);
+    if (isReady(peer, merge)) sendExtra(peer, from, ExtraMessageType.MergeReady, index);
   } else if (peer.isLeader && !merge.isSealed) {
     peer.mergeProgress.follow(index);
     peer.mergeProgress.noteReady(from.id);
@@ -55,7 +55,7 @@ export function handleMergeMessage(peer: Replica, from: metapb.Peer, extra: raft
 function gather(peer: Replica, merge: MergeState): void {
   const { mergeProgress } = peer;
   // Nobody can use the region meanwhile, so a replica that does not answer is not waited for.
-  if (mergeProgress.gatheredTicks > peer.context.config.electionTicks * 2) {
+  if (mergeProgress.gatheredTicks > peer.context.config.electionTicks * 2 || !hasFreeTarget(peer, merge)) {
     mergeProgress.gatheredTicks = 0;
     rollBack(peer, merge, false);
     return;
@@ -67,18 +67,28 @@ function gather(peer: Replica, merge: MergeState): void {
 }
 
 /**
- * Whether the target's member on this store has its data. One that is still waiting for a snapshot from before the merge would come to the commit
- * after the source's replica has been deleted as left over.
+ * Whether this replica agrees to seal the merge. Merges form no chains: a sealed source is opened again only when it sees its target
+ * changed, and it cannot see a target that has been merged away.
  */
-function hasTarget({ context: { regions, storeId } }: Replica, merge: MergeState): boolean {
+function isReady(peer: Replica, merge: MergeState): boolean {
+  return hasFreeTarget(peer, merge) && !peer.context.isMergeTarget(peer.regionId);
+}
+
+/**
+ * Whether the target's member on this store has its data, and is not being merged itself. One that is still waiting for a snapshot from before
+ * the merge would come to the commit after the source's replica has been deleted as left over.
+ */
+function hasFreeTarget({ context }: Replica, merge: MergeState): boolean {
+  const { regions, storeId } = context;
   const target = targetOf(merge);
+  if (context.mergeTargetOf(target.id) !== undefined) return false;
   const known = regions.getById(target.id)?.region;
   return known !== undefined && findPeerOnStore(known, storeId)?.id === findPeerOnStore(target, storeId)?.id;
 }
 
 function sealIfReady(peer: Replica, merge: MergeState): void {
   const { prepareIndex } = merge;
-  if (!hasTarget(peer, merge)) return;
+  if (!isReady(peer, merge)) return;
   if (peer.mergeProgress.missing(peer.region.peers, peer.meta.id).length > 0) return;
   const { SealMerge: cmdType } = AdminCmdType;
   handleCommand(peer, adminCommand(aimOf(peer), { cmdType, sealMerge: { prepareIndex } }), ignoreReply);

@@ -77,6 +77,8 @@ export interface PeerContext {
   command(regionId: number, request: raft_cmdpb.RaftCmdRequest, reply?: Reply): void;
   /** The region that a region of this store is being merged into. */
   mergeTargetOf(regionId: number): metapb.Region | undefined;
+  /** Whether any region of this store is being merged into that one. */
+  isMergeTarget(regionId: number): boolean;
   /** Ends this store's peer of a region that has become part of `merged`, which has its data from now on. */
   endMerged(regionId: number, merged: metapb.Region): void;
   /** Whether the split-check worker has nothing to do. */

@@ -20,7 +20,7 @@ export function stepAside(peer: Replica): void {
   peer.node.transferLeader(successor);
 }
 
-/** Whether the region is being merged into one that this store has no replica of: it cannot be seen from here how that goes. */
+/** Whether the region has sealed a merge into one that this store has no replica of: it cannot be seen from here how that goes. */
 function isFarFromTarget({ context, merge }: Replica): boolean {
-  return merge?.target !== undefined && context.regions.getById(merge.target.id) === undefined;
+  return merge?.target !== undefined && merge.isSealed && context.regions.getById(merge.target.id) === undefined;
 }
