@@ -1,5 +1,5 @@
 import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
-import { type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
 import type { TransactionClient } from '@flotilla/transaction';
@@ -78,17 +78,21 @@ export class Life {
           if (outcome.type === 'answered') judge(outcome.response);
           return outcome;
         };
+        let hasCopy = false;
         if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
           const dice = this.#random.fraction();
           const lateMs = this.#random.fraction() * 2 * this.#lockTtlMs;
           if (dice < 0.05) await timers.sleep(lateMs / 2);
           repeatLastPrewrite = () => void send(new AbortController().signal);
-          if (dice > 0.9) timers.after(lateMs, repeatLastPrewrite);
+          hasCopy = dice > 0.9;
+          if (hasCopy) timers.after(lateMs, repeatLastPrewrite);
         }
         const outcome = await send();
         // The worst moment for a copy: no other transaction has taken the keys yet.
         if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite();
-        return this.#step() ? outcome : never;
+        if (!this.#step()) return never;
+        // Connections duplicate nothing: a refused request can take effect later only if its sender has not heard the refusal.
+        return hasCopy && !isAccepted(outcome) ? { type: 'broken', cause: new Error('the answer is lost') } : outcome;
       },
       stream: (storeId, method, request) => inner.stream(storeId, method, request),
       doubt: (storeId) => inner.doubt(storeId),
@@ -110,4 +114,10 @@ export class Life {
     }
     return true;
   }
+}
+
+function isAccepted(prewrite: AttemptOutcome<unknown>): boolean {
+  if (prewrite.type !== 'answered') return false;
+  const { errors, regionError } = prewrite.response as kvrpcpb.PrewriteResponse;
+  return regionError === undefined && errors.length === 0;
 }
