@@ -1,3 +1,4 @@
+import { isForTransactions } from '@flotilla/region';
 import {
   awaitEqualReplicas,
   ClusterObserver,
@@ -238,8 +239,8 @@ class Simulation {
     const transactions = cluster.createTransactionClient('transactional probe', { routing: patience });
     const starts = cluster.scheduler.regions().map(({ region }) => Buffer.from(region.startKey));
     const probes = starts.map(async (start) => {
-      // Raw calls do not reach the keys of transactions.
-      const userKey = userKeyOf(start);
+      // Raw calls do not reach the keys of transactions. A region may also begin at the record of a safe point.
+      const userKey = userKeyOf(start) ?? (isForTransactions(start) ? start.subarray(1) : undefined);
       const key = Buffer.concat([userKey ?? start, Buffer.from('!probe')]);
       const value = Buffer.from('here');
       const put = userKey === undefined ? client.raw.put(key, value) : putForCertain(transactions, key, value);
