@@ -142,7 +142,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
     const patience = this.#patience(waitMs);
-    const own = this.#writes.get(key);
     let value: Uint8Array | undefined;
     const lock = () => this.#guard(() => this.#lock(key, isFirst, patience));
     const locking = this.#locking?.then(lock, lock) ?? lock();
@@ -155,6 +154,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       if (isFirst && isGivenUp && this.#calls === 1) this.#calls = 0;
       throw error;
     }
+    const own = this.#writes.get(key);
     const current = own === undefined ? value : own.value;
     return current === undefined ? undefined : this.#codec.decode(current);
   }

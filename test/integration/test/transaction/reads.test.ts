@@ -81,11 +81,19 @@ test('the caller may change the bytes that reads have returned', async () => {
   expect(await cluster.run(clientOf(cluster, 'reader').transaction((tx) => tx.get('a')))).toBe('1');
 });
 
-test('reads do not see a put that was made after they were called', async () => {
+test('get and getMany do not see a put that was made after they were called', async () => {
   await using cluster = await TestCluster.start(1);
   const tx = await cluster.run(clientOf(cluster, 'client').begin());
   const many = tx.getMany(Array.from({ length: 300 }, (_, index) => String(index)));
-  const reads = Promise.all([tx.get('299'), many.then((values) => values[299]), tx.getForUpdate('299')]);
+  const reads = Promise.all([tx.get('299'), many.then((values) => values[299])]);
   tx.put('299', 'later');
-  expect(await cluster.run(reads)).toEqual([undefined, undefined, undefined]);
+  expect(await cluster.run(reads)).toEqual([undefined, undefined]);
+});
+
+test('calls of getForUpdate side by side see the puts that follow the earlier ones', async () => {
+  await using cluster = await TestCluster.start(1);
+  const tx = await cluster.run(clientOf(cluster, 'client').begin());
+  const raise = async () => tx.put('count', String(Number((await tx.getForUpdate('count')) ?? 0) + 1));
+  await cluster.run(Promise.all([raise(), raise()]));
+  expect(await tx.get('count')).toBe('2');
 });
