@@ -6,6 +6,9 @@ import type { DataDirectory } from './data-directory.ts';
 import { NodeError, toNodeError } from './node-error.ts';
 import { takeOverLog } from './take-over-log.ts';
 
+/** Twice the engine's default. Transactions keep old versions, and LevelDB rewrites many of them after every fourth full buffer. */
+const writeBufferBytes = 64 * 1024 * 1024;
+
 /** The two databases of a store. */
 export interface Databases {
   readonly kv: Engine;
@@ -29,7 +32,9 @@ export async function openDatabases(directory: DataDirectory, cleanup: CleanupSt
       throw nameFailure(directory, error);
     }
   };
-  const kv = await open('kv', () => openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew }));
+  const kv = await open('kv', () =>
+    openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, writeBufferBytes }),
+  );
   const raft = await open('raft', async () => {
     const { formerLogPath, formerLogState, logPath } = directory;
     if (formerLogState === 'counts') await takeOverLog(directory, formerLogPath, clock);
