@@ -1,0 +1,30 @@
+import { TestCluster } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
+import { expect, test } from 'vitest';
+import { intercepting } from './faulty-channels.ts';
+import { clientOf } from './text-client.ts';
+
+const roundMs = 400;
+
+test.each([
+  { keys: ['a', 'b'], config: {}, rounds: 1 },
+  { keys: ['a', 'm', 'z'], config: {}, rounds: 1 },
+  { keys: ['a', 'm', 'z'], config: { maxAsyncCommitKeys: 2 }, rounds: 2 },
+])('the caller waits for $rounds round(s) of requests with $keys and $config', async ({ config, keys, rounds }) => {
+  await using cluster = await TestCluster.start(3);
+  for (const bound of ['g', 's']) {
+    await cluster.orders.split(clusterKeyOf(Buffer.from(bound)));
+    await cluster.sleep(1_000);
+  }
+  const through = intercepting('', async (send) => {
+    await cluster.clock.timers.sleep(roundMs);
+    return send();
+  });
+  const startMs = cluster.world.nowMs;
+  await cluster.run(
+    clientOf(cluster, 'client', { through, config }).transaction(async (tx) => {
+      for (const key of keys) tx.put(key, 'x');
+    }),
+  );
+  expect(Math.floor((cluster.world.nowMs - startMs) / roundMs)).toBe(rounds);
+});
