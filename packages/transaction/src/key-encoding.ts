@@ -41,6 +41,11 @@ export function versionKeyOf(clusterKey: Uint8Array, timestamp: bigint): Uint8Ar
   return versioned;
 }
 
+/** The first key of the cluster after all versions of `clusterKey`. */
+export function keyAfterVersions(clusterKey: Uint8Array): Uint8Array {
+  return Buffer.concat([versionKeyOf(clusterKey, 0n), Buffer.of(0)]);
+}
+
 /** The first key of the cluster that stands for no transactional key any more. */
 export const transactionKeyEnd: Uint8Array = Uint8Array.of(prefixByte + 1);
 /** The first key of the cluster that may stand for a transactional key. */

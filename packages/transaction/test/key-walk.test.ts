@@ -48,7 +48,7 @@ function snapshotOf(records: Records): RecordSnapshot {
 }
 
 const walk = (snapshot: RecordSnapshot, isReverse = false) =>
-  walkKeys(snapshot, { ...transactionalRange(snapshot), isReverse, pagePairs: 1, wants: () => true });
+  walkKeys(snapshot, { ...transactionalRange(snapshot), isReverse, pagePairs: 1, version: 9n });
 
 test.each([false, true])('every key comes once, with its lock and newest version; reverse: %s', async (isReverse) => {
   for (let seed = 1; seed <= 200; seed += 1) {

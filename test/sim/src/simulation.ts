@@ -107,8 +107,11 @@ class Simulation {
   }
 
   static async create(plan: SimulationPlan): Promise<Simulation> {
-    const { seed, config, syncMs } = plan;
-    return new Simulation(plan, new TestCluster({ seed, config, syncMs, marksDatabases: true, slowReads: true }));
+    const { seed, config, maxWalkedVersions, syncMs } = plan;
+    return new Simulation(
+      plan,
+      new TestCluster({ seed, config, maxWalkedVersions, syncMs, marksDatabases: true, slowReads: true }),
+    );
   }
 
   outcome(message: string | undefined, keepsHistory: boolean): SimulationOutcome {

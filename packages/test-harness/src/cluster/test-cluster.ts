@@ -92,6 +92,8 @@ export interface TestClusterOptions {
   readonly machines?: readonly RegionMachineKind[] | undefined;
   /** Whether databases are marked, and checked for their marks, as a storage node does; not unless given. */
   readonly marksDatabases?: boolean | undefined;
+  /** The most versions of a key that a transaction's request reads one by one; a small number makes short histories count as long ones. */
+  readonly maxWalkedVersions?: number | undefined;
   /** Has some reads of data take up to the longest sync too. They end only while the world runs (default: none does). */
   readonly slowReads?: boolean | undefined;
   /**
@@ -135,6 +137,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
+  readonly #maxWalkedVersions: number | undefined;
   readonly #slowReads: boolean;
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
@@ -152,6 +155,7 @@ export class TestCluster implements AsyncDisposable {
     this.#syncMs = options.syncMs;
     this.#machines = options.machines ?? [];
     this.#marksDatabases = options.marksDatabases === true;
+    this.#maxWalkedVersions = options.maxWalkedVersions;
     this.#slowReads = options.slowReads === true;
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
     this.#driver = new WorldDriver(this.world);
@@ -242,7 +246,12 @@ export class TestCluster implements AsyncDisposable {
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
     node.store = store;
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
-    const transactions = openTransactionStore({ store, schedulerClient: node.schedulerLink, runtime });
+    const transactions = openTransactionStore({
+      store,
+      schedulerClient: node.schedulerLink,
+      runtime,
+      maxWalkedVersions: this.#maxWalkedVersions,
+    });
     node.calls = run.calls(createLocalStore(store, undefined, transactions, node.runtime));
     node.ledger = new CallLedger();
     node.storeId = store.storeId;

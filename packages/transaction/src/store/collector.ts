@@ -1,7 +1,7 @@
 import { versionKeyOf } from '../key-encoding.ts';
-import { transactionalRange, type Version, walkKeys } from './key-walk.ts';
+import { transactionalRange, walkKeys } from './key-walk.ts';
 import type { RecordChange, RecordReader, RecordSnapshot } from './region-storage.ts';
-import { decodeNewest, decodeWrite, encodeNewest, encodeWrite } from './write-record.ts';
+import { decodeNewest, decodeWrite, encodeNewest, encodeWrite, type Version } from './write-record.ts';
 
 /** The versions of one key that nobody can read any more. */
 export interface CollectableKey {
@@ -24,21 +24,17 @@ export async function* findCollectable(
   onLeft: () => void,
 ): AsyncGenerator<CollectableKey> {
   let versions: Version[] = [];
-  const gather = (version: Version): boolean => {
-    versions.push(version);
-    return false;
-  };
   const range = transactionalRange(snapshot);
-  for await (const { clusterKey, key, lock } of walkKeys(snapshot, {
+  for await (const { clusterKey, key, lock, picked } of walkKeys(snapshot, {
     ...range,
     isReverse: false,
     pagePairs: 256,
-    wants: gather,
+    version: safePoint,
+    onVersion: (version) => versions.push(version),
   })) {
     const of = versions;
     versions = [];
-    const newest = of.find(({ at, write: { kind } }) => at <= safePoint && (kind === 'put' || kind === 'delete'));
-    const kept = newest?.write.kind === 'put' ? newest : undefined;
+    const kept = picked?.write.kind === 'put' ? picked : undefined;
     const collectable = of.filter((version) => version.at <= safePoint && version !== kept);
     const oldestLater = of.findLast(({ at, write }) => at > safePoint && write.kind !== 'rollback')?.at ?? 0n;
     const left = of.length - collectable.length;

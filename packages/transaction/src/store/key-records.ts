@@ -4,18 +4,31 @@ import type { KeyState } from './known-keys.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import type { RecordReader } from './region-storage.ts';
-import { decodeNewest, decodeWrite, encodeNewest, encodeWrite, type Newest, type Write } from './write-record.ts';
+import {
+  decodeNewest,
+  decodeWrite,
+  encodeNewest,
+  encodeWrite,
+  isData,
+  type Newest,
+  type Version,
+  type Write,
+} from './write-record.ts';
 
 /** The outcome of a transaction on a key. */
 export type Fate =
-  | { readonly type: 'committed'; readonly commit: bigint; readonly write: Write }
+  | { readonly type: 'committed'; readonly commit: bigint }
   | { readonly type: 'rolledBack' }
   | { readonly type: 'unknown' };
 
-/** A write record with the timestamp that it lies at. */
-export interface CommittedWrite {
-  readonly commit: bigint;
-  readonly write: Write;
+/** How a request deals with keys that have many versions. */
+export interface Histories {
+  /** The most records of a key that a request reads one by one, which holds up the store's thread. */
+  readonly maxWalkedVersions: number;
+  /** The commit timestamp of the transaction that began at `start`, among the records up to `upTo`; 0 for none. */
+  commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint;
+  /** Hears of a commit that is not the key's newest, which an earlier search may have missed. */
+  noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void;
 }
 
 /** Values up to this many bytes live in lock and write records, which saves a record of their own. */
@@ -36,17 +49,19 @@ export class KeyRecords {
   readonly name: string;
   readonly #clusterKey: Uint8Array;
   readonly #reader: RecordReader;
+  readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
   #newest: Newest | undefined;
 
   /** `known` saves reading the lock and the pointer to the newest records. */
-  constructor(key: Uint8Array, name: string, reader: RecordReader, known: KeyState | undefined) {
+  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KeyState | undefined) {
     this.name = name;
     this.#newest = known;
     this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
     this.#clusterKey = clusterKeyOf(key);
     this.#reader = reader;
+    this.#histories = histories;
   }
 
   get lock(): Lock | undefined {
@@ -74,18 +89,31 @@ export class KeyRecords {
   }
 
   /** The newest put or delete with a commit up to `timestamp`. */
-  newestDataUpTo(timestamp: bigint): CommittedWrite | undefined {
-    for (const found of this.#writes()) if (found.commit <= timestamp && found.write.kind !== 'lock') return found;
+  newestDataUpTo(timestamp: bigint): Version | undefined {
+    for (let at = this.newest.commit; at > 0n; ) {
+      const write = this.writeAt(at);
+      if (write === undefined) break;
+      if (at <= timestamp && isData(write.kind)) return { at, write };
+      at = write.lastData ?? write.previous;
+    }
     return undefined;
   }
 
-  fateOf(start: bigint): Fate {
-    // A commit is later than its start, and records are in the order of their commits.
-    if (this.newest.commit > start) {
-      for (const { commit, write } of this.#writes(start)) {
-        if (write.start === start) return { type: 'committed', commit, write };
-      }
+  /** Whether so many records are newer than `timestamp` that they should not be read one by one. */
+  isFarBack(timestamp: bigint): boolean {
+    if (this.newest.commit <= timestamp) return false;
+    let walked = 0;
+    for (const _ of this.#writes(timestamp)) {
+      walked += 1;
+      if (walked >= this.#histories.maxWalkedVersions) return true;
     }
+    return false;
+  }
+
+  fateOf(start: bigint): Fate {
+    // A commit is later than its start.
+    const commit = this.newest.commit > start ? this.#commitOf(start) : 0n;
+    if (commit > 0n) return { type: 'committed', commit };
     if (this.newest.rollback < start) return { type: 'unknown' };
     const there = this.writeAt(start);
     const isRolledBack = there?.hidesRollback === true || there?.kind === 'rollback';
@@ -154,40 +182,58 @@ export class KeyRecords {
     const { newest } = this;
     // A computed commit timestamp may be the start of another transaction that was rolled back here.
     const hidesRollback = newest.rollback >= commit && this.writeAt(commit)?.kind === 'rollback';
-    let previous = newest.commit;
+    const lastData = kind === 'lock' ? (this.newestDataUpTo(commit - 1n)?.at ?? 0n) : undefined;
+    const previous = commit > newest.commit ? newest.commit : this.#insertAmong(changes, commit, lastData ?? commit);
     if (commit < newest.commit) {
-      // Out of order, which no client of ours does: it takes its place among the others.
-      const next = this.#oldestAfter(commit);
-      previous = next.write.previous;
-      const key = versionKeyOf(this.#clusterKey, next.commit);
-      changes.put('write', key, encodeWrite({ ...next.write, previous: commit }));
+      this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
     } else {
       const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined };
       this.#putNewest(changes, committed);
       changes.states.push(committed);
     }
-    const write = { kind, start, hidesRollback, previous, value };
+    const write = { kind, start, hidesRollback, previous, value, lastData };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));
+  }
+
+  /**
+   * Links later records to a commit that comes out of order, which no client of ours sends. `lastData` is the newest put or delete up to that
+   * commit. Returns the commit before it.
+   */
+  #insertAmong(changes: RecordChanges, commit: bigint, lastData: bigint): bigint {
+    let previous = 0n;
+    for (const { at, write } of this.#writes(commit - 1n)) {
+      previous = write.previous;
+      const isJumpingOver = write.lastData !== undefined && write.lastData <= commit;
+      if (at === commit || (previous >= commit && !isJumpingOver)) continue;
+      const linked = { ...write, previous: laterOf(previous, commit), ...(isJumpingOver && { lastData }) };
+      changes.put('write', versionKeyOf(this.#clusterKey, at), encodeWrite(linked));
+    }
+    return previous;
   }
 
   #putNewest(changes: RecordChanges, newest: Newest): void {
     changes.put('write', this.#clusterKey, encodeNewest(newest));
   }
 
-  #oldestAfter(commit: bigint): CommittedWrite {
-    let oldest: CommittedWrite | undefined;
-    for (const found of this.#writes(commit)) oldest = found;
-    return oldest as CommittedWrite;
+  /** The commit timestamp of the transaction that began at `start`; 0 for none. */
+  #commitOf(start: bigint): bigint {
+    let walked = 0;
+    for (const { at, write } of this.#writes(start)) {
+      if (write.start === start) return at;
+      walked += 1;
+      if (walked < this.#histories.maxWalkedVersions || write.previous <= start) continue;
+      return this.#histories.commitAmongOlder(this.#clusterKey, start, write.previous);
+    }
+    return 0n;
   }
 
   /** Records that are no rollbacks with a commit after `after`, newest first. */
-  *#writes(after = 0n): Generator<CommittedWrite> {
-    let { commit } = this.newest;
-    while (commit > after) {
-      const write = this.writeAt(commit);
+  *#writes(after: bigint): Generator<Version> {
+    for (let at = this.newest.commit; at > after; ) {
+      const write = this.writeAt(at);
       if (write === undefined) return;
-      yield { commit, write };
-      commit = write.previous;
+      yield { at, write };
+      at = write.previous;
     }
   }
 }

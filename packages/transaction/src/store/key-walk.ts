@@ -1,23 +1,18 @@
 import type { KeyValue } from '@flotilla/engine';
 import { compareKeys, transactionalKeyLength } from '@flotilla/region';
-import { transactionKeyEnd, transactionKeyStart, userKeyOf, versionOf } from '../key-encoding.ts';
+import { keyAfterVersions, transactionKeyEnd, transactionKeyStart, userKeyOf, versionOf } from '../key-encoding.ts';
 import { decodeLock, type Lock } from './lock-record.ts';
 import { RecordCursor } from './record-cursor.ts';
 import type { RecordSnapshot } from './region-storage.ts';
-import { decodeWrite, type Write } from './write-record.ts';
-
-/** A write record of a key, with the timestamp that it lies at. */
-export interface Version {
-  readonly at: bigint;
-  readonly write: Write;
-}
+import { seekData } from './version-search.ts';
+import { decodeWrite, isData, type Version } from './write-record.ts';
 
 /** A key that has a lock or a write record. */
 export interface WalkedKey {
   readonly key: Uint8Array;
   readonly clusterKey: Uint8Array;
   readonly lock: Lock | undefined;
-  /** The version that `pick` has chosen. */
+  /** The newest put or delete up to the walk's `version`. */
   readonly picked: Version | undefined;
 }
 
@@ -28,9 +23,13 @@ export interface WalkOptions {
   readonly end: Uint8Array;
   readonly isReverse: boolean;
   readonly pagePairs: number;
-  /** Called for every write record of a key; the newest that it wants is picked. */
-  readonly wants: (version: Version) => boolean;
+  readonly version: bigint;
+  /** Called for every write record. Without it, the walk skips the long histories of busy keys. */
+  readonly onVersion?: (version: Version) => void;
 }
+
+/** A key with this many records in a row is looked up instead of read further. Two seeks cost about as much as that many records. */
+const longHistoryRecords = 32;
 
 /** The transactional part of a region's range, as keys of the cluster. */
 export function transactionalRange(region: { readonly startKey: Uint8Array; readonly endKey: Uint8Array }): {
@@ -63,28 +62,34 @@ export async function* walkKeys(snapshot: RecordSnapshot, options: WalkOptions):
     const clusterKey = (isWritten ? written : locked) as Uint8Array;
     const lock = isLocked && locks.current !== undefined ? decodeLock(locks.current.value) : undefined;
     if (isLocked) locks.advance();
-    const picked = isWritten ? await pickVersion(writes, clusterKey, options) : undefined;
+    const picked = isWritten ? await pickVersion(snapshot, writes, clusterKey, options) : undefined;
     const key = userKeyOf(clusterKey);
     if (key !== undefined) yield { key, clusterKey, lock, picked };
   }
 }
 
-/** Passes all records of a key; the newest wanted one is picked, from whichever side they come. */
+/** Moves the cursor past all records of a key, from whichever side they come. */
 async function pickVersion(
+  snapshot: RecordSnapshot,
   writes: RecordCursor,
   clusterKey: Uint8Array,
-  { isReverse, wants }: WalkOptions,
+  { isReverse, onVersion, version }: WalkOptions,
 ): Promise<Version | undefined> {
   let picked: Version | undefined;
-  while (true) {
+  for (let passed = 0; ; passed += 1) {
+    if (writes.needsLoad && passed >= longHistoryRecords && onVersion === undefined) {
+      writes.skip({ start: clusterKey, end: keyAfterVersions(clusterKey), pagePairs: 2 * longHistoryRecords });
+      return picked !== undefined && !isReverse ? picked : seekData(snapshot, clusterKey, version);
+    }
     if (writes.needsLoad) await writes.load();
     const record = writes.current;
     if (record === undefined || !isOfKey(record, clusterKey)) return picked;
     writes.advance();
     // Without a timestamp it tells what is newest, for readers of single keys.
     if (record.key.length === clusterKey.length) continue;
-    const version = { at: versionOf(record.key), write: decodeWrite(record.value) };
-    if (wants(version) && (isReverse || picked === undefined)) picked = version;
+    const found = { at: versionOf(record.key), write: decodeWrite(record.value) };
+    onVersion?.(found);
+    if (found.at <= version && isData(found.write.kind) && (isReverse || picked === undefined)) picked = found;
   }
 }
 

@@ -4,10 +4,10 @@ import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-clie
 import { timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
 import { createRaftRegionStorage } from './raft-region-storage.ts';
-import { TransactionStore } from './transaction-store.ts';
+import { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 
 /** The dependencies of serving a store's transactions. */
-export interface OpenTransactionStoreOptions {
+export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOptions, 'maxWalkedVersions'> {
   readonly store: Required<RaftStoreHandle>;
   /** Gives new leaders a timestamp and the safe point. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
@@ -16,9 +16,10 @@ export interface OpenTransactionStoreOptions {
 
 /** The transactions of a store, one object for all who ask it. */
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
-  const { runtime, schedulerClient, store } = options;
+  const { maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
   return new TransactionStore({
+    maxWalkedVersions,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),
     time: {

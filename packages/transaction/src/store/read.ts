@@ -1,9 +1,12 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { clusterKeyOf } from '../key-encoding.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { collectedError, lockedError } from './key-error.ts';
 import type { Lock } from './lock-record.ts';
+import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
+import { seekData, valueIn } from './version-search.ts';
 
 /** A reader: its snapshot, and the transactions of which it knows that they do not concern it. */
 export interface ReaderView {
@@ -25,8 +28,8 @@ export function snapshotRefusal(version: bigint, safePoint: bigint): kvrpcpb.Key
   return version < safePoint ? collectedError(version, safePoint) : undefined;
 }
 
-/** Reads one key in a snapshot. */
-export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpcpb.GetResponse {
+/** Reads one key in a snapshot; `undefined` when no lock is in the way, but the version is left to `readFarBack`. */
+export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpcpb.GetResponse | undefined {
   const { key, version } = request;
   const refusal = snapshotRefusal(version, scope.safePoint);
   if (refusal !== undefined) return kvrpcpb.GetResponse.create({ error: refusal });
@@ -35,7 +38,22 @@ export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpc
   if (lock !== undefined && isBlocking(lock, key, request)) {
     return kvrpcpb.GetResponse.create({ error: lockedError(key, lock) });
   }
+  if (records.isFarBack(version)) return undefined;
   const found = records.newestDataUpTo(version);
   if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
   return kvrpcpb.GetResponse.create({ value: records.valueOf(found.write) });
+}
+
+/** Reads a key that has been written many times since the snapshot. */
+export async function readFarBack(
+  { key, version }: kvrpcpb.GetRequest,
+  snapshot: RecordSnapshot,
+  safePoint: bigint,
+): Promise<kvrpcpb.GetResponse> {
+  const refusal = snapshotRefusal(version, safePoint);
+  if (refusal !== undefined) return kvrpcpb.GetResponse.create({ error: refusal });
+  const clusterKey = clusterKeyOf(key);
+  const found = await seekData(snapshot, clusterKey, version);
+  if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
+  return kvrpcpb.GetResponse.create({ value: await valueIn(snapshot, clusterKey, found) });
 }

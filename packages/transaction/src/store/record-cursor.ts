@@ -48,6 +48,14 @@ export class RecordCursor {
     this.#position += 1;
   }
 
+  /** Leaves out the records up to `end`, or in reverse back to `start`, and goes on with a first page of `pagePairs`. */
+  skip({ end, pagePairs, start }: Omit<CursorRange, 'isReverse'>): void {
+    if (this.#isReverse) this.#end = start;
+    else this.#start = end;
+    this.#page = [];
+    this.#pagePairs = pagePairs;
+  }
+
   async load(): Promise<void> {
     const last = this.#page.at(-1)?.key;
     if (last !== undefined && this.#isReverse) this.#end = last;

@@ -1,26 +1,57 @@
 import { compareKeys, keyText } from '@flotilla/region';
-import { KeyRecords } from './key-records.ts';
+import type { CommitQuestion, CommitSearches } from './commit-searches.ts';
+import { type Histories, KeyRecords } from './key-records.ts';
 import type { KnownKeys } from './known-keys.ts';
 import { RecordChanges } from './record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 
+/** What the requests of one store share. */
+export interface SharedState {
+  readonly known: KnownKeys;
+  readonly searches: CommitSearches;
+  readonly maxWalkedVersions: number;
+}
+
 /** The records that one request reads and changes. Its keys are latched, so that nobody else changes them meanwhile. */
-export class RequestScope {
+export class RequestScope implements Histories {
   readonly changes = new RecordChanges();
   /** Versions up to here may have been collected; 0 when none ever were. */
   readonly safePoint: bigint;
+  /** Questions that got a provisional answer. If there are any, the decision is void: it is made again after their search. */
+  unanswered: CommitQuestion[] | undefined;
   readonly #view: RegionView;
-  readonly #known: KnownKeys;
+  readonly #shared: SharedState;
 
-  constructor(view: RegionView, safePoint: bigint, known: KnownKeys) {
+  constructor(view: RegionView, safePoint: bigint, shared: SharedState) {
     this.#view = view;
-    this.#known = known;
+    this.#shared = shared;
     this.safePoint = safePoint;
+  }
+
+  get maxWalkedVersions(): number {
+    return this.#shared.maxWalkedVersions;
   }
 
   records(key: Uint8Array): KeyRecords {
     const name = keyText(key);
-    return new KeyRecords(key, name, this.#view, this.#known.get(name, this.#view));
+    return new KeyRecords(key, name, this.#view, this, this.#shared.known.get(name, this.#view));
+  }
+
+  commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint {
+    const question = { id: this.#searchId(clusterKey, start), clusterKey, start, upTo };
+    const commit = this.#shared.searches.answer(question);
+    if (commit !== undefined) return commit;
+    this.unanswered ??= [];
+    this.unanswered.push(question);
+    return 0n;
+  }
+
+  noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void {
+    this.#shared.searches.forget(this.#searchId(clusterKey, start));
+  }
+
+  #searchId(clusterKey: Uint8Array, start: bigint): string {
+    return `${this.#view.regionId} ${this.#view.term} ${start} ${keyText(clusterKey)}`;
   }
 }
 

@@ -1,11 +1,12 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
+import { clusterKeyOf } from '../key-encoding.ts';
 import { conflictError, lockedError } from './key-error.ts';
-import { transactionalRange, type Version, type WalkedKey, walkKeys } from './key-walk.ts';
+import { transactionalRange, type WalkedKey, walkKeys } from './key-walk.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
+import { valueIn } from './version-search.ts';
 
 /** A scan ends early, and says so, once its pairs are as large as this. */
 const maxScanBytes = 4 * 1024 * 1024;
@@ -20,9 +21,8 @@ export async function scanRegion(
   if (limit === 0) return kvrpcpb.ScanResponse.create();
   const range = rangeWithin(snapshot, request.startKey, request.endKey);
   let bytes = 0;
-  const isVisible = ({ at, write }: Version): boolean => at <= version && isData(write.kind);
   const pagePairs = Math.min(1024, limit * 3 + 8);
-  for await (const found of walkKeys(snapshot, { ...range, isReverse, pagePairs, wants: isVisible })) {
+  for await (const found of walkKeys(snapshot, { ...range, isReverse, pagePairs, version })) {
     const pair = await readWalked(snapshot, found, request);
     if (pair === undefined) continue;
     pairs.push(pair);
@@ -43,15 +43,11 @@ export async function findChange(
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
-  const isNews = ({ at, write }: Version): boolean => {
-    return at > startVersion && at <= version && isData(write.kind) && write.start !== startVersion;
-  };
   const reader = { version, passLocks: [...passLocks, startVersion] };
   const within = rangeWithin(snapshot, range.startKey, range.endKey);
-  for await (const found of walkKeys(snapshot, { ...within, isReverse: false, pagePairs: 256, wants: isNews })) {
-    const { key, lock, picked } = found;
-    if (picked !== undefined) return conflictError(key, key, startVersion, picked.at);
-    if (lock !== undefined && isBlocking(lock, key, reader)) return lockedError(key, lock);
+  for await (const found of walkKeys(snapshot, { ...within, isReverse: false, pagePairs: 256, version })) {
+    const error = changeOf(found, startVersion, reader);
+    if (error !== undefined) return error;
   }
   return undefined;
 }
@@ -65,14 +61,22 @@ export function findChangedKey(
   const reader = { version, passLocks: [...passLocks, startVersion] };
   for (const key of keys) {
     const records = scope.records(key);
-    const newest = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
-    if (newest !== undefined && newest.commit > startVersion && newest.write.start !== startVersion) {
-      return conflictError(key, key, startVersion, newest.commit);
-    }
-    const { lock } = records;
-    if (lock !== undefined && isBlocking(lock, key, reader)) return lockedError(key, lock);
+    const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
+    const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);
+    if (error !== undefined) return error;
   }
   return snapshotRefusal(startVersion, scope.safePoint);
+}
+
+function changeOf(
+  { key, lock, picked }: Omit<WalkedKey, 'clusterKey'>,
+  start: bigint,
+  reader: ReaderView,
+): kvrpcpb.KeyError | undefined {
+  if (picked !== undefined && picked.at > start && picked.write.start !== start) {
+    return conflictError(key, key, start, picked.at);
+  }
+  return lock !== undefined && isBlocking(lock, key, reader) ? lockedError(key, lock) : undefined;
 }
 
 async function readWalked(
@@ -84,13 +88,7 @@ async function readWalked(
     return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
   }
   if (picked?.write.kind !== 'put') return undefined;
-  const { start, value } = picked.write;
-  const stored = value ?? (await snapshot.get('default', versionKeyOf(clusterKey, start)));
-  return kvrpcpb.KvPair.create({ key, value: stored ?? new Uint8Array(0) });
-}
-
-function isData(kind: Version['write']['kind']): boolean {
-  return kind === 'put' || kind === 'delete';
+  return kvrpcpb.KvPair.create({ key, value: await valueIn(snapshot, clusterKey, picked) });
 }
 
 /** A range of users' keys, as far as the region reaches, as keys of the cluster. An empty end is open. */

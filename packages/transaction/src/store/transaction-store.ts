@@ -3,18 +3,19 @@ import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
 import { commit, resolveKey } from './commit.ts';
+import { type CommitQuestion, CommitSearches } from './commit-searches.ts';
 import { KnownKeys } from './known-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { LockWaiters } from './lock-waiters.ts';
 import { pessimisticLock, pessimisticRollback } from './pessimistic.ts';
 import { prewrite } from './prewrite.ts';
-import { readKey, snapshotRefusal } from './read.ts';
+import { readFarBack, readKey, snapshotRefusal } from './read.ts';
 import { ReadHorizon } from './read-horizon.ts';
 import { type ClusterTime, RegionKnowledge } from './region-knowledge.ts';
 import { scanLocks } from './region-locks.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
-import { RequestScope } from './request-scope.ts';
+import { RequestScope, type SharedState } from './request-scope.ts';
 import { batchRollback } from './rollback.ts';
 import { findChange, findChangedKey, scanRegion } from './scan.ts';
 import { checkTxnStatus } from './status.ts';
@@ -27,6 +28,8 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
+  /** The most versions of a key that a request reads one by one, 128 unless given. Older ones are searched for without holding up the thread. */
+  readonly maxWalkedVersions?: number | undefined;
 }
 
 /** Every answer can tell that the region refused the request. */
@@ -66,7 +69,7 @@ const keysPerStep = 64;
 export class TransactionStore {
   readonly #storage: RegionStorage;
   readonly #latches = new Latches();
-  readonly #known = new KnownKeys();
+  readonly #shared: SharedState;
   readonly #horizon = new ReadHorizon(this.#latches);
   readonly #knowledge: RegionKnowledge;
   readonly #collections: Collections;
@@ -74,7 +77,8 @@ export class TransactionStore {
   readonly #waits: WaitTable;
   readonly #counts = new TransactionCounts();
 
-  constructor({ runtime, storage, time }: TransactionStoreOptions) {
+  constructor({ maxWalkedVersions = 128, runtime, storage, time }: TransactionStoreOptions) {
+    this.#shared = { known: new KnownKeys(), searches: new CommitSearches(), maxWalkedVersions };
     this.#storage = storage;
     this.#knowledge = new RegionKnowledge(time, this.#horizon, runtime.timers, runtime.logger);
     this.#collections = new Collections(this.#knowledge, () => this.#counts.add('collectedKeys'));
@@ -100,7 +104,11 @@ export class TransactionStore {
     if (regionError !== undefined) return kvrpcpb.GetResponse.create({ regionError });
     const view = this.#withSafePoint(await this.#prepared(context));
     if (view.type === 'refused') return kvrpcpb.GetResponse.create({ regionError: view.error });
-    const response = readKey(request, this.#scopeOf(view.value));
+    const response =
+      readKey(request, this.#scopeOf(view.value)) ??
+      (await this.#withSnapshot(request, kvrpcpb.GetResponse.create, (snapshot, safePoint) =>
+        readFarBack(request, snapshot, safePoint),
+      ));
     if (response.error !== undefined) this.#counts.failed(response.error);
     return response;
   }
@@ -281,7 +289,7 @@ export class TransactionStore {
   }
 
   #scopeOf(view: RegionView): RequestScope {
-    return new RequestScope(view, this.#knowledge.safePoint(view), this.#known);
+    return new RequestScope(view, this.#knowledge.safePoint(view), this.#shared);
   }
 
   /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
@@ -313,11 +321,17 @@ export class TransactionStore {
     let settled: Promise<void> | undefined;
     try {
       // A view is valid until the next wait.
-      const current = prepared === preparing && held === latched ? prepared : this.#storage.view(context);
-      const view = needsSafePoint ? this.#withSafePoint(current) : current;
-      if (view.type === 'refused') return refuse(view.error);
-      const scope = this.#scopeOf(view.value);
-      const response = decide(scope, view.value);
+      let view = prepared === preparing && held === latched ? prepared : this.#storage.view(context);
+      let scope: RequestScope;
+      let response: Response;
+      while (true) {
+        if (needsSafePoint) view = this.#withSafePoint(view);
+        if (view.type === 'refused') return refuse(view.error);
+        scope = this.#scopeOf(view.value);
+        response = decide(scope, view.value);
+        if (scope.unanswered === undefined) break;
+        view = await this.#search(context, scope.unanswered);
+      }
       const changes = scope.changes.list;
       if (changes.length === 0) {
         if (isFinal?.(response) === true) return response;
@@ -325,20 +339,32 @@ export class TransactionStore {
         return this.#storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
       this.#knowledge.noteWrite(view.value.regionId);
-      for (const name of held.names) this.#known.forget(name);
+      for (const name of held.names) this.#shared.known.forget(name);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const outcome = await this.#storage.write(context, view.value.term, changes);
       this.#knowledge.noteWrite(view.value.regionId);
       settled = outcome.settled;
       if (outcome.error !== undefined) return refuse(outcome.error);
-      for (const state of scope.changes.states) this.#known.note(state.name, view.value, state);
+      for (const state of scope.changes.states) this.#shared.known.note(state.name, view.value, state);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.#waiters.wake(key);
       return response;
     } finally {
       releaseAfter(settled, held);
     }
+  }
+
+  /** Searches long histories for commits; returns a view of the region as it is afterwards. */
+  async #search(context: kvrpcpb.Context, questions: readonly CommitQuestion[]): Promise<RegionOutcome<RegionView>> {
+    const opened = await this.#storage.snapshot(context);
+    if (opened.type === 'refused') return opened;
+    try {
+      await this.#shared.searches.search(opened.value, questions);
+    } finally {
+      await opened.value.close();
+    }
+    return this.#storage.view(context);
   }
 
   async #withSnapshot<Response extends Answer>(

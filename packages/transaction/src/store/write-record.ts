@@ -14,6 +14,17 @@ export interface Write {
   readonly previous: bigint;
   /** The value of a put, when it is short enough to live here. */
   readonly value: Uint8Array | undefined;
+  /**
+   * In a record of kind `lock`: the commit timestamp of the next older put or delete; 0 for none. Readers jump there, since a key that is
+   * only locked for update gathers any number of such records. Where it is absent, they follow `previous`.
+   */
+  readonly lastData?: bigint | undefined;
+}
+
+/** A write record with the timestamp that it lies at. */
+export interface Version {
+  readonly at: bigint;
+  readonly write: Write;
 }
 
 /** The newest commit and rollback of a key, so that a reader finds them without a search. */
@@ -27,16 +38,24 @@ export interface Newest {
 const kinds: readonly WriteKind[] = ['put', 'delete', 'lock', 'rollback'];
 const hidesRollbackFlag = 1;
 const hasValueFlag = 2;
+const hasLastDataFlag = 4;
 const headBytes = 18;
 
-/** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value if any. */
-export function encodeWrite({ kind, start, hidesRollback, previous, value }: Write): Uint8Array {
-  const bytes = Buffer.allocUnsafe(headBytes + (value?.length ?? 0));
+/** Whether a record changes the key's value. */
+export function isData(kind: WriteKind): boolean {
+  return kind === 'put' || kind === 'delete';
+}
+
+/** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value or `lastData`, if any. */
+export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData }: Write): Uint8Array {
+  const bytes = Buffer.allocUnsafe(headBytes + (lastData === undefined ? (value?.length ?? 0) : 8));
   bytes[0] = kinds.indexOf(kind);
-  bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | (value === undefined ? 0 : hasValueFlag);
+  const tailFlag = lastData !== undefined ? hasLastDataFlag : value !== undefined ? hasValueFlag : 0;
+  bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | tailFlag;
   writeTimestamp(bytes, 2, start);
   writeTimestamp(bytes, 10, previous);
-  if (value !== undefined) bytes.set(value, headBytes);
+  if (lastData !== undefined) writeTimestamp(bytes, headBytes, lastData);
+  else if (value !== undefined) bytes.set(value, headBytes);
   return bytes;
 }
 
@@ -51,6 +70,7 @@ export function decodeWrite(bytes: Uint8Array): Write {
     hidesRollback: (flags & hidesRollbackFlag) !== 0,
     previous: readTimestamp(bytes, 10),
     value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headBytes),
+    lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, headBytes),
   };
 }
 
