@@ -1,6 +1,6 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { laterOf } from '../timestamp.ts';
+import { laterOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
@@ -115,13 +115,16 @@ export class Prewriter {
       for (const { mutation } of mutations)
         if (compareKeys(mutation.key, primary) !== 0) secondaries.push(mutation.key);
     }
+    const lockTtl = ttlMs();
     return kvrpcpb.PrewriteRequest.create({
       context,
       mutations: sent,
       primaryLock: primary,
       startVersion: start,
-      lockTtl: ttlMs(),
+      lockTtl,
       minCommitTs,
+      // A store that was read at a timestamp of the future would compute a commit that no snapshot sees until then.
+      maxCommitTs: start + timestampOf(lockTtl, 0),
       useAsyncCommit: isAsync,
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,

@@ -9,6 +9,8 @@ import type { HeldKeys, Latches } from './latches.ts';
  */
 export class ReadHorizon {
   #maxReadTs = 0n;
+  /** The largest timestamp that was read since a renewal began; `undefined` outside a renewal. */
+  #sinceRenewal: bigint | undefined;
   readonly #latches: Latches;
 
   constructor(latches: Latches) {
@@ -21,7 +23,25 @@ export class ReadHorizon {
 
   /** Records a read, here or elsewhere, at a timestamp. Reads of the latest state (`maxTimestamp`) do not count. */
   raise(timestamp: bigint): void {
-    if (timestamp !== maxTimestamp) this.#maxReadTs = laterOf(this.#maxReadTs, timestamp);
+    if (timestamp !== maxTimestamp) {
+      this.#maxReadTs = laterOf(this.#maxReadTs, timestamp);
+      if (this.#sinceRenewal !== undefined) this.#sinceRenewal = laterOf(this.#sinceRenewal, timestamp);
+    }
+  }
+
+  /**
+   * Forgets reads at timestamps that the scheduler has not given out yet. Such a read is not repeatable anyway, and would keep all
+   * commits of this store from being computed. A fresh timestamp is later than every other read that came before the request for it.
+   */
+  async renew(freshTimestamp: () => Promise<bigint>): Promise<void> {
+    if (this.#sinceRenewal !== undefined) return;
+    this.#sinceRenewal = 0n;
+    try {
+      const now = await freshTimestamp();
+      this.#maxReadTs = laterOf(now, this.#sinceRenewal);
+    } finally {
+      this.#sinceRenewal = undefined;
+    }
   }
 
   /** Resolves when the pending writes that a reader of the key must see have ended; `undefined` if there are none. */

@@ -66,6 +66,15 @@ export class RegionKnowledge {
     return this.#of(view).isComplete;
   }
 
+  /** Renews the horizon of reads in the background, when it lies beyond a timestamp that a client takes for the future. */
+  doubtReadsFrom(future: bigint): void {
+    const time = this.#time;
+    if (time === undefined || this.#horizon.maxReadTs < future) return;
+    this.#horizon
+      .renew(() => time.timestamp())
+      .catch((error: unknown) => this.#logger.debug('the horizon of reads was not renewed', { error }));
+  }
+
   /** Whether `safePoint` holds for all keys of the region. */
   knowsSafePoint(view: RegionView): boolean {
     const { isComplete, isRecorded } = this.#of(view);

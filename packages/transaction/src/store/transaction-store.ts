@@ -125,6 +125,7 @@ export class TransactionStore {
   }
 
   async prewrite(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
+    if (request.maxCommitTs > 0n) this.#knowledge.doubtReadsFrom(request.maxCommitTs);
     let computed = 0n;
     const keys = request.mutations.map(({ key }) => key);
     const response = await this.#change(request, kvrpcpb.PrewriteResponse.create, {
