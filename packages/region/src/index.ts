@@ -17,6 +17,7 @@ export {
 } from './region.ts';
 export { epochOf, isEpochStale, isSameEpoch } from './region-epoch.ts';
 export { type RegionEntry, RegionTree } from './region-tree.ts';
+export { isSnapshotHold, snapshotHoldPrefix } from './snapshot-hold-record.ts';
 export {
   isForTransactions,
   mayBeBound,

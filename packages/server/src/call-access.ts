@@ -1,4 +1,5 @@
-import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, healthpb, type kvrpcpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
+import { isSnapshotHold } from '@flotilla/region';
 import type { Demand } from '@flotilla/security';
 import { readsKeys, readsRange, writesKeys, writesRaw } from './key-demand.ts';
 
@@ -26,7 +27,7 @@ export const order: Demand = { type: 'admin' };
 const monitor = { type: 'monitor' } as const;
 /** Any user with a grant may look up regions and stores, because clients need them for routing. */
 const membership = { type: 'membership' } as const;
-/** Any client may resolve the abandoned locks that it meets, and their primary key may lie anywhere. */
+/** Any client may hold its snapshots back from collection, and resolve the abandoned locks that it meets, whose primary key may lie anywhere. */
 const transactions = { type: 'area', area: 'transactions' } as const;
 
 const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {
@@ -42,7 +43,7 @@ const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {
 const tinyKv: AccessOf<typeof tinykvpb.TinyKv> = {
   ...{ raft: 'node', snapshot: 'node', coprocessor: admin },
   rawGet: ({ key }: Keyed) => readsKeys('raw', [key]),
-  rawPut: ({ key }: Keyed) => writesKeys('raw', [key]),
+  rawPut: (put: kvrpcpb.RawPutRequest) => (isSnapshotHold(put) ? [transactions] : writesKeys('raw', [put.key])),
   rawDelete: ({ key }: Keyed) => writesKeys('raw', [key]),
   rawScan: ({ endKey, startKey }: Ranged) => readsRange('raw', startKey, endKey),
   kvGet: ({ key }: Keyed) => readsKeys('transactions', [key]),

@@ -226,6 +226,19 @@ test('rights to keys of transactions and of coordination are apart', async () =>
   });
 });
 
+test('a user of transactions may write the record that holds old snapshots, and no other raw key by it', async () => {
+  const { rawPut } = protocol.tinykvpb.TinyKv;
+  const isDenied = async (name: string, key: string, valueBytes: number): Promise<boolean> => {
+    const client = openClient(address(), await runtimeOf(name));
+    const request = rawPut.request.create({ key: Buffer.from(key), value: Buffer.alloc(valueBytes) });
+    return (await outcomeOf(client, rawPut as Method, request).finally(() => client.close())) === denied;
+  };
+  expect(await isDenied('alice', 'h\x0012345678', 16)).toBe(false);
+  expect(await isDenied('stranger', 'h\x0012345678', 16)).toBe(true);
+  expect(await isDenied('alice', 'h\x0012345678', 17)).toBe(true);
+  expect(await isDenied('alice', 'rship56789', 16)).toBe(true);
+});
+
 test('what is granted and taken back counts within a moment', async () => {
   await output('role', 'grant', 'shop', 'read', 'coordination', '--all');
   await output('role', 'grant', 'shop', 'write', 'coordination', '--all');

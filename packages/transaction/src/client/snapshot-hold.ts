@@ -1,5 +1,5 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, isSnapshotHold, prefixEnd, snapshotHoldPrefix } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
@@ -16,9 +16,8 @@ export interface Hold {
   readonly untilMs: number;
 }
 
-/** Where holds lie in the cluster; followed by eight bytes of the client's own. */
-const holdPrefix = Buffer.from('h\0');
-const holdEnd = Buffer.from('h\u0001');
+const holdPrefix = Buffer.from(snapshotHoldPrefix);
+const holdEnd = prefixEnd(holdPrefix);
 /** A hold of a client that has died ends by itself; a snapshot that nobody reads for so long is no longer held. */
 const holdLifeMs = 60_000;
 
@@ -120,8 +119,7 @@ export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
     const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, patience.options);
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
-    for (const { key, value } of ours) {
-      if (value.length !== 16) continue;
+    for (const { key, value } of ours.filter(isSnapshotHold)) {
       const bytes = Buffer.from(value);
       holds.push({ key, oldest: bytes.readBigUInt64BE(0), untilMs: Number(bytes.readBigUInt64BE(8)) });
     }
