@@ -187,7 +187,7 @@ export class TxnClient {
     const call = this.#options.banks.invoke(caller, 'read', '');
     await this.#settle('count all money', call, 'snapshot', async (tx) => {
       const found: Record<string, Json> = {};
-      for await (const { key, value } of tx.scan({ start: accountKey(''), end: accountKey('~') })) {
+      for await (const { key, value } of tx.scan({ prefix: accountKey('') })) {
         found[Buffer.from(key).toString().slice(accountKey('').length)] = Number(Buffer.from(value).toString());
       }
       return found;

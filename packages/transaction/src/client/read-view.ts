@@ -1,4 +1,4 @@
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, prefixEnd } from '@flotilla/region';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
@@ -15,6 +15,8 @@ export interface Pair<Data> {
 
 /** Which pairs a scan passes, and from which side. */
 export interface ScanOptions {
+  /** Selects the keys that begin with this prefix, in the place of `start` and `end`. */
+  readonly prefix?: DataInput | undefined;
   /** The first key, included; the very first unless given. */
   readonly start?: DataInput | undefined;
   /** Where the range ends, excluded; the end of all keys unless given. */
@@ -145,13 +147,22 @@ export class ViewReader<Data> implements ReadView<Data> {
   }
 }
 
-function rangeOf({ end, limit, reverse, start }: ScanOptions): ByteRange {
+function rangeOf({ end, limit, prefix, reverse, start }: ScanOptions): ByteRange {
   if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 0)) {
     throw new TransactionError('invalidArgument', `limit: must be a whole number of at least 0, got ${String(limit)}`);
+  }
+  const isReverse = reverse === true;
+  if (prefix !== undefined) {
+    if (start !== undefined || end !== undefined) {
+      throw new TransactionError('invalidArgument', 'prefix: cannot be combined with start or end');
+    }
+    const first = toBytes('prefix', prefix);
+    const after = prefixEnd(first);
+    return { start: first, end: after.length === 0 ? undefined : after, isReverse };
   }
   return {
     start: start === undefined ? new Uint8Array(0) : toBytes('start', start),
     end: end === undefined ? undefined : toBytes('end', end),
-    isReverse: reverse === true,
+    isReverse,
   };
 }

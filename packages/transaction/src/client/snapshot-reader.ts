@@ -117,7 +117,7 @@ export class SnapshotReader {
     patience: Patience,
   ): Promise<{ readonly pairs: readonly BytePair[]; readonly region: metapb.Region; readonly isWhole: boolean }> {
     const { isReverse: reverse } = range;
-    const routed = reverse ? keyBefore(end) : start;
+    let routed = reverse ? keyBefore(end) : start;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.ScanRequest.create({
         context,
@@ -133,6 +133,10 @@ export class SnapshotReader {
     while (true) {
       const { requests } = this.#parts;
       const { region, response } = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, patience.options);
+      if (reverse && region.endKey.length > 0 && compareKeys(region.endKey, end) < 0) {
+        routed = region.endKey;
+        continue;
+      }
       const errors = response.pairs.flatMap(({ error }) => error ?? []);
       if (errors.length === 0) {
         return { pairs: response.pairs, region, isWhole: response.pairs.length < limit && !response.isCut };
@@ -142,7 +146,7 @@ export class SnapshotReader {
   }
 }
 
-/** A key before `end` with no region boundary between the two: no boundary is as long as this key. */
+/** A key so shortly before `end` that a region hardly ever begins between the two. */
 function keyBefore(end: Uint8Array): Uint8Array {
   const last = end.at(-1) as number;
   const head = end.subarray(0, -1);

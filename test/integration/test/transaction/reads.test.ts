@@ -1,5 +1,5 @@
 import { TestCluster } from '@flotilla/test-harness';
-import type { TransactionError } from '@flotilla/transaction';
+import { clusterKeyOf, type ScanOptions, type TransactionError } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { clientOf } from './text-client.ts';
 
@@ -96,4 +96,29 @@ test('calls of getForUpdate side by side see the puts that follow the earlier on
   const raise = async () => tx.put('count', String(Number((await tx.getForUpdate('count')) ?? 0) + 1));
   await cluster.run(Promise.all([raise(), raise()]));
   expect(await tx.get('count')).toBe('2');
+});
+
+test('a scan takes a prefix, and in reverse finds a region that begins at a long key', async () => {
+  await using cluster = await TestCluster.start(1);
+  const last = Buffer.alloc(40, 0xff);
+  await cluster.orders.split(clusterKeyOf(last));
+  await cluster.sleep(1_000);
+  const db = cluster.createTransactionClient('client');
+  await cluster.run(
+    db.transaction(async (tx) => {
+      for (const [at, key] of ['a', 'a/1', 'a/2', 'a0', last].entries()) tx.put(key, String(at));
+    }),
+  );
+  const scan = (options: ScanOptions) =>
+    cluster.run(
+      db.transaction(async (tx) => {
+        let values = '';
+        for await (const { value } of tx.scan(options)) values += Buffer.from(value).toString();
+        return values;
+      }),
+    );
+  expect(await scan({ prefix: 'a/' })).toBe('12');
+  expect(await scan({ prefix: Uint8Array.of(0xff) })).toBe('4');
+  expect(await scan({ prefix: '', reverse: true })).toBe('43210');
+  await expect(scan({ prefix: 'a', start: 'a' })).rejects.toMatchObject({ code: 'invalidArgument' });
 });
