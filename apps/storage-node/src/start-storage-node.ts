@@ -24,7 +24,7 @@ import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
 import { linkScheduler, type SchedulerLink } from './scheduler-link.ts';
-import type { NodeTransactionOptions, StorageNode } from './storage-node.ts';
+import type { StorageNode } from './storage-node.ts';
 import { openStore, type ServingStore } from './store.ts';
 import { refuseTwin } from './twin-check.ts';
 import { startVersionCollection } from './version-collection.ts';
@@ -166,8 +166,7 @@ function storageNode(
     hasScheduler: link.isInside,
     store,
     createClient: (clientConfig = {}) => createRawClient({ ...clientParts, config: clientConfig }),
-    createTransactionClient: ((options: NodeTransactionOptions & { readonly encoding?: 'text' } = {}) =>
-      createTransactionClient({ ...clientParts, ...options } as never)) as StorageNode['createTransactionClient'],
+    createTransactionClient: (options) => createTransactionClient({ ...clientParts, ...options }),
     readiness: () => probe.read(),
     failed: failed.then((error): NodeError => {
       probe.phase = 'failed';

@@ -1,7 +1,7 @@
 import type { RawClient, RawClientConfig } from '@flotilla/client';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { Readiness } from '@flotilla/server';
-import type { TransactionClient, TransactionConfig } from '@flotilla/transaction';
+import type { DataOf, TransactionClient, TransactionConfig, TransactionEncoding } from '@flotilla/transaction';
 import type { NodeError } from './node-error.ts';
 
 /** Where a node can be reached; each host:port with the real port. */
@@ -32,10 +32,9 @@ export interface StorageNode {
    */
   createClient(config?: Partial<RawClientConfig>): RawClient;
   /** Transactions over the whole cluster, as `createClient` reaches it; keys and values come back as text or as bytes. */
-  createTransactionClient(options: NodeTransactionOptions & { readonly encoding: 'text' }): TransactionClient<string>;
-  createTransactionClient(
-    options?: NodeTransactionOptions & { readonly encoding?: 'bytes' | undefined },
-  ): TransactionClient<Uint8Array>;
+  createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
+    options?: NodeTransactionOptions & { readonly encoding?: Encoding | undefined },
+  ): TransactionClient<DataOf<Encoding>>;
   /** Whether every region here knows a leader, and if not, why. */
   readiness(): Readiness;
   /** Resolves when the node cannot go on; it must be closed then. */

@@ -44,7 +44,7 @@ export async function connect(
   const client = createRawClient({ schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } });
   return new Database({
     client,
-    transact: () => createTransactionClient({ schedulerClient, runtime, encoding: 'text', config: { timeoutMs } }),
+    transact: (encoding) => createTransactionClient({ schedulerClient, runtime, encoding, config: { timeoutMs } }),
     coordinate: () => coordinatorOver({ runtime, schedulerClient, schedulers: endpoints }),
     close: async () => {
       certificates?.close();

@@ -10,11 +10,13 @@ import type {
 import { prefixEnd } from '@flotilla/region';
 import type {
   BeginOptions,
+  DataOf,
   ReadView,
   SnapshotOptions,
   Transaction,
   TransactionBody,
   TransactionClient,
+  TransactionEncoding,
   TransactionOptions,
 } from '@flotilla/transaction';
 import { NotTextError } from './not-text-error.ts';
@@ -49,7 +51,7 @@ export interface ScanRange<Content> {
 }
 
 /** Keys and values as they are stored, whatever the keys are given as. */
-export interface ByteView {
+export interface ByteView extends Pick<TransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
   /** The value of a key; `undefined` when there is none. */
   get(key: TextOrBytes, options?: CallOptions): Promise<Uint8Array | undefined>;
   /** Pairs in the order of their keys' bytes. */
@@ -61,8 +63,8 @@ export interface DatabaseParts {
   readonly client: RawClient;
   /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
-  /** Makes a client of transactions over the same cluster; called when it is first asked for. */
-  readonly transact: () => TransactionClient<string>;
+  /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
+  readonly transact: <Encoding extends TransactionEncoding>(encoding: Encoding) => TransactionClient<DataOf<Encoding>>;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -81,7 +83,8 @@ export class Database implements AsyncDisposable {
   readonly bytes: ByteView;
   readonly #parts: DatabaseParts;
   #coordinator: Coordinator | undefined;
-  #transactions: TransactionClient<string> | undefined;
+  #textTransactions: TransactionClient<string> | undefined;
+  #byteTransactions: TransactionClient<Uint8Array> | undefined;
   #closed: Promise<void> | undefined;
 
   /** For `open` and `connect`. */
@@ -90,6 +93,9 @@ export class Database implements AsyncDisposable {
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
       scan: (range, options) => this.#scan(range ?? {}, options),
+      transaction: (body, options) => this.#transactBytes().transaction(body, options),
+      begin: (options) => this.#transactBytes().begin(options),
+      snapshot: (options) => this.#transactBytes().snapshot(options),
     };
   }
 
@@ -123,7 +129,7 @@ export class Database implements AsyncDisposable {
 
   /**
    * Runs `body`, and commits what it writes: all of it or nothing. After a write conflict, `body` runs again on the newer data.
-   * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text.
+   * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text, and from `bytes.transaction` as bytes.
    */
   transaction<Result>(
     body: (tx: TransactionBody<string>) => Promise<Result>,
@@ -164,7 +170,7 @@ export class Database implements AsyncDisposable {
 
   /** Everything that `flotilla/coordination` offers, over this database. */
   get coordinator(): Coordinator {
-    this.#coordinator ??= this.#parts.coordinate();
+    this.#coordinator ??= this.#closedIfLate(this.#parts.coordinate());
     return this.#coordinator;
   }
 
@@ -184,15 +190,26 @@ export class Database implements AsyncDisposable {
   }
 
   #transact(): TransactionClient<string> {
-    this.#transactions ??= this.#parts.transact();
-    return this.#transactions;
+    this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
+    return this.#textTransactions;
+  }
+
+  #transactBytes(): TransactionClient<Uint8Array> {
+    this.#byteTransactions ??= this.#closedIfLate(this.#parts.transact('bytes'));
+    return this.#byteTransactions;
+  }
+
+  /** A part that is first used after `close` refuses its calls as any closed one does. */
+  #closedIfLate<Part extends { close(): Promise<void> }>(part: Part): Part {
+    if (this.#closed !== undefined) part.close().catch(() => {});
+    return part;
   }
 
   async #close(): Promise<void> {
     try {
       await this.#coordinator?.close();
     } finally {
-      await this.#transactions?.close();
+      await Promise.all([this.#textTransactions?.close(), this.#byteTransactions?.close()]);
       await this.#parts.client.close();
       await this.#parts.close();
     }

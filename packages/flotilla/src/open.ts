@@ -1,19 +1,17 @@
 import { createRawClient } from '@flotilla/client';
 import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
-import { createSystemRuntime, silentLogger, type TimerHandle } from '@flotilla/runtime';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { Database } from './database.ts';
+import { startLocalCollection } from './local-collection.ts';
 
 /** How a database is opened. */
 export interface OpenOptions {
   /** The default timeout of calls. Defaults to 10,000 ms. */
   readonly timeoutMs?: number | undefined;
 }
-
-/** How long old versions of transactions' keys are kept, as on the nodes of a cluster. */
-const versionLifetimeMs = 600_000;
 
 /**
  * Opens a database inside this process, without a socket: the same engine as a cluster's, alone. Its directory is made if need be, and is
@@ -32,20 +30,20 @@ export async function open(directory?: string, { timeoutMs = 10_000 }: OpenOptio
   const { schedulerClient, store } = node;
   const transactions = openTransactionStore({ store, schedulerClient, runtime });
   const localStore = createLocalStore(store, undefined, transactions);
-  let collecting: TimerHandle | undefined;
+  let stopCollection: (() => void) | undefined;
   const client = createRawClient({ schedulerClient, runtime, localStore, config: { requestTimeoutMs: timeoutMs } });
   return new Database({
     client,
-    transact() {
-      const config = { timeoutMs };
-      const client = createTransactionClient({ schedulerClient, runtime, localStore, encoding: 'text', config });
-      const collect = () => void client.collect(versionLifetimeMs).catch(() => {});
-      collecting = runtime.timers.every(versionLifetimeMs / 2, collect);
+    transact(encoding) {
+      const client = createTransactionClient({ schedulerClient, runtime, localStore, encoding, config: { timeoutMs } });
+      stopCollection ??= startLocalCollection(client, schedulerClient, runtime);
       return client;
     },
     coordinate: () => coordinatorOver({ runtime, schedulerClient, localStore }),
     async close() {
-      collecting?.cancel();
+      // From now on none begins.
+      stopCollection ??= () => {};
+      stopCollection();
       transactions.close();
       await node.close();
     },

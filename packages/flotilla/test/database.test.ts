@@ -1,7 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import type { TransactionBody, TransactionError } from '@flotilla/transaction';
+import { expect, test, vi } from 'vitest';
 import { open } from '../src/index.ts';
 
 test('text gives text and bytes give bytes, in the order of the keys', async () => {
@@ -86,4 +87,40 @@ test('a transaction takes keys up to their limit, and no text that would be stor
   expect(await db.transaction((tx) => tx.get(longest))).toBe('⛵😀');
   for (const key of [`${longest}k`, '\ud800'])
     await expect(put(key)).rejects.toMatchObject({ code: 'invalidArgument' });
+});
+
+test('transactions of `bytes` read what is no text', async () => {
+  await using db = await open();
+  await db.bytes.transaction(async (tx: TransactionBody<Uint8Array>) => tx.put('picture', Uint8Array.of(0xff)));
+  await expect(db.transaction((tx) => tx.get('picture'))).rejects.toThrow('db.bytes');
+  expect(await (await db.bytes.snapshot()).get('picture')).toEqual(Buffer.of(0xff));
+  await using tx = await db.bytes.begin();
+  expect(await tx.getForUpdate('picture')).toEqual(Buffer.of(0xff));
+});
+
+test('parts that are first used after the close say that they are closed', async () => {
+  const db = await open();
+  await db.close();
+  await expect(db.transaction(async (tx) => tx.put('a', 'b'))).rejects.toMatchObject({ code: 'closed' });
+  await expect(db.bytes.snapshot()).rejects.toMatchObject({ code: 'closed' });
+  await expect(async () => db.config.get('a')).rejects.toThrow(/closed/);
+});
+
+test('a program that runs for a moment collects the versions that are overdue', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'flotilla-open-'));
+  try {
+    const first = await open(directory);
+    await first.transaction(async (tx) => tx.put('a', 'old'));
+    await first.close();
+    vi.setSystemTime(Date.now() + 3_600_000);
+    await using second = await open(directory);
+    const past = await second.snapshot({ agoMs: 1_800_000 });
+    await expect
+      .poll(() => past.get('a').catch(({ code }: TransactionError) => code), { timeout: 60_000 })
+      .toBe('snapshotExpired');
+    expect(await second.transaction((tx) => tx.get('a'))).toBe('old');
+  } finally {
+    vi.useRealTimers();
+    await rm(directory, { recursive: true, force: true });
+  }
 });

@@ -5,7 +5,7 @@ export {
   type TransactionConfig,
   TransactionConfigError,
 } from './client/config.ts';
-export type { DataInput } from './client/data-codec.ts';
+export type { DataInput, DataOf, TransactionEncoding } from './client/data-codec.ts';
 export type { Pair, ReadView, ScanOptions } from './client/read-view.ts';
 export type { Transaction, TransactionBody } from './client/transaction.ts';
 export {

@@ -1,7 +1,7 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from './client-parts.ts';
-import { Patience } from './patience.ts';
+import { Patience, unlessCancelled } from './patience.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -55,7 +55,7 @@ export class Committer {
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
-    const minCommitTs = isComputed && !isOneGo ? await timestamps.next() : start + 1n;
+    const minCommitTs = isComputed && !isOneGo ? await unlessCancelled(timestamps.next(), patience.signal) : start + 1n;
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts);
     try {
       await prewriter.run(groups, patience);
@@ -98,7 +98,7 @@ export class Committer {
       hasLostAnswer = true;
     };
     for (let round = 1; ; round += 1) {
-      const commit = await timestamps.next();
+      const commit = await unlessCancelled(timestamps.next(), patience.signal);
       await this.#validate?.(commit, round, patience);
       let answer: GroupAnswer<PlacedMutation, kvrpcpb.CommitResponse>;
       try {

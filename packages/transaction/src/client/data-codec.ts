@@ -1,8 +1,15 @@
 import { isUtf8 } from 'node:buffer';
+import { TransactionConfigError } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** Keys and values as callers may give them; text is written as UTF-8. */
 export type DataInput = string | Uint8Array;
+
+/** Whether keys and values come back as text or as bytes. */
+export type TransactionEncoding = 'text' | 'bytes';
+
+/** The type of keys and values in an encoding. */
+export type DataOf<Encoding extends TransactionEncoding> = Encoding extends 'text' ? string : Uint8Array;
 
 /** How keys and values come back. */
 export interface DataCodec<Data> {
@@ -10,15 +17,28 @@ export interface DataCodec<Data> {
 }
 
 /** Keys and values as bytes. The caller gets copies, since buffered writes and scans go on using the originals. */
-export const bytesCodec: DataCodec<Uint8Array> = { decode: (bytes) => Buffer.from(bytes) };
+const bytesCodec: DataCodec<Uint8Array> = { decode: (bytes) => Buffer.from(bytes) };
 
 /** Keys and values as text. */
-export const textCodec: DataCodec<string> = {
+const textCodec: DataCodec<string> = {
   decode(bytes) {
     if (isUtf8(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
-    throw new TransactionError('invalidArgument', "a key or value is no text; a client with encoding 'bytes' reads it");
+    throw new TransactionError(
+      'invalidArgument',
+      "a key or value is no text; db.bytes, or a client with encoding 'bytes', reads it",
+    );
   },
 };
+
+/** @throws {TransactionConfigError} for an unknown encoding, such as `utf8`. */
+export function codecOf<Encoding extends TransactionEncoding>(
+  encoding: Encoding | undefined,
+): DataCodec<DataOf<Encoding>> {
+  if (encoding !== undefined && encoding !== 'text' && encoding !== 'bytes') {
+    throw new TransactionConfigError([`encoding: must be text or bytes, got ${String(encoding)}`]);
+  }
+  return (encoding === 'text' ? textCodec : bytesCodec) as DataCodec<DataOf<Encoding>>;
+}
 
 /**
  * Copies a key or value, so that the caller may reuse its bytes.

@@ -1,7 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import type { ClientParts } from './client-parts.ts';
 import { yieldTo } from './lock-wait.ts';
-import type { Patience } from './patience.ts';
+import { type Patience, unlessCancelled } from './patience.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
 
@@ -25,7 +25,7 @@ export async function lockAhead(
   const [primaryLock] = keys as readonly [Uint8Array];
   let open: readonly PlacedKey[] = keys.map((key) => placed({ key }));
   while (open.length > 0) {
-    const forUpdateTs = await timestamps.next();
+    const forUpdateTs = await unlessCancelled(timestamps.next(), patience.signal);
     const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {
       const locked = some.map(({ key }) => key);
       const lockTtl = ttlMs();

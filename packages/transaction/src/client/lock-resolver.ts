@@ -2,7 +2,7 @@ import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
-import { neverAborted } from './patience.ts';
+import { neverAborted, unlessCancelled } from './patience.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
 
@@ -51,7 +51,7 @@ export class LockResolver {
   async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, options: CallOptions): Promise<TransactionFate> {
     const known = this.#known.get(lock.lockVersion);
     if (known !== undefined) return known;
-    const now = await this.#timestamps.next();
+    const now = await unlessCancelled(this.#timestamps.next(), options.signal);
     const question = { currentTs: now, callerStartTs: reader };
     const fate = await this.#ask(lock, { ...question, failIfNotExist: true }, options);
     if (fate !== undefined) return fate;

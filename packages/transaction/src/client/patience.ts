@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, untilAborted } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -51,7 +51,22 @@ export class Patience {
 
   /** @throws {TransactionError} with code `cancelled` once the caller has given up. */
   check(): void {
-    if (this.signal?.aborted !== true) return;
-    throw new TransactionError('cancelled', 'the caller gave up', { cause: this.signal.reason });
+    if (this.signal?.aborted === true) throw cancelledBy(this.signal);
   }
+}
+
+/**
+ * Waits for what callers share, such as a request for timestamps, until this caller gives up.
+ *
+ * @throws {TransactionError} with code `cancelled`.
+ */
+export function unlessCancelled<T>(shared: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return shared;
+  return untilAborted(shared, signal).catch((error: unknown) => {
+    throw signal.aborted ? cancelledBy(signal) : error;
+  });
+}
+
+function cancelledBy({ reason: cause }: AbortSignal): TransactionError {
+  return new TransactionError('cancelled', 'the caller gave up', { cause });
 }

@@ -7,10 +7,10 @@ import { TimestampSource } from '../timestamp-source.ts';
 import { type BeginOptions, checkBeginOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
 import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './config.ts';
-import { bytesCodec, type DataCodec, textCodec } from './data-codec.ts';
+import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './data-codec.ts';
 import { HeartBeats } from './heart-beats.ts';
 import { LockResolver } from './lock-resolver.ts';
-import { Patience } from './patience.ts';
+import { Patience, unlessCancelled } from './patience.ts';
 import { type ReadView, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
 import { Retries } from './retries.ts';
@@ -72,23 +72,14 @@ export interface TransactionClient<Data> {
 }
 
 /**
- * A client whose keys and values come back as text; they can be given as text or as bytes.
+ * A client whose keys and values come back as `encoding` says, as bytes unless given; they can be given as text or as bytes.
  *
  * @throws {TransactionConfigError} or {RawClientConfigError} with code `invalidConfig`.
  */
-export function createTransactionClient(
-  options: TransactionClientOptions & { readonly encoding: 'text' },
-): TransactionClient<string>;
-/** A client whose keys and values come back as bytes. */
-export function createTransactionClient(
-  options: TransactionClientOptions & { readonly encoding?: 'bytes' | undefined },
-): TransactionClient<Uint8Array>;
-export function createTransactionClient(
-  options: TransactionClientOptions & { readonly encoding?: 'bytes' | 'text' | undefined },
-): TransactionClient<string> | TransactionClient<Uint8Array> {
-  const { encoding = 'bytes' } = options;
-  if (encoding === 'text') return new RoutingTransactionClient(options, textCodec);
-  return new RoutingTransactionClient(options, bytesCodec);
+export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
+  options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
+): TransactionClient<DataOf<Encoding>> {
+  return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
 /** The longest that one retry keeps others of the client waiting. */
@@ -191,7 +182,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
     }
     const { config, runtime } = this.#parts;
-    const now = await this.#parts.timestamps.next().catch(rethrow);
+    const now = await unlessCancelled(this.#parts.timestamps.next(), signal).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
     return new ViewReader(new SnapshotReader(version, this.#parts), this.#codec, {
@@ -232,7 +223,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   /** `isOneCall`: whether the caller hears nothing of the transaction before its end. */
   #begin(options: BeginOptions, attempt: number, isOneCall: boolean): Promise<ClientTransaction<Data>> {
     const startMs = this.#parts.runtime.clock.monotonicMs();
-    return this.#parts.timestamps.next().then((start) => {
+    return unlessCancelled(this.#parts.timestamps.next(), options.signal).then((start) => {
       const transaction = new ClientTransaction(
         { start, startMs, attempt, isOneCall },
         options,

@@ -9,7 +9,7 @@ import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import { HeartBeat } from './heart-beat.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
-import { Patience } from './patience.ts';
+import { Patience, unlessCancelled } from './patience.ts';
 import { type PlacedMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
@@ -167,7 +167,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
     await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#patience()));
     this.#keepAlive(this.#primary);
-    this.#version = await this.#guard(() => this.#parts.timestamps.next());
+    this.#version = await this.#guard(() => this.#timestamp());
     this.#reader = undefined;
   }
 
@@ -376,11 +376,15 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Moves the start to now, unless another call has begun to read the snapshot, or to commit. */
   async #beginAnew(): Promise<void> {
     const startMs = this.#parts.runtime.clock.monotonicMs();
-    const start = await this.#parts.timestamps.next();
+    const start = await this.#timestamp();
     if (this.hasRead || this.#isFixed) return;
     this.#startMs = startMs;
     this.#start = start;
     this.#version = start;
+  }
+
+  #timestamp(): Promise<bigint> {
+    return unlessCancelled(this.#parts.timestamps.next(), this.#options.signal);
   }
 
   /** Counts from the start timestamp, as locks do. */

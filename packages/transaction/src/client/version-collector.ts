@@ -5,7 +5,7 @@ import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from 
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
-import { Patience } from './patience.ts';
+import { Patience, unlessCancelled } from './patience.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
 
 /** A hold or a live lock is respected for this long; then its transaction has to begin anew. */
@@ -32,7 +32,7 @@ export async function collectVersions(
   lifetimeMs: number,
   signal?: AbortSignal,
 ): Promise<Collection> {
-  const now = await parts.timestamps.next();
+  const now = await unlessCancelled(parts.timestamps.next(), signal);
   const nowMs = physicalOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
   for (const hold of await readHolds(parts)) {
