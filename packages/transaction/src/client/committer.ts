@@ -10,6 +10,7 @@ import {
   type PrewriteMode,
   Prewriter,
   refusalOf,
+  sizeOf,
 } from './prewriter.ts';
 import { type GroupAnswer, type GroupRequest, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
@@ -186,8 +187,4 @@ export class Committer {
     const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, patience.options);
     if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
-}
-
-function sizeOf({ clusterKey, mutation }: PlacedMutation): number {
-  return clusterKey.length + mutation.value.length;
 }

@@ -15,6 +15,7 @@ export class HeartBeats {
   #next = new TransientMap<Beating, Beating>();
   #later = new TransientMap<Beating, Beating>();
   #timer: TimerHandle | undefined;
+  #isClosed = false;
 
   constructor(timers: Timers, lockTtlMs: number) {
     this.#timers = timers;
@@ -22,6 +23,7 @@ export class HeartBeats {
   }
 
   add(transaction: Beating): void {
+    if (this.#isClosed) return;
     this.#later.set(transaction, transaction);
     this.#timer ??= this.#timers.every(this.#tickMs, () => this.#tick());
   }
@@ -31,6 +33,11 @@ export class HeartBeats {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#stop();
+  }
+
+  #stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -38,6 +45,6 @@ export class HeartBeats {
   #tick(): void {
     [this.#next, this.#later] = [this.#later, this.#next];
     for (const transaction of this.#later.values()) void transaction.beat();
-    if (this.#next.size + this.#later.size === 0) this.close();
+    if (this.#next.size + this.#later.size === 0) this.#stop();
   }
 }

@@ -14,6 +14,11 @@ export interface PlacedMutation extends Placed {
   readonly mutation: kvrpcpb.Mutation;
 }
 
+/** The bytes of a mutation in a request. */
+export function sizeOf({ clusterKey, mutation }: PlacedMutation): number {
+  return clusterKey.length + mutation.value.length;
+}
+
 /** The writes that are to be committed. */
 export interface CommitPlan {
   readonly start: bigint;
@@ -72,7 +77,7 @@ export class Prewriter {
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
   run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<void> {
     if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[], patience);
-    return eachPart(groups, (group) => this.#prewrite(group, patience), mostCertain);
+    return eachPart(groups, (group) => this.#prewrite(group, patience), { choose: mostCertain, sizeOf });
   }
 
   /** The outcome, once `run` has resolved. */

@@ -1,11 +1,12 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
+import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
 import { sideBySide } from './side-by-side.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
-import type { BufferedWrite, WriteBuffer } from './write-buffer.ts';
+import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
 /** A key with its value. */
 export interface Pair<Data> {
@@ -39,6 +40,7 @@ export interface ReadView<Data> {
 
 /** The dependencies of a view. */
 export interface ViewOptions {
+  readonly config: TransactionConfig;
   readonly patience: () => Patience;
   /** The reader's own writes, which it sees. */
   readonly writes?: WriteBuffer | undefined;
@@ -104,7 +106,7 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   #lookUp(data: DataInput): Lookup {
     const key = toBytes('key', data);
-    if (key.length === 0) throw new TransactionError('invalidArgument', 'key: empty, at least 1 byte is needed');
+    checkKeySize(key, this.#options.config);
     return { key, own: this.#options.writes?.get(key) };
   }
 

@@ -1,5 +1,6 @@
-/** About how many keys the requests of one call have under way. More would only wait in the stores, until the requests time out. */
+/** About how many keys and bytes the requests of one call have under way. More would only wait in the stores, until the requests time out. */
 const keysUnderWay = 4_096;
+const bytesUnderWay = 16 * 1024 * 1024;
 
 /**
  * Works on up to `width` items at once, and begins no further one after a failure. Resolves when all work that was begun has ended, or rejects
@@ -31,12 +32,22 @@ export async function sideBySide<Item>(
   if (failures.length > 0) throw choose(failures);
 }
 
+interface PartOptions<Item> {
+  readonly choose?: (failures: readonly unknown[]) => unknown;
+  /** The bytes that an item adds to its request, where it has a value. */
+  readonly sizeOf?: (item: Item) => number;
+}
+
 /** The same for the parts of a transaction's keys, which are all under way at once unless the transaction is large. */
 export function eachPart<Item>(
   parts: readonly (readonly Item[])[],
   work: (part: readonly Item[]) => Promise<unknown>,
-  choose?: (failures: readonly unknown[]) => unknown,
+  { choose, sizeOf }: PartOptions<Item> = {},
 ): Promise<void> {
-  const largest = parts.reduce((most, { length }) => Math.max(most, length), 1);
-  return sideBySide(parts, keysUnderWay / largest, work, choose);
+  let width = keysUnderWay;
+  for (const part of parts) {
+    const bytes = sizeOf === undefined ? 0 : part.reduce((sum, item) => sum + sizeOf(item), 0);
+    width = Math.min(width, keysUnderWay / part.length, bytesUnderWay / bytes);
+  }
+  return sideBySide(parts, width, work, choose);
 }

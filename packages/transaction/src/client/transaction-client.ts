@@ -123,6 +123,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
+      isClosed: () => this.#isClosed,
       onEnd: (transaction) => this.#hold.forget(transaction),
       inBackground: (work) => this.#follow(work()),
     };
@@ -186,6 +187,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
     return new ViewReader(new SnapshotReader(version, this.#parts), this.#codec, {
+      config,
       patience: () => {
         noteUse();
         return new Patience(runtime.clock, config, config.timeoutMs, signal);

@@ -1,4 +1,5 @@
 import { ClientError } from '@flotilla/client';
+import { SchedulerError } from '@flotilla/scheduler-client';
 
 /**
  * How a transaction, or a call of it, ended that did not succeed. All but `outcomeUnknown` promise that nothing was written.
@@ -76,7 +77,7 @@ export function toTransactionError(error: unknown): TransactionError {
 }
 
 function codeOf(error: unknown): TransactionErrorCode {
-  if (!(error instanceof ClientError)) return 'unavailable';
+  if (!(error instanceof ClientError || error instanceof SchedulerError)) return 'unavailable';
   switch (error.code) {
     case 'invalidArgument':
     case 'cancelled':

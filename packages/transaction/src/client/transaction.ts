@@ -250,6 +250,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   get #view(): ViewReader<Data> {
     this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#parts), this.#codec, {
+      config: this.#parts.config,
       patience: () => this.#patience(),
       writes: this.#writes,
       reads: this.#reads,
@@ -266,7 +267,10 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   #checkActive(): void {
     if (this.#state.type === 'failed') throw this.#state.error;
-    if (this.#state.type === 'active') return;
+    if (this.#state.type === 'active') {
+      if (this.#parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
+      return;
+    }
     const what = this.#state.type === 'committing' ? 'is being committed' : 'has ended';
     throw new TransactionError('transactionEnded', `the transaction ${what}; was an await forgotten?`);
   }

@@ -1,6 +1,6 @@
 import { TestCluster } from '@flotilla/test-harness';
 import { expect, test } from 'vitest';
-import { losingFirstAnswer } from './faulty-channels.ts';
+import { intercepting, losingFirstAnswer } from './faulty-channels.ts';
 
 test('a commit whose answer was lost succeeds, although another transaction has locked its key since', async () => {
   await using cluster = await TestCluster.start(3);
@@ -36,4 +36,37 @@ test('a transaction commits more keys of one region than a request takes', async
   );
   const values = await cluster.run(db.transaction((tx) => tx.getMany(keys)));
   expect(values.map((value) => Buffer.from(value ?? []).toString())).toEqual(keys);
+});
+
+test('a commit has only a few large values under way at once', async () => {
+  await using cluster = await TestCluster.start(1);
+  let underWay = 0;
+  let most = 0;
+  const through = intercepting('KvPrewrite', async (send) => {
+    underWay += 1;
+    most = Math.max(most, underWay);
+    const outcome = await send();
+    underWay -= 1;
+    return outcome;
+  });
+  const value = Buffer.alloc(4 * 1024 * 1024 - 100);
+  await cluster.run(
+    cluster.createTransactionClient('writer', { through }).transaction(async (tx) => {
+      for (const key of 'abcdefgh') tx.put(key, value);
+    }),
+  );
+  expect(most).toBeGreaterThan(1);
+  expect(most).toBeLessThanOrEqual(5);
+});
+
+test('a transaction that is open when its client closes says so, and writes nothing', async () => {
+  await using cluster = await TestCluster.start(1);
+  const db = cluster.createTransactionClient('writer');
+  const tx = await cluster.run(db.begin());
+  tx.put('a', '1');
+  await cluster.run(db.close());
+  await expect(cluster.run(tx.commit())).rejects.toMatchObject({ code: 'closed' });
+  expect(
+    await cluster.run(cluster.createTransactionClient('reader').transaction((other) => other.get('a'))),
+  ).toBeUndefined();
 });
