@@ -109,6 +109,13 @@ class EngineRegionSnapshot implements RegionSnapshot {
     return value;
   }
 
+  getSync(columnFamily: string, key: Uint8Array): Uint8Array | undefined {
+    this.#refuse(key);
+    const value = this.#snapshot.getSync(dataKey(familyOf(columnFamily), key));
+    if (value !== undefined) this.#flow.noteRead(key.length + value.length, 1);
+    return value;
+  }
+
   async scan(
     columnFamily: string,
     start: Uint8Array,

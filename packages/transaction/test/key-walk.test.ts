@@ -5,7 +5,7 @@ import { deleteCollectable, findCollectable } from '../src/store/collector.ts';
 import { transactionalRange, walkKeys } from '../src/store/key-walk.ts';
 import { encodeLock } from '../src/store/lock-record.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
-import { encodeWrite, type WriteKind } from '../src/store/write-record.ts';
+import { encodeNewest, encodeWrite, type WriteKind } from '../src/store/write-record.ts';
 
 const none = new Uint8Array(0);
 const placeOf = (key: string) => clusterKeyOf(Buffer.from(key));
@@ -28,6 +28,11 @@ const lock = (key: string) => ({
     value: none,
   }),
 });
+const pointer = (key: string) => ({
+  family: 'write',
+  key: placeOf(key),
+  value: encodeNewest({ commit: 0n, rollback: 0n }),
+});
 type Records = ReturnType<typeof version>[];
 
 function snapshotOf(records: Records): RecordSnapshot {
@@ -35,6 +40,7 @@ function snapshotOf(records: Records): RecordSnapshot {
     startKey: none,
     endKey: none,
     get: async () => undefined,
+    getSync: (family, key) => records.find((one) => one.family === family && Buffer.compare(one.key, key) === 0)?.value,
     close: async () => {},
     async scan(family, { end, isReverse, limit, start }) {
       return records
@@ -58,7 +64,7 @@ test.each([false, true])('every key comes once, with its lock and newest version
       .filter(({ isLocked, versions }) => isLocked || versions > 0);
     const records = keys.flatMap(({ isLocked, key, versions }) => [
       ...Array.from({ length: versions }, (_, at) => version(key, at + 1)),
-      ...(isLocked ? [lock(key)] : []),
+      ...(isLocked ? [lock(key), pointer(key)] : []),
     ]);
     const found = [];
     for await (const one of walk(snapshotOf(records), isReverse)) {

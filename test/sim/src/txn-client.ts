@@ -72,7 +72,7 @@ export class TxnClient {
     for (let generation = 0; generation <= this.#generation; generation += 1) {
       for (let list = 0; list < listCount; list += 1) steps.push(['r', listKey(generation, list), null]);
     }
-    await this.#play(this.number, steps, 'snapshot', { locks: false, pauseMs: 0 });
+    await this.#play(this.number, steps, 'snapshot', { locks: false, scans: false, pauseMs: 0 });
   }
 
   /** Resolves the locks of dead clients; returns the number of locks that had to be left. */
@@ -132,21 +132,22 @@ export class TxnClient {
     const isolation = this.#random.fraction() < 0.2 ? 'serializable' : 'snapshot';
     const locks = this.#random.fraction() < 0.25;
     const pauseMs = this.#random.fraction() < 0.2 ? this.#options.meanPauseMs : 0;
-    await this.#play(caller, steps, isolation, { locks, pauseMs });
+    const scans = this.#random.fraction() < 0.3;
+    await this.#play(caller, steps, isolation, { locks, scans, pauseMs });
   }
 
   async #play(
     caller: number,
     steps: readonly ListStep[],
     isolation: 'snapshot' | 'serializable',
-    { locks, pauseMs }: { readonly locks: boolean; readonly pauseMs: number },
+    { locks, pauseMs, scans }: { readonly locks: boolean; readonly scans: boolean; readonly pauseMs: number },
   ): Promise<void> {
     const call = this.#options.lists.invoke(caller, 'txn', '', steps as unknown as Json);
     const run = async (tx: TransactionBody<Uint8Array>): Promise<Json> => {
       const answers: Json[] = [];
       for (const [kind, key, element] of steps) {
         if (pauseMs > 0) await this.#options.cluster.clock.timers.sleep(pauseMs);
-        const found = locks ? await tx.getForUpdate(key) : await tx.get(key);
+        const found = await (locks ? tx.getForUpdate(key) : scans ? scanFor(tx, key) : tx.get(key));
         const list = found === undefined ? [] : (JSON.parse(Buffer.from(found).toString()) as Json[]);
         if (kind === 'append') tx.put(key, JSON.stringify([...list, element]));
         answers.push([kind, key, kind === 'append' ? element : list]);
@@ -247,6 +248,12 @@ export class TxnClient {
     const { cluster, timeScale } = this.#options;
     return Math.floor(cluster.world.nowMs / (generationMs * timeScale));
   }
+}
+
+/** Reads a key as a range, which finds the key in another way than `get` does. */
+async function scanFor(tx: TransactionBody<Uint8Array>, key: string): Promise<Uint8Array | undefined> {
+  for await (const { value } of tx.scan({ start: key, end: `${key}\0` })) return value;
+  return undefined;
 }
 
 async function balanceOf(tx: TransactionBody<Uint8Array>, account: string): Promise<number> {

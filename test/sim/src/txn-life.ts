@@ -47,6 +47,7 @@ export class Life {
         retryMaxMs: 500 * timeScale,
         holdAfterMs: 30_000 * timeScale,
         lockAheadAfter: this.#random.integer(1, 4),
+        scanPagePairs: this.#random.fraction() < 0.5 ? this.#random.integer(1, 4) : 1_024,
         // Each way to commit has its turn.
         onePhaseCommit: this.#random.fraction() < 0.5,
         maxAsyncCommitKeys: this.#random.fraction() < 0.5 ? 0 : 256,

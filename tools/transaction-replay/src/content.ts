@@ -27,6 +27,8 @@ export async function loadContent(engine: Engine, lines: readonly string[]): Pro
       batch.put(dataKey(family, versionKeyOf(key, at(words[0]))), parseBytes(words[1] ?? ''));
     } else if (family === 'lock') {
       batch.put(dataKey(family, key), encodeLock(parseLock(words)));
+      // A locked key has its pointer, whether or not it was written.
+      writes.set(keyText, writes.get(keyText) ?? []);
     } else if (family === 'write') {
       writes.set(keyText, [...(writes.get(keyText) ?? []), parseWrite(words)]);
     } else {

@@ -39,7 +39,9 @@ export async function* findCollectable(
     const oldestLater = of.findLast(({ at, write }) => at > safePoint && write.kind !== 'rollback')?.at ?? 0n;
     const left = of.length - collectable.length;
     if (lock !== undefined || left > 1 || (left === 1 && of[0]?.write.kind !== 'put')) onLeft();
-    if (collectable.length > 0) yield { key, clusterKey, kept, oldestLater, collectable };
+    // A key that was only locked, without a commit or a rollback, has left its pointer behind.
+    const isEmpty = of.length === 0 && lock === undefined;
+    if (collectable.length > 0 || isEmpty) yield { key, clusterKey, kept, oldestLater, collectable };
   }
 }
 
@@ -68,7 +70,8 @@ export function unlinkCollectable(found: CollectableKey, safePoint: bigint, read
     commit: later > 0n ? newest.commit : keptAt,
     rollback: newest.rollback > safePoint ? newest.rollback : keptRollback,
   };
-  if (next.commit === 0n && next.rollback === 0n) put(clusterKey, undefined);
+  const isUnused = next.commit === 0n && next.rollback === 0n && reader.get('lock', clusterKey) === undefined;
+  if (isUnused) put(clusterKey, undefined);
   else if (next.commit !== newest.commit || next.rollback !== newest.rollback) put(clusterKey, encodeNewest(next));
   if (kept !== undefined && kept.write.previous !== 0n) {
     put(versionKeyOf(clusterKey, kept.at), encodeWrite({ ...kept.write, previous: 0n }));

@@ -19,6 +19,7 @@ export function createEngineRegionStorage(engine: Engine): RegionStorage {
         value: {
           ...whole,
           get: (family, key) => snapshot.get(dataKey(family, key)),
+          getSync: (family, key) => snapshot.getSync(dataKey(family, key)),
           async scan(family, { end, isReverse, limit, maxBytes, start }: RecordRange) {
             const range = dataRange(family, start, end ?? noKey);
             const pairs = await snapshot.scan({ ...range, limit, maxBytes, reverse: isReverse });

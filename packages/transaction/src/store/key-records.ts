@@ -127,6 +127,10 @@ export class KeyRecords {
 
   /** Locks the key; the value of a put comes with it. */
   putLock(changes: RecordChanges, lock: Lock): void {
+    if (this.lock === undefined && this.newest.commit === 0n && this.newest.rollback === 0n) {
+      // Scans find a key by this record, also before its first commit.
+      this.#putNewest(changes, this.newest);
+    }
     const { value } = lock;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);

@@ -43,28 +43,21 @@ export function transactionalRange(region: { readonly startKey: Uint8Array; read
 }
 
 /**
- * Passes the keys of a snapshot in order, each with its lock and one of its versions. A key that has only a lock was never
- * written, but is about to be: both families are read side by side.
+ * Passes the keys of a snapshot in order, each with its lock and one of its versions. Every locked key has a record in the write family,
+ * so that locks are looked up one by one. A cursor over the lock family would be slow: LevelDB passes every deleted record on its way to
+ * the next one, beyond the end of the range too, and nearly all locks are deleted.
  */
 export async function* walkKeys(snapshot: RecordSnapshot, options: WalkOptions): AsyncGenerator<WalkedKey> {
-  const { isReverse } = options;
   const writes = new RecordCursor(snapshot, 'write', options);
-  const locks = new RecordCursor(snapshot, 'lock', options);
   while (true) {
     if (writes.needsLoad) await writes.load();
-    if (locks.needsLoad) await locks.load();
-    const written = writes.current === undefined ? undefined : clusterKeyIn(writes.current.key);
-    const locked = locks.current?.key;
-    if (written === undefined && locked === undefined) return;
-    const order = written === undefined || locked === undefined ? 0 : compareKeys(written, locked);
-    const isWritten = written !== undefined && (order === 0 || order < 0 !== isReverse);
-    const isLocked = locked !== undefined && (order === 0 || !isWritten);
-    const clusterKey = (isWritten ? written : locked) as Uint8Array;
-    const lock = isLocked && locks.current !== undefined ? decodeLock(locks.current.value) : undefined;
-    if (isLocked) locks.advance();
-    const picked = isWritten ? await pickVersion(snapshot, writes, clusterKey, options) : undefined;
+    if (writes.current === undefined) return;
+    const clusterKey = clusterKeyIn(writes.current.key);
+    const picked = await pickVersion(snapshot, writes, clusterKey, options);
     const key = userKeyOf(clusterKey);
-    if (key !== undefined) yield { key, clusterKey, lock, picked };
+    if (key === undefined) continue;
+    const lock = snapshot.getSync('lock', clusterKey);
+    yield { key, clusterKey, lock: lock && decodeLock(lock), picked };
   }
 }
 

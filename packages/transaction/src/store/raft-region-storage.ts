@@ -50,7 +50,7 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       const snap = raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: {} });
       const { error, snapshot } = await execute(context, 0, [snap]);
       if (error !== undefined) return { type: 'refused', error };
-      return { type: 'done', value: toRecordSnapshot(snapshot as RegionSnapshot) };
+      return { type: 'done', value: toRecordSnapshot(snapshot as Required<RegionSnapshot>) };
     },
     write(context, term, changes): Promise<WriteOutcome> {
       const command = raft_cmdpb.RaftCmdRequest.create({
@@ -100,12 +100,13 @@ function toRequest({ family: cf, key, value }: RecordChange): raft_cmdpb.Request
   return raft_cmdpb.Request.create({ cmdType: CmdType.Put, put: { cf, key, value } });
 }
 
-function toRecordSnapshot(snapshot: RegionSnapshot): RecordSnapshot {
+function toRecordSnapshot(snapshot: Required<RegionSnapshot>): RecordSnapshot {
   const { region } = snapshot;
   return {
     startKey: region.startKey,
     endKey: region.endKey,
     get: (family, key) => snapshot.get(family, key),
+    getSync: (family, key) => snapshot.getSync(family, key),
     scan: (family, { end, isReverse, limit, maxBytes, start }) =>
       snapshot.scan(family, start, limit, maxBytes, { end, isReverse }),
     close: () => snapshot.close(),

@@ -33,6 +33,8 @@ export interface RecordSnapshot {
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
   get(family: ColumnFamily, key: Uint8Array): Promise<Uint8Array | undefined>;
+  /** For short records. */
+  getSync(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
   scan(family: ColumnFamily, range: RecordRange): Promise<readonly KeyValue[]>;
   close(): Promise<void>;
 }

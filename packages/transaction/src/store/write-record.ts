@@ -27,7 +27,7 @@ export interface Version {
   readonly write: Write;
 }
 
-/** The newest commit and rollback of a key, so that a reader finds them without a search. */
+/** The newest commit and rollback of a key, so that a reader finds them without a search. Every locked key has this record. */
 export interface Newest {
   /** The commit timestamp of the newest record that is no rollback; 0 for none. */
   readonly commit: bigint;

@@ -1,6 +1,7 @@
 import { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf, type ScanOptions, type TransactionError } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
+import { intercepting, lostAnswer } from './faulty-channels.ts';
 import { clientOf } from './text-client.ts';
 
 test.each([
@@ -121,4 +122,33 @@ test('a scan takes a prefix, and in reverse finds a region that begins at a long
   expect(await scan({ prefix: Uint8Array.of(0xff) })).toBe('4');
   expect(await scan({ prefix: '', reverse: true })).toBe('43210');
   await expect(scan({ prefix: 'a', start: 'a' })).rejects.toMatchObject({ code: 'invalidArgument' });
+});
+
+test.each([
+  { reverse: false, locked: 'e' },
+  { reverse: true, locked: 'b' },
+])('a scan of many pages meets the lock of a key that was never written: %j', async ({ locked, reverse }) => {
+  await using cluster = await TestCluster.start(1);
+  const keys = [...'abcdef'];
+  const write = (db: ReturnType<typeof clientOf>, some: string[], value: string) =>
+    cluster.run(
+      db.transaction(async (tx) => {
+        for (const key of some) tx.put(key, value);
+      }),
+    );
+  await write(
+    clientOf(cluster, 'first'),
+    keys.filter((key) => key !== locked),
+    'old',
+  );
+  const dying = { through: intercepting('KvCommit', async () => lostAnswer), config: { onePhaseCommit: false } };
+  await write(clientOf(cluster, 'dying', dying), [locked], 'new');
+  const values = clientOf(cluster, 'reader', { config: { scanPagePairs: 1 } }).transaction(async (tx) => {
+    const found: Record<string, string> = {};
+    for await (const { key, value } of tx.scan({ reverse })) found[key] = value;
+    return found;
+  });
+  expect(await cluster.run(values)).toEqual(
+    Object.fromEntries(keys.map((key) => [key, key === locked ? 'new' : 'old'])),
+  );
 });

@@ -67,6 +67,18 @@ export const transactionMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'first-lock-unseen-by-scans',
+    description: 'a scan misses the lock of a key that was never written',
+    profile,
+    edits: [{ module: 'transaction/store/key-records', find: 'this.#putNewest(changes, this.newest);', replace: ';' }],
+  },
+  {
+    id: 'older-commits-not-searched',
+    description: 'a transaction counts as not committed once its key has been written a few times since',
+    profile,
+    edits: [{ module: 'transaction/store/request-scope', find: 'this.unanswered ??= [];', replace: 'return 0n;' }],
+  },
+  {
     id: 'late-prewrite-leaves-a-lock',
     description: 'a prewrite that comes once more after its transaction was rolled back locks the key again',
     profile,
