@@ -22,6 +22,7 @@ export interface ClientParts {
   readonly runtime: Runtime;
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
+  /** Whether `close` was called. */
   readonly isClosed: () => boolean;
   /** Called for each transaction that reads nothing any more. */
   readonly onEnd: (transaction: Reader) => void;
