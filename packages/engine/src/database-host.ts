@@ -95,15 +95,16 @@ export class DatabaseHost {
       case 'closeView':
         this.#closeView(guest, message.view);
         return;
-      case 'beginRead': {
-        const { from, id, view } = message;
-        guest.reads.set(id, this.#engine.epochs.enter());
+      case 'beginRead':
+        guest.reads.set(message.id, this.#engine.epochs.enter());
+        this.#answer(guest, { to: message.from, id: message.id });
+        return;
+      case 'endRead': {
+        const { from, id, read, view } = message;
+        this.#endRead(guest, read);
         this.#answer(guest, { to: from, id, kept: guest.views.get(view)?.take() });
         return;
       }
-      case 'endRead':
-        this.#endRead(guest, message.id);
-        return;
       case 'write':
         void this.#write(guest, message);
         return;

@@ -9,7 +9,10 @@ import { type HostMessage, packOperations, unpackOperations } from './thread-mes
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
 
-/** Reads LevelDB for one view, and brings the view what was replaced before each read. */
+/**
+ * Reads LevelDB for one view, and brings the view what was replaced after each read. Before the read would be too early: the host may
+ * write between its leave and the read.
+ */
 class GuestReader implements CurrentReader {
   readonly #link: HostLink;
   readonly #reader: LevelReader;
@@ -27,12 +30,11 @@ class GuestReader implements CurrentReader {
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
-    const answer = this.#link.askSync((id) => ({ type: 'beginRead', id, view: this.#view }));
-    this.#take(answer);
+    const answer = this.#link.askSync((id) => ({ type: 'beginRead', id }));
     try {
       return this.#reader.getSync(key);
     } finally {
-      this.#link.say({ type: 'endRead', id: answer.id });
+      this.#take(this.#link.askSync((id) => ({ type: 'endRead', id, read: answer.id, view: this.#view })));
     }
   }
 
@@ -45,12 +47,11 @@ class GuestReader implements CurrentReader {
   }
 
   async #during<Value>(read: () => Promise<Value>): Promise<Value> {
-    const answer = await this.#link.ask((id) => ({ type: 'beginRead', id, view: this.#view }));
-    this.#take(answer);
+    const answer = await this.#link.ask((id) => ({ type: 'beginRead', id }));
     try {
       return await read();
     } finally {
-      this.#link.say({ type: 'endRead', id: answer.id });
+      this.#take(await this.#link.ask((id) => ({ type: 'endRead', id, read: answer.id, view: this.#view })));
     }
   }
 

@@ -13,9 +13,9 @@ export type GuestSaying =
   | { readonly type: 'openView'; readonly view: number; readonly ranges: readonly KeyRange[] }
   | { readonly type: 'closeView'; readonly view: number }
   /** The guest wants to read LevelDB for a view, and waits for the answer before it does. */
-  | { readonly type: 'beginRead'; readonly id: number; readonly view: number }
-  /** The guest has closed whatever it read with. */
-  | { readonly type: 'endRead'; readonly id: number }
+  | { readonly type: 'beginRead'; readonly id: number }
+  /** The guest has closed whatever it read with. `read` is the id of its `beginRead`. */
+  | { readonly type: 'endRead'; readonly id: number; readonly read: number; readonly view: number }
   | { readonly type: 'write'; readonly id: number; readonly operations: Uint8Array; readonly sync: boolean }
   | { readonly type: 'leave' };
 
@@ -27,7 +27,7 @@ export interface HostMessage {
   readonly to: string;
   /** Of the question that is answered. */
   readonly id: number;
-  /** For `beginRead` of a view: the previous values of its keys that the guest has not received yet. */
+  /** For `endRead`: the previous values of the view's keys that the guest has not received yet. */
   readonly kept?: Uint8Array | undefined;
   readonly error?: { readonly code: EngineErrorCode; readonly message: string } | undefined;
 }

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
+import { LevelReader } from '../src/level-reader.ts';
 import { describeEngine } from './engine-contract.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
@@ -60,6 +61,34 @@ test('a snapshot stays as it was, whatever the other thread writes', async () =>
   await guest.close();
   await shared.do('close', path);
 });
+
+test.each(['getSync', 'get', 'scan'] as const)(
+  'a snapshot does not show a write that comes during its %s',
+  async (call) => {
+    const { path, guest } = await setUp(shared);
+    await shared.do('write', path, ['a', 'old']);
+    const snapshot = guest.snapshot();
+    const key = bytes('a');
+    let written: Promise<void> | undefined;
+    // The thread stands still between the host's leave and its read, as on a busy machine.
+    const method = call === 'scan' ? 'readSlice' : 'getSync';
+    const delayed = vi.spyOn(LevelReader.prototype, method).mockImplementation(function (
+      this: LevelReader,
+      ...args: unknown[]
+    ) {
+      delayed.mockRestore();
+      written = shared.do('write', path, ['a', 'new']);
+      while (String(guest.getSync(key)) !== 'new');
+      return Reflect.apply(this[method], this, args);
+    });
+    const value = call === 'scan' ? (await snapshot.scan({ start: key }))[0]?.value : await snapshot[call](key);
+    await written;
+    expect([String(value), String(guest.getSync(key))]).toEqual(['old', 'new']);
+    await snapshot.close();
+    await guest.close();
+    await shared.do('close', path);
+  },
+);
 
 test('the database stays open for the others when the thread that opened it first closes it', async () => {
   const { path, guest } = await setUp(shared);
