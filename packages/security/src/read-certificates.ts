@@ -18,11 +18,10 @@ export interface CheckedSet extends CertificateSet {
  */
 export async function readCertificates(place: CertificatePlace, nowMs: number): Promise<CheckedSet> {
   const { name } = place;
-  const [authorities, certificate, key] = await Promise.all([
-    readPart(place, 'ca.crt'),
-    readPart(place, `${name}.crt`),
-    readPart(place, `${name}.key`),
-  ]);
+  // One after another, so that the same part is named whenever several are missing.
+  const authorities = await readPart(place, 'ca.crt');
+  const certificate = await readPart(place, `${name}.crt`);
+  const key = await readPart(place, `${name}.key`);
   const own = parse(certificate, join(place.directory, `${name}.crt`));
   const path = join(place.directory, `${name}.crt`);
   if (!own.checkPrivateKey(parseKey(key, join(place.directory, `${name}.key`)))) {
