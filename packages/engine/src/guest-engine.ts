@@ -10,8 +10,8 @@ import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
 
 /**
- * Reads LevelDB for one view, and brings the view what was replaced after each read. Before the read would be too early: the host may
- * write between its leave and the read.
+ * Reads LevelDB for one view. After each read it fetches the values that writes have replaced. Fetching them before the read would be
+ * too early, because the host may write between its answer to `beginRead` and the read.
  */
 class GuestReader implements CurrentReader {
   readonly #link: HostLink;

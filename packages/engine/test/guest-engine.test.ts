@@ -70,7 +70,7 @@ test.each(['getSync', 'get', 'scan'] as const)(
     const snapshot = guest.snapshot();
     const key = bytes('a');
     let written: Promise<void> | undefined;
-    // The thread stands still between the host's leave and its read, as on a busy machine.
+    // The thread stands still between the host's answer to `beginRead` and the read, as on a busy machine.
     const method = call === 'scan' ? 'readSlice' : 'getSync';
     const delayed = vi.spyOn(LevelReader.prototype, method).mockImplementation(function (
       this: LevelReader,

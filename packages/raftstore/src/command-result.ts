@@ -9,7 +9,7 @@ export interface RegionSnapshot {
   readonly region: metapb.Region;
   /** @throws {RegionSnapshotError} with code `keyNotInRegion`, `unknownColumnFamily`, `snapshotExpired` or `snapshotClosed`. */
   get(columnFamily: string, key: Uint8Array): Promise<Uint8Array | undefined>;
-  /** As `get`, on the caller's thread, which is several times cheaper for a short value. A store's own snapshots have it. */
+  /** As `get`, but without the thread pool. The snapshots that a store opens always have this method. */
   getSync?(columnFamily: string, key: Uint8Array): Uint8Array | undefined;
   /**
    * Pairs of the region from `start` in key order, keys without their column family; never past the region's end.

@@ -28,7 +28,7 @@ export interface WalkOptions {
   readonly onVersion?: (version: Version) => void;
 }
 
-/** A key with this many records in a row is looked up instead of read further. Two seeks cost about as much as that many records. */
+/** When a page ends after this many records of one key, the walk seeks to that key's version and then past the key. */
 const longHistoryRecords = 32;
 
 /** The transactional part of a region's range, as keys of the cluster. */

@@ -28,7 +28,7 @@ export function snapshotRefusal(version: bigint, safePoint: bigint): kvrpcpb.Key
   return version < safePoint ? collectedError(version, safePoint) : undefined;
 }
 
-/** Reads one key in a snapshot; `undefined` when no lock is in the way, but the version is left to `readFarBack`. */
+/** Reads one key in a snapshot. Returns `undefined` for an unblocked key with too many newer versions; the caller then uses `readFarBack`. */
 export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpcpb.GetResponse | undefined {
   const { key, version } = request;
   const refusal = snapshotRefusal(version, scope.safePoint);

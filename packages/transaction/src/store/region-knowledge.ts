@@ -66,7 +66,7 @@ export class RegionKnowledge {
     return this.#of(view).isComplete;
   }
 
-  /** Renews the horizon of reads in the background, when it lies beyond a timestamp that a client takes for the future. */
+  /** Renews the read horizon in the background if it has reached `future`, the latest commit timestamp that a client accepts. */
   doubtReadsFrom(future: bigint): void {
     const time = this.#time;
     if (time === undefined || this.#horizon.maxReadTs < future) return;

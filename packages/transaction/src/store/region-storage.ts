@@ -33,7 +33,7 @@ export interface RecordSnapshot {
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
   get(family: ColumnFamily, key: Uint8Array): Promise<Uint8Array | undefined>;
-  /** For short records. */
+  /** As `get`, but holds up the thread; meant for short records such as locks. */
   getSync(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
   scan(family: ColumnFamily, range: RecordRange): Promise<readonly KeyValue[]>;
   close(): Promise<void>;
