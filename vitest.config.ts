@@ -1,5 +1,8 @@
 import { dirname, resolve, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
+
+const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 
 /** Test helpers that are borrowed from another package get that package as it is built, too: else each of its classes would exist twice. */
 const builtNeighbours: Plugin = {
@@ -23,9 +26,11 @@ export default defineConfig({
     server: { deps: { external: [/\/dist\//] } },
     include: ['test/**/*.test.ts'],
     exclude: process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : [],
-    reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }]],
+    reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }], failureReporter],
     // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,
     testTimeout: 120_000,
+    // Hooks start and end processes too, which can take longer than the default 10 s while other tests use the cores.
+    hookTimeout: 120_000,
   },
 });

@@ -1,6 +1,6 @@
 // Adds up what vitest reported for every project that has a given target.
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 
 const folders = ['packages', 'apps', 'tools', 'test'];
 
@@ -21,14 +21,22 @@ export function clearTestReports(root, target) {
     rmSync(join(directory, '.reports'), { recursive: true, force: true });
 }
 
-/** Passed, failed and skipped tests; a project without a report, or whose report holds no test, counts as one failure. */
+function readReport(directory, name) {
+  const file = join(directory, '.reports', name);
+  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+}
+
+/**
+ * The numbers of passed, failed and skipped tests, and a text for each failure. A project without a report, or whose report holds no test,
+ * counts as one failure.
+ */
 export function readTestReports(root, target) {
-  const sum = { passed: 0, failed: 0, skipped: 0 };
+  const sum = { passed: 0, failed: 0, skipped: 0, failures: [] };
   for (const directory of projectsWith(root, target)) {
-    const file = join(directory, '.reports', 'vitest.json');
-    const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+    const report = readReport(directory, 'vitest.json');
+    sum.failures.push(...(readReport(directory, 'failures.json') ?? []));
     if (report === undefined || report.numTotalTests === 0) {
-      process.stdout.write(`no test ran in ${directory}\n`);
+      sum.failures.push(`${relative(root, directory)}: no test ran`);
       sum.failed += 1;
       continue;
     }

@@ -11,6 +11,8 @@ const isThorough = process.argv.includes('--thorough');
 // Tests read it, and nx tells by it the results that it keeps apart.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
 const steps = [];
+/** The end of a run gives the message of so many failures, and only the names of the others. */
+const explainedFailures = 5;
 /** After the build, nx need not copy every `dist` from its cache again, and must not while tests run. */
 const isBuilt = '--excludeTaskDependencies';
 
@@ -72,6 +74,12 @@ await Promise.all([
 ]);
 await step('npm start', () => tests('e2e-alone'));
 if (isThorough) await step('chaos', chaos);
+
+// The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
+const failures = steps.flatMap((entry) => entry.failures ?? []);
+if (failures.length > 0) process.stdout.write('\n== what failed\n');
+for (const [place, failure] of failures.entries())
+  process.stdout.write(`${place < explainedFailures ? failure : failure.split('\n')[0]}\n`);
 
 process.stdout.write('\n');
 for (const { name, seconds, passed, failed, skipped = 0 } of steps) {

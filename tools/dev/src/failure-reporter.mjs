@@ -1,0 +1,57 @@
+// A reporter of vitest that keeps a short text for each failure, which `npm test` repeats at its end. The JSON report has too little for
+// that: it lacks differences, causes, the message of a timeout, and errors outside tests.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { stripVTControlCharacters } from 'node:util';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+/** Of a longer message or difference, the beginning and the end are kept. */
+const mostCharacters = 1_000;
+
+function shorten(text = '') {
+  const plain = stripVTControlCharacters(text).trim();
+  const half = mostCharacters / 2;
+  return plain.length > mostCharacters ? `${plain.slice(0, half)}\n…\n${plain.slice(-half)}` : plain;
+}
+
+/** The title, and indented below it what the error says and where it was thrown. */
+function describe(title, { message, diff, cause, stacks = [] }) {
+  const places = stacks.slice(0, 3).map(({ file, line }) => `at ${relative(root, file)}:${line}`);
+  const parts = [
+    title,
+    shorten(message),
+    shorten(diff),
+    cause?.message && `cause: ${shorten(cause.message)}`,
+    ...places,
+  ];
+  return parts.filter(Boolean).join('\n').replace(/\n+/g, '\n    ');
+}
+
+function* failuresOf(module) {
+  const file = relative(root, module.moduleId);
+  for (const error of module.errors()) yield describe(file, error);
+  for (const suite of module.children.allSuites())
+    for (const error of suite.errors()) yield describe(`${file}: ${suite.fullName}`, error);
+  for (const test of module.children.allTests('failed'))
+    for (const error of test.result().errors) yield describe(`${file}: ${test.fullName}`, error);
+}
+
+export default class FailureReporter {
+  #project;
+
+  onInit({ config }) {
+    this.#project = config.root;
+  }
+
+  onTestRunEnd(modules, unhandledErrors) {
+    const failures = [
+      ...modules.flatMap((module) => [...failuresOf(module)]),
+      ...unhandledErrors.map((error) =>
+        describe(`${relative(root, this.#project)}: an error outside the tests`, error),
+      ),
+    ];
+    mkdirSync(join(this.#project, '.reports'), { recursive: true });
+    writeFileSync(join(this.#project, '.reports', 'failures.json'), JSON.stringify(failures));
+  }
+}
