@@ -1,4 +1,5 @@
 import { ProcessCluster, type ProcessEnd, ProcessUnderTest } from '@flotilla/test-harness';
+import { awaitFirstRegions } from './first-regions.ts';
 import { programs } from './programs.ts';
 
 /** The part of the output of `status --json` that tests read. */
@@ -14,10 +15,17 @@ export class CommandCluster {
     this.processes = processes;
   }
 
-  /** Starts everything and waits until every region has its replicas and a leader. */
+  /** Starts everything and waits until the first splits are over, and the scheduler knows every region with all its voters. */
   static async start(nodes = 3): Promise<CommandCluster> {
     const nodeOptions = ['--region-heartbeat-interval-ms', '300', '--store-heartbeat-interval-ms', '300'];
-    return new CommandCluster(await ProcessCluster.start({ programs, nodes, nodeOptions }));
+    const cluster = new CommandCluster(await ProcessCluster.start({ programs, nodes, nodeOptions }));
+    try {
+      await awaitFirstRegions((...args) => cluster.run(args), nodes);
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
   }
 
   get directory(): string {

@@ -1,8 +1,9 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { waitUntil } from '@flotilla/test-harness';
+import { ProcessUnderTest } from '@flotilla/test-harness';
 import { afterAll, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
+import { programs } from '../src/programs.ts';
 import { toNdjson, toScanOutput, wordRecords } from '../src/word-records.ts';
 
 const minute = 60_000;
@@ -23,6 +24,14 @@ async function contentOf(cluster: CommandCluster): Promise<string> {
   return (await Promise.all(ends)).map(({ errors, output }) => `${output}${errors}`).join('\n');
 }
 
+/** Runs a command until it has written a part of the records, and kills it hard. */
+async function killMidway({ schedulerAddress }: CommandCluster, ...args: readonly string[]): Promise<void> {
+  const killer = new URL('./killed-midway.mjs', import.meta.url).href;
+  const line = ['--import', killer, programs.flotilla, '--scheduler', schedulerAddress, ...args];
+  const environment = { KILLED_AFTER_BYTES: String(toScanOutput(records).length >> 1) };
+  expect(await new ProcessUnderTest('flotilla', line, { environment }).ended).toMatchObject({ signal: 'SIGKILL' });
+}
+
 test(
   'a backup of three nodes is restored into one, through a kill of each',
   async () => {
@@ -37,11 +46,8 @@ test(
     expect(expected.startsWith(toScanOutput(records))).toBe(true);
 
     const file = join(source.directory, 'all.backup');
-    const killed = source.spawn(['backup', file]);
-    const remainsOf = async () => (await readdir(source.directory)).filter((name) => name.startsWith('all.backup'));
-    await waitUntil('the backup to be under way', async () => (await remainsOf()).length > 0);
-    await killed.stop('SIGKILL');
-    const [remains] = await remainsOf();
+    await killMidway(source, 'backup', file);
+    const [remains] = (await readdir(source.directory)).filter((name) => name.startsWith('all.backup'));
     expect(remains).toMatch(/tmp$/);
     const partial = await source.run(['restore', '--check', join(source.directory, remains ?? '')]);
     expect({ code: partial.code, errors: partial.errors }).toEqual({
@@ -55,10 +61,7 @@ test(
     expect(refused).toMatchObject({ code: 73, errors: expect.stringContaining('the cluster holds data already') });
 
     const target = await startCluster(1);
-    const before = await appliedBy(target);
-    const first = target.spawn(['restore', file]);
-    await waitUntil('the restore to be under way', async () => (await appliedBy(target)) > before + 8);
-    expect((await first.stop('SIGKILL')).signal).toBe('SIGKILL');
+    await killMidway(target, 'restore', file);
     // Until all of it is there, coordination takes nothing that would mix with it.
     const early = await target.run(['config', 'set', 'early', '1']);
     expect(early).toMatchObject({ code: 69, errors: expect.stringContaining('a backup is being restored') });
@@ -76,9 +79,3 @@ test(
   },
   5 * minute,
 );
-
-/** Entries of logs that the first node has applied. */
-async function appliedBy({ processes }: CommandCluster): Promise<number> {
-  const [report] = await processes.statuses();
-  return (report?.status.regions ?? []).reduce((sum, { appliedIndex }) => sum + appliedIndex, 0);
-}

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findFreePorts, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { awaitFirstRegions } from '../src/first-regions.ts';
 import { programs } from '../src/programs.ts';
 
 const nodes = [0, 1, 2];
@@ -18,13 +19,7 @@ beforeAll(async () => {
   }
   start('scheduler', programs.scheduler, 0);
   for (const node of nodes) startNode(node);
-  await waitUntil('three replicas', async () => {
-    const { output } = await flotilla('region', 'list', '--json', '--timeout-ms', '2000');
-    const { regions = [] } = JSON.parse(output.toString() || '{}') as {
-      readonly regions?: { readonly peers: unknown[] }[];
-    };
-    return regions.length > 0 && regions.every(({ peers }) => peers.length === nodes.length);
-  });
+  await awaitFirstRegions(flotilla, nodes.length);
 }, 120_000);
 afterAll(async () => {
   await Promise.all([...running.values()].map((child) => child.stop('SIGKILL')));

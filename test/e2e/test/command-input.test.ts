@@ -15,7 +15,7 @@ let directory: string;
 beforeAll(async () => {
   cluster = await CommandCluster.start(1);
   directory = await mkdtemp(join(tmpdir(), 'flotilla-input-'));
-}, 60_000);
+}, 120_000);
 afterAll(async () => {
   await cluster?.close();
   await rm(directory, { recursive: true, force: true });

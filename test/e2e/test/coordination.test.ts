@@ -47,7 +47,7 @@ test('one command at a time runs under a lock, each with a higher token than the
 test('SIGTERM goes to the command, and the lock is free afterwards', async () => {
   const held = lock(
     'signals',
-    'echo up > $D/up; trap "echo asked > $D/asked; exit 3" TERM; while :; do sleep 0.02; done',
+    'trap "echo asked > $D/asked; exit 3" TERM; echo up > $D/up; while :; do sleep 0.02; done',
   );
   await waitUntil('the command to run', () => existsSync(file('up')));
   expect(await held.stop('SIGTERM')).toMatchObject({ code: 3 });
@@ -57,11 +57,12 @@ test('SIGTERM goes to the command, and the lock is free afterwards', async () =>
 
 test('a holder that is killed hard is followed by the next in line once its lease is over', async () => {
   const held = lock('killed', 'echo $$ > $D/orphan; exec sleep 1000', '--ttl-ms', '3000');
-  await waitUntil('the command to run', () => existsSync(file('orphan')));
+  // The file is empty for a moment, and a signal to process 0 would go to the whole process group.
+  const orphan = await waitUntil('the command to run', async () => Number(await text('orphan')) || undefined);
   const next = lock('killed', 'echo next > $D/next', '--wait-ms', '60000');
   held.signal('SIGKILL');
   // What the holder ran goes on alone; the README says so.
-  process.kill(Number(await text('orphan')), 'SIGKILL');
+  process.kill(orphan, 'SIGKILL');
   await held.ended;
   expect(await next.ended).toMatchObject({ code: 0 });
 });

@@ -11,7 +11,6 @@ import {
 } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { waitUntil } from '@flotilla/test-harness';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
@@ -30,11 +29,7 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
     scheduler = await GrpcSchedulerClient.connect({ endpoints: [cluster.schedulerAddress], runtime });
     client = createRawClient({ schedulerClient: scheduler, runtime });
     await client.put(key, Buffer.from('before'));
-    // The scheduler learns of the last promotion a moment after the stores.
-    await waitUntil('the scheduler to know all voters', async () => {
-      return (await replicas()).filter(({ role }) => role === metapb.PeerRole.Voter).length === count;
-    });
-  }, 60_000);
+  }, 120_000);
   afterAll(async () => {
     await client?.close();
     await scheduler?.close();

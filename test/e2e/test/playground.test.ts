@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findFreeBase, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { awaitFirstRegions } from '../src/first-regions.ts';
 import { programs } from '../src/programs.ts';
 
 let directory: string;
@@ -50,11 +51,7 @@ test('runs a cluster, starts a killed node again, and leaves nothing behind', as
     const { members } = JSON.parse((await flotilla('scheduler', 'members', '--json')).output.toString());
     return members.length === 3 && members.every(({ role }: { readonly role: string }) => role !== 'learner');
   });
-  await waitUntil('three replicas', async () => {
-    const status = JSON.parse((await flotilla('status', '--json')).output.toString());
-    const regions = status.regions as readonly { readonly peers: readonly unknown[] }[];
-    return regions.length === 3 && regions.every(({ peers }) => peers.length === 3);
-  });
+  await awaitFirstRegions(flotilla, 3);
 
   process.kill(first!, 'SIGKILL');
   await playground.heard(/node-1 was ended by SIGKILL; starting it again in 0.5 s/);

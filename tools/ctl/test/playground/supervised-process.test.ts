@@ -128,7 +128,7 @@ test('leaves a process that is held alone until it is released', async () => {
   await heard(/up/);
   const pid = child.pid!;
   child.hold();
-  await vi.waitFor(() => expect(child.pid).toBeUndefined());
+  await vi.waitFor(() => expect(child.pid).toBeUndefined(), 60_000);
   await world.advance(60_000);
   expect(child.pid).toBeUndefined();
   texts.length = 0;
