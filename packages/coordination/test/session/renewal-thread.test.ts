@@ -119,6 +119,31 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     await session.close();
   });
 
+  it('is followed by another, without a warning, when it goes to rest just as a session is opened', async () => {
+    let stallMs = 0;
+    const grantLease: CoordinationBackend['grantLease'] = async (...args) => {
+      const lease = await backend.grantLease(...args);
+      stallFor(stallMs);
+      return lease;
+    };
+    const slow: CoordinationBackend = Object.create(backend, {
+      location: { value: backend.location },
+      grantLease: { value: grantLease },
+      keepLeaseAlive: { value: backend.keepLeaseAlive.bind(backend) },
+      revokeLease: { value: backend.revokeLease.bind(backend) },
+    });
+    const first = await open(slow);
+    await ready(0);
+    await first.close();
+    // The thread rests after a second, and the main thread hears of that only after it has handed over the next lease.
+    stallMs = 2_500;
+    const second = await openSession(slow, { ttlMs: 30_000, runtime: createSystemRuntime({ logger }) });
+    await ready(1);
+    await second.renew();
+    expect(logger.messages('warn')).toEqual([]);
+    await second.close();
+  });
+
   it('is done without where it cannot open the backend', async () => {
     const nowhere: CoordinationBackend = Object.create(backend, {
       location: { value: { type: 'etcd', options: { endpoints: [] } } },

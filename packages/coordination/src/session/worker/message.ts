@@ -22,8 +22,8 @@ export interface KeptLease {
   readonly marginMs: number;
 }
 
-/** A message from a renewer's thread: first that its backend is open, then the renewer's events. */
-export type ThreadEvent = RenewerEvent | { readonly type: 'ready' };
+/** A message from a renewer's thread: first that its backend is open, then the renewer's events, and last that it takes no more messages. */
+export type ThreadEvent = RenewerEvent | { readonly type: 'ready' } | { readonly type: 'resting' };
 
 /** A message of the renewer. */
 export type RenewerEvent =

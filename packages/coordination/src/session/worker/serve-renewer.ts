@@ -26,6 +26,7 @@ export async function serveRenewer(port: MessagePort, location: BackendLocation)
     lingering?.cancel();
     if (renewer.leases > 0) return;
     lingering = runtime.timers.after(lingerMs, () => {
+      port.postMessage({ type: 'resting' } satisfies ThreadEvent);
       port.close();
       void backend.close();
     });

@@ -91,7 +91,9 @@ export class ThreadRenewer implements Renewer {
     thread.on('error', (error) => {
       cause = error;
     });
-    thread.on('exit', () => this.#takeEnd(cause));
+    thread.on('exit', () => {
+      if (this.#thread === thread) this.#takeEnd(cause);
+    });
     this.#standIn ??= this.#standInForAll();
     for (const message of this.#toDo()) thread.postMessage(message);
     this.#hold();
@@ -120,6 +122,13 @@ export class ThreadRenewer implements Renewer {
       this.#standIn = undefined;
       return;
     }
+    if (event.type === 'resting') {
+      this.#thread?.unref();
+      this.#thread = undefined;
+      // A lease that was handed over meanwhile has not reached the thread.
+      if (this.#kept.size > 0) this.#start();
+      return;
+    }
     this.#onEvent(this.#heard(event));
   }
 
@@ -138,7 +147,6 @@ export class ThreadRenewer implements Renewer {
 
   #takeEnd(cause: unknown): void {
     this.#thread = undefined;
-    // It had rested long enough; nobody needs another.
     if (this.#kept.size === 0) return;
     const { logger, timers } = this.#runtime;
     this.#standIn ??= this.#standInForAll();
