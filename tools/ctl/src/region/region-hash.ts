@@ -1,10 +1,11 @@
 import type { flotillapb } from '@flotilla/protocol';
+import { SchedulerError } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
-import { compareReplicas, type RegionHashes } from './replica-hash.ts';
+import { compareReplicas, notCompared, type RegionHashes } from './replica-hash.ts';
 
 /** Whose replicas to compare. */
 export interface RegionHashArguments {
@@ -22,9 +23,16 @@ export const regionHash: Command<RegionHashArguments> = (context, { region, all 
   }
   return withConnection(context, async (connection) => {
     const operators = await connection.operators(context.interrupt);
-    const regionIds = region === undefined ? (await operators.listRegions(context.interrupt)).map(idOf) : [region];
-    const results = await mapBounded(regionIds, async (id) => {
-      const hashes = await compareReplicas(context, connection, id);
+    const listed =
+      region === undefined
+        ? await operators.listRegions(context.interrupt)
+        : [await operators.getRegion(region, context.interrupt)];
+    const results = await mapBounded(listed, async (info) => {
+      const id = idOf(info);
+      const hashes = await compareReplicas(context, connection, id).catch((error: unknown) => {
+        if (!(error instanceof SchedulerError) || error.code !== 'regionNotFound') throw error;
+        return notCompared(id, info.region?.peers ?? [], 'the region was merged into another meanwhile');
+      });
       if (context.terminal.isErrorTty) context.terminal.writeError(`region ${id}: ${hashes.verdict}\n`);
       return hashes;
     });

@@ -1,4 +1,5 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
+import { epochOf, isSameEpoch } from '@flotilla/region';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 
@@ -40,11 +41,15 @@ export async function compareReplicas(
     const begun = await beginCheck(connection, regionId, peers, leader, interrupt);
     const isLate = runtime.clock.monotonicMs() >= untilMs;
     if (begun.type === 'computed') {
-      const found = await collect(context, connection, begun.hash, peers, untilMs);
+      const hasChanged = async (): Promise<boolean> => {
+        const { region: now } = await operators.getRegion(regionId, interrupt);
+        return region !== undefined && now !== undefined && !isSameEpoch(epochOf(region), epochOf(now));
+      };
+      const found = await collect(context, connection, peers, { first: begun.hash, untilMs, hasChanged });
       if (found !== 'overtaken') return found;
-      if (isLate) return unknown(regionId, peers, 'other checks came in between');
+      if (isLate) return notCompared(regionId, peers, 'other checks or changes of the region came in between');
     } else if (isLate) {
-      return unknown(regionId, peers, begun.reason);
+      return notCompared(regionId, peers, begun.reason);
     }
     await runtime.timers.sleep(pollIntervalMs, interrupt);
   }
@@ -82,13 +87,13 @@ async function beginCheck(
 async function collect(
   context: CommandContext,
   connection: ClusterConnection,
-  first: flotillapb.RegionHash,
   peers: readonly metapb.Peer[],
-  untilMs: number,
+  check: Check,
 ): Promise<RegionHashes | 'overtaken'> {
+  const { first } = check;
   const replicas: ReplicaHash[] = [];
   for (const peer of peers) {
-    const replica = await replicaHash(context, connection, { peer, first, untilMs });
+    const replica = await replicaHash(context, connection, peer, check);
     if (replica === 'overtaken') return 'overtaken';
     replicas.push(replica);
   }
@@ -98,18 +103,20 @@ async function collect(
   return { regionId: first.regionId, index: first.index, replicas, verdict };
 }
 
-interface Awaited {
-  readonly peer: metapb.Peer;
+interface Check {
   /** The leader's hash, whose entry is the one. */
   readonly first: flotillapb.RegionHash;
   readonly untilMs: number;
+  /** Whether the region has other replicas or bounds by now. A replica that has left, or began with a snapshot, never computes the hash. */
+  readonly hasChanged: () => Promise<boolean>;
 }
 
 /** Waits until a replica has applied the entry and computed its hash. */
 async function replicaHash(
   { runtime, interrupt }: CommandContext,
   connection: ClusterConnection,
-  { peer, first, untilMs }: Awaited,
+  peer: metapb.Peer,
+  { first, untilMs, hasChanged }: Check,
 ): Promise<ReplicaHash | 'overtaken'> {
   const { regionId, index } = first;
   for (;;) {
@@ -128,11 +135,13 @@ async function replicaHash(
       if (report.response.regionError !== undefined) problem = report.response.regionError.message;
     }
     if (runtime.clock.monotonicMs() >= untilMs) return { peer, hash: undefined, problem };
+    if (await hasChanged()) return 'overtaken';
     await runtime.timers.sleep(pollIntervalMs, interrupt);
   }
 }
 
-function unknown(regionId: number, peers: readonly metapb.Peer[], problem: string): RegionHashes {
+/** The result for a region whose replicas could not be compared. */
+export function notCompared(regionId: number, peers: readonly metapb.Peer[], problem: string): RegionHashes {
   return {
     regionId,
     index: 0,

@@ -230,6 +230,35 @@ describe('compares replicas', () => {
     expect(await bench.run('region', 'hash', '2')).toBe(0);
     expect(round).toBe(1);
   });
+
+  test('anew when one of them has moved away meanwhile, instead of waiting for it', async () => {
+    let pauses = 0;
+    bench.onPause = () => {
+      pauses += 1;
+      expect(pauses).toBeLessThan(5);
+    };
+    const gone = errorpb.Error.create({ message: 'region 2 is not on store 3' });
+    const fourth = metapb.Peer.create({ id: 14, storeId: 4 });
+    bench.cluster.onHash = (storeId) => {
+      if (storeId !== 3) return answer(hashAt(storeId, 50, 7));
+      const { region } = infoOf(2, '', 'rm');
+      const moved = { ...region!, peers: [peers[0]!, peers[1]!, fourth], regionEpoch: { version: 3, confVer: 8 } };
+      operators().regions = [infoOf(2, '', 'rm', { region: moved })];
+      return { ...answer(), response: { regionError: gone, hashes: [] } };
+    };
+    expect(await bench.run('region', 'hash', '2')).toBe(0);
+    expect(bench.terminal.output).toMatch(/stores 1 2 4 +│ 0707070707070707 +│ equal/);
+  });
+
+  test('of the other regions when one is merged away meanwhile', async () => {
+    bench.cluster.onHash = (storeId, { regionId }) => {
+      operators().regions = [infoOf(2, '', '')];
+      return regionId === 4 && storeId === 2 ? answer() : answer({ ...hashAt(storeId, 50, 7), regionId });
+    };
+    expect(await bench.run('region', 'hash', '--all')).toBe(73);
+    expect(bench.terminal.output).toContain('the region was merged into another meanwhile');
+    expect(bench.terminal.output).toContain('1 of 2 regions have equal replicas, 1 could not be compared');
+  });
 });
 
 test('stores are shown with their liveness and their disks', async () => {
