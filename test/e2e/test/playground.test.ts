@@ -52,6 +52,7 @@ test('runs a cluster, starts a killed node again, and leaves nothing behind', as
     return members.length === 3 && members.every(({ role }: { readonly role: string }) => role !== 'learner');
   });
   await awaitFirstRegions(flotilla, 3);
+  expect((await flotilla('scheduler', 'settings')).output.toString()).toMatch(/lowSpaceRatio\W+0\.99/);
 
   process.kill(first!, 'SIGKILL');
   await playground.heard(/node-1 was ended by SIGKILL; starting it again in 0.5 s/);

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { describeFailure } from '../failure.ts';
 import {
   hasSchedulerData,
   type PlaygroundOptions,
@@ -12,6 +13,7 @@ import { PlaygroundControls } from '../playground/playground-controls.ts';
 import { findTakenPorts } from '../playground/port-probe.ts';
 import { ProcessLog } from '../playground/process-log.ts';
 import { waitUntilReady } from '../playground/readiness.ts';
+import { disregardDiskUse } from '../playground/shared-disk.ts';
 import { SupervisedProcess } from '../playground/supervised-process.ts';
 import type { TextStyle } from '../terminal.ts';
 
@@ -82,10 +84,21 @@ class PlaygroundSession {
       // Each waits for those that it needs.
       for (const child of this.#children) child.start();
       await Promise.all(this.#children.map((child) => this.#awaitReady(child, signal)));
+      await this.#configure(signal);
       this.#controls.tell();
       this.#welcome();
     } catch (error) {
       if (!signal.aborted) throw error;
+    }
+  }
+
+  /** The cluster is of use without the settings, so a failure is only told. */
+  async #configure(signal: AbortSignal): Promise<void> {
+    try {
+      await disregardDiskUse(this.#context.runtime, this.#plan.address, signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      this.#note(`the scheduler's settings for a shared disk were not made: ${describeFailure(error).message}`);
     }
   }
 
