@@ -76,6 +76,8 @@ export class RegionCluster {
         processes.spawn(member);
         await processes.awaitReady(member);
       }
+      // All stores are on one disk: how full that is says nothing about them, and must not change what a test sees.
+      await cluster.order('scheduler', 'set', 'highSpaceRatio=0.98', 'lowSpaceRatio=0.99');
       await processes.awaitReplicas();
       return cluster;
     } catch (error) {
@@ -92,6 +94,12 @@ export class RegionCluster {
   /** Runs one command line of `flotilla` to its end. */
   run(...args: readonly string[]): Promise<ProcessEnd> {
     return this.spawn(args).ended;
+  }
+
+  /** Runs one command line of `flotilla` that has to succeed. */
+  async order(...args: readonly string[]): Promise<void> {
+    const { code, errors } = await this.run(...args);
+    if (code !== 0) throw new Error(`flotilla ${args.join(' ')} exited with ${code}: ${errors}`);
   }
 
   /** Every region in key order. */

@@ -31,8 +31,6 @@ test(
   'nodes that join run the scheduler too: the leading one is killed, a node is added and one removed, and nothing is lost',
   async () => {
     const { processes } = cluster;
-    // All stores are on one disk: how full that is says nothing about them.
-    expect((await cluster.run('scheduler', 'set', 'highSpaceRatio=0.98', 'lowSpaceRatio=0.99')).code).toBe(0);
     await waitUntil('three members that vote', async () => {
       const roles = (await cluster.members()).map(({ role }) => role);
       return roles.length === 3 && !roles.includes('learner');

@@ -2,7 +2,8 @@
 // adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays six times
 // as many seeds of the simulation, gives some tests more data, runs the files named `*.long.test.ts` too,
 // and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { clearTestReports, readTestReports } from './test-reports.mjs';
@@ -44,6 +45,15 @@ async function tests(target, ...rest) {
   return !succeeded && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
 }
 
+/** The scheduler gives no replica to a store whose disk is more than 80 % full, and tests keep their stores in the temporary directory. */
+function diskNotices() {
+  const { bavail, blocks } = statfsSync(tmpdir());
+  if (bavail >= 0.2 * blocks) return [];
+  return [
+    `less than a fifth of the disk of ${tmpdir()} is free, so clusters of tests get no replicas; set TMPDIR to another disk`,
+  ];
+}
+
 function houseRules() {
   const checker = join(root, 'tools', 'house-rules', 'dist', 'main.js');
   if (!existsSync(checker)) return { passed: 0, failed: 1 };
@@ -63,6 +73,7 @@ function chaos() {
 }
 
 setUp();
+for (const notice of diskNotices()) process.stdout.write(`${notice}\n`);
 await step('build', async () => single(await nx('build')));
 await step('types', async () => single(await nx('typecheck', isBuilt)));
 await step('lint', () => single(runToEnd(bin('biome'), ['check', '.']).status === 0));
@@ -77,7 +88,7 @@ if (isThorough) await step('chaos', chaos);
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);
-if (failures.length > 0) process.stdout.write('\n== what failed\n');
+if (failures.length > 0) process.stdout.write(`\n${['== what failed', ...diskNotices()].join('\n')}\n`);
 for (const [place, failure] of failures.entries())
   process.stdout.write(`${place < explainedFailures ? failure : failure.split('\n')[0]}\n`);
 

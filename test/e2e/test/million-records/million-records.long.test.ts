@@ -24,6 +24,8 @@ let files: readonly string[];
 
 beforeAll(async () => {
   cluster = await RegionCluster.start({ regionSplitBytes, regionMaxBytes: Math.floor(regionSplitBytes * 1.5) });
+  // The test moves the replicas itself. These two would fill the store that it empties.
+  for (const scheduler of ['balance-region', 'hot-region']) await cluster.order('scheduler', 'pause', scheduler);
   files = Array.from({ length: parts }, (_, part) => join(cluster.processes.directory, `records-${part + 1}.tsv`));
   await writeShuffled(records, files);
 }, 5 * minute);
