@@ -1,4 +1,5 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
+import { successorOf } from '@flotilla/region';
 import type { CallOptions } from './call-deadline.ts';
 import type { RawClientConfig } from './config.ts';
 import type { RegionCaller } from './region-call.ts';
@@ -29,7 +30,7 @@ export async function* scanPages(
     if (page.length < kvs.length) return;
     const lastKey = kvs.at(-1)?.key;
     // A page may be short because of its bytes; only an empty one shows that the region has no more.
-    if (lastKey !== undefined) start = successor(lastKey);
+    if (lastKey !== undefined) start = successorOf(lastKey);
     else if (region.endKey.length === 0) return;
     else start = region.endKey;
   }
@@ -59,11 +60,4 @@ async function scanPage(
 /** Whether `key` is before an exclusive end, of which empty is the end of all keys. */
 function isBefore(key: Uint8Array, end: Uint8Array): boolean {
   return end.length === 0 || Buffer.compare(key, end) < 0;
-}
-
-/** The next possible key. */
-function successor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

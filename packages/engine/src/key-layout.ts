@@ -1,4 +1,4 @@
-import { prefixEnd } from '@flotilla/region';
+import { prefixEnd, successorOf } from '@flotilla/region';
 // The byte layout of both databases of a store. Numbers are unsigned 64-bit, big-endian, so that byte order is their order.
 //
 //   key               bytes                                     database
@@ -146,9 +146,7 @@ export function dataRanges(start: Uint8Array, end: Uint8Array): KeyRange[] {
 
 /** The range that holds one key and no other. */
 export function rangeOfKey(key: Uint8Array): KeyRange {
-  const end = new Uint8Array(key.length + 1);
-  end.set(key);
-  return { start: key, end };
+  return { start: key, end: successorOf(key) };
 }
 
 function regionKey(prefix: number, regionId: number, suffix: number): Uint8Array {

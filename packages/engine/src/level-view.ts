@@ -1,3 +1,4 @@
+import { successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
@@ -152,7 +153,7 @@ export class LevelView implements EngineReader, ValueKeeper {
 
 /** The rest of a range behind `last`. */
 function rangeBehind({ start, end, reverse }: IterateOptions, last: KeyValue): KeyRange {
-  return reverse === true ? { start, end: last.key } : { start: Buffer.concat([last.key, Buffer.of(0)]), end };
+  return reverse === true ? { start, end: last.key } : { start: successorOf(last.key), end };
 }
 
 function copyOf(value: Uint8Array | undefined): Uint8Array | undefined {

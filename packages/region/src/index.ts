@@ -6,6 +6,7 @@ export {
   type KeyRange,
   keyText,
   prefixEnd,
+  successorOf,
 } from './key-range.ts';
 export {
   findPeer,

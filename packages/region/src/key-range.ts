@@ -21,6 +21,14 @@ export function keyText(key: Uint8Array): string {
   return (key instanceof Buffer ? key : Buffer.from(key)).toString('latin1');
 }
 
+/** The first key after `key`. */
+export function successorOf(key: Uint8Array): Uint8Array {
+  const next = Buffer.allocUnsafe(key.length + 1);
+  next.set(key);
+  next[key.length] = 0;
+  return next;
+}
+
 /** The first key after all keys that begin with `prefix`; empty when there is none, that is, for all-0xff prefixes. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;

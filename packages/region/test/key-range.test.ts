@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { prefixEnd } from '../src/index.ts';
+import { prefixEnd, successorOf } from '../src/index.ts';
 
 it.each([
   [
@@ -14,4 +14,8 @@ it.each([
   const given = Buffer.from(prefix);
   expect([...prefixEnd(given)]).toEqual(end);
   expect([...given]).toEqual(prefix);
+});
+
+it.each([[[]], [[0]], [[1, 0xff]]])('the first key after %j has a zero byte more', (key) => {
+  expect([...successorOf(Uint8Array.from(key))]).toEqual([...key, 0]);
 });

@@ -1,6 +1,6 @@
 import { errorpb, kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle, RegionSnapshot } from '@flotilla/raftstore';
-import { isKeyInRegion } from '@flotilla/region';
+import { isKeyInRegion, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { type ColumnFamily, resolveColumnFamily } from './column-family.ts';
 import type { ServerConfig } from './config.ts';
@@ -149,7 +149,7 @@ async function scanRaw(
     const last = found.at(-1)?.key;
     // An empty answer tells the caller that the region has no more.
     if (pairs.length > 0 || last === undefined) return pairs;
-    start = Buffer.concat([last, Uint8Array.of(0)]);
+    start = successorOf(last);
   }
 }
 

@@ -5,7 +5,7 @@
 //
 // E cuts a key into groups of eight bytes, pads the last one with zeros, and ends each with 255 less the padding. So byte order
 // stays, no key is the beginning of another, and the versions of a key lie together, newest first.
-import { transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
+import { successorOf, transactionalKeyLength, transactionalKeyPrefix } from '@flotilla/region';
 import { maxTimestamp, readTimestamp, writeTimestamp } from './timestamp.ts';
 
 const prefixByte = transactionalKeyPrefix.charCodeAt(0);
@@ -43,7 +43,7 @@ export function versionKeyOf(clusterKey: Uint8Array, timestamp: bigint): Uint8Ar
 
 /** The first key of the cluster after all versions of `clusterKey`. */
 export function keyAfterVersions(clusterKey: Uint8Array): Uint8Array {
-  return Buffer.concat([versionKeyOf(clusterKey, 0n), Buffer.of(0)]);
+  return successorOf(versionKeyOf(clusterKey, 0n));
 }
 
 /** The first key of the cluster that stands for no transactional key any more. */

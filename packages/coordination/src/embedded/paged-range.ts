@@ -1,4 +1,5 @@
 import { coordinationpb } from '@flotilla/protocol';
+import { successorOf } from '@flotilla/region';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
@@ -62,8 +63,6 @@ async function readPage(
 
 /** The request for the rest of the range, from the successor of the last key that was read. */
 function restOf(request: RangeRequest, kvs: readonly KeyValue[]): RangeRequest {
-  const last = (kvs.at(-1) as KeyValue).key;
-  const key = new Uint8Array(last.length + 1);
-  key.set(last);
+  const key = successorOf((kvs.at(-1) as KeyValue).key);
   return { ...request, key, ...(request.limit === undefined ? {} : { limit: request.limit - kvs.length }) };
 }

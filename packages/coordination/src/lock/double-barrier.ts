@@ -1,3 +1,4 @@
+import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
 import { CallScope, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, ValidationError } from '../coordination-error.ts';
@@ -148,7 +149,7 @@ export class DoubleBarrier {
     const request = {
       compare: [
         { key: from, end: key, ...absent },
-        { key: Buffer.concat([key, Uint8Array.of(0)]), end, ...absent },
+        { key: successorOf(key), end, ...absent },
       ],
       success: [
         { type: 'delete', key },

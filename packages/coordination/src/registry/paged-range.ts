@@ -1,3 +1,4 @@
+import { successorOf } from '@flotilla/region';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 
@@ -32,8 +33,5 @@ export async function readPagedRange(
 }
 
 function keyAfter(kvs: readonly KeyValue[]): Uint8Array {
-  const last = kvs[kvs.length - 1]?.key ?? new Uint8Array(0);
-  const key = new Uint8Array(last.length + 1);
-  key.set(last);
-  return key;
+  return successorOf(kvs.at(-1)?.key ?? new Uint8Array(0));
 }

@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, keyText } from '@flotilla/region';
+import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Patience } from './patience.ts';
@@ -112,7 +112,7 @@ export class ReadSet {
 function readRangeOf({ isWhole, last, range }: ScanProgress): ReadRange | undefined {
   if (isWhole) return range;
   if (last === undefined) return undefined;
-  return range.isReverse ? { ...range, start: last } : { ...range, end: Buffer.concat([last, Buffer.of(0)]) };
+  return range.isReverse ? { ...range, start: last } : { ...range, end: successorOf(last) };
 }
 
 const noKey = new Uint8Array(0);

@@ -1,5 +1,5 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys, isSnapshotHold, prefixEnd, snapshotHoldPrefix } from '@flotilla/region';
+import { compareKeys, isSnapshotHold, prefixEnd, snapshotHoldPrefix, successorOf } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
@@ -125,7 +125,7 @@ export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
     }
     const last = ours.at(-1)?.key;
     if (last === undefined || ours.length < response.kvs.length) return holds;
-    startKey = Buffer.concat([last, Buffer.of(0)]);
+    startKey = successorOf(last);
   }
 }
 

@@ -1,5 +1,5 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
@@ -64,7 +64,7 @@ export class SnapshotReader {
       } else if (range.isReverse) {
         end = clusterKeyOf(last);
       } else {
-        start = clusterKeyOf(Buffer.concat([last, Buffer.of(0)]));
+        start = clusterKeyOf(successorOf(last));
       }
       limit = Math.min(limit * 2, this.#parts.config.scanPagePairs);
     }

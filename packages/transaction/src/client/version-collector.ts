@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, successorOf } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
@@ -86,6 +86,6 @@ async function endOldLocks(
     const last = response.locks.at(-1);
     if (last === undefined || response.locks.length < locksPerRequest)
       return { isClean: response.isClean, live, region };
-    from = clusterKeyOf(Buffer.concat([last.key, Buffer.of(0)]));
+    from = clusterKeyOf(successorOf(last.key));
   }
 }

@@ -1,5 +1,6 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import type { RaftStoreHandle, RegionSnapshot } from '@flotilla/raftstore';
+import { successorOf } from '@flotilla/region';
 import { type Timers, TransientMap } from '@flotilla/runtime';
 import type { RecordChange, RecordSnapshot, RegionStorage, RegionView, WriteOutcome } from './region-storage.ts';
 
@@ -73,7 +74,7 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
    */
   async function untilSettled(context: kvrpcpb.Context, term: number, { key }: RecordChange): Promise<void> {
     // A key that no record has, in the same region as long as the written one is.
-    const nothing = { family: 'lock', key: Buffer.concat([key, Buffer.of(0)]), value: undefined } as const;
+    const nothing = { family: 'lock', key: successorOf(key), value: undefined } as const;
     while (true) {
       const seen = view(context);
       if (seen.type === 'refused' && !isPassing(seen.error)) return;

@@ -1,5 +1,5 @@
 import type { ColumnFamily, KeyValue } from '@flotilla/engine';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, successorOf } from '@flotilla/region';
 import type { RecordSnapshot } from './region-storage.ts';
 
 const pageBytes = 256 * 1024;
@@ -59,7 +59,7 @@ export class RecordCursor {
   async load(): Promise<void> {
     const last = this.#page.at(-1)?.key;
     if (last !== undefined && this.#isReverse) this.#end = last;
-    else if (last !== undefined) this.#start = successor(last);
+    else if (last !== undefined) this.#start = successorOf(last);
     const limit = this.#pagePairs;
     this.#pagePairs = Math.min(limit * 2, 1024);
     const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
@@ -69,10 +69,4 @@ export class RecordCursor {
     const bytes = this.#page.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     this.#isLast = this.#page.length < limit && bytes < pageBytes;
   }
-}
-
-function successor(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }
