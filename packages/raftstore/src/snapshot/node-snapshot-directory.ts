@@ -53,8 +53,12 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
     const files: SnapshotFileInfo[] = [];
     for (const name of await this.#names()) {
       if (name.endsWith(temporarySuffix)) continue;
-      const { size, mtimeMs } = await stat(join(this.#path, name));
-      files.push({ name, bytes: size, modifiedMs: mtimeMs });
+      try {
+        const { size, mtimeMs } = await stat(join(this.#path, name));
+        files.push({ name, bytes: size, modifiedMs: mtimeMs });
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      }
     }
     return files;
   }

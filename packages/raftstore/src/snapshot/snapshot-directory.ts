@@ -20,6 +20,7 @@ export interface SnapshotDirectory {
   create(name: string): Promise<SnapshotFileWriter>;
   /** The file's bytes in order, in pieces of up to `chunkBytes`. Rejects when there is no such file. */
   read(name: string, chunkBytes: number): AsyncIterable<Uint8Array>;
+  /** The committed files. One that is removed meanwhile may be left out. */
   list(): Promise<SnapshotFileInfo[]>;
   /** Removes a file; one that is not there is no error. */
   remove(name: string): Promise<void>;

@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -112,6 +113,24 @@ describe('both kinds of snapshot directory', () => {
         await left.abort();
       }
       expect(await readdir(join(path, 'new'))).toEqual([]);
+    } finally {
+      await rm(path, { recursive: true });
+    }
+  });
+});
+
+describe('a snapshot directory on disk', () => {
+  it('leaves out files that are removed while it lists them', async () => {
+    const path = await mkdtemp(join(tmpdir(), 'flotilla-snapshots-'));
+    try {
+      const directory = new NodeSnapshotDirectory(path);
+      const gone = Array.from({ length: 200 }, (_, place) => `gone-${place}`);
+      for (const name of [...gone, 'kept']) writeFileSync(join(path, name), '');
+      const removeAll = async (): Promise<void> => {
+        for (const name of gone.toReversed()) await directory.remove(name);
+      };
+      const [listed] = await Promise.all([directory.list(), removeAll()]);
+      expect(listed.map(({ name }) => name)).toContain('kept');
     } finally {
       await rm(path, { recursive: true });
     }
