@@ -40,6 +40,7 @@ export const storageNodeSchema = z.object({
   regionMaxBytes: wholeNumber(1_024, 1_000_000_000_000),
   regionSplitBytes: wholeNumber(1_024, 1_000_000_000_000),
   splitCheckIntervalMs: wholeNumber(10, 3_600_000),
+  snapshotGcIntervalMs: wholeNumber(10, 3_600_000),
   regionHeartbeatIntervalMs: wholeNumber(10, 600_000),
   hibernateAfterMs: wholeNumber(0, 3_600_000),
   idleRegionHeartbeatIntervalMs: wholeNumber(10, 3_600_000),
@@ -66,7 +67,7 @@ export const storageNodeSchema = z.object({
  *   begins. Read by the first node at its first start, and never again.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
- *   `hibernateAfterMs`, `…HeartbeatIntervalMs`: as in the raftstore's configuration.
+ *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`: as in the raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
 export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
@@ -74,7 +75,7 @@ export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pi
 type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
 
 /** Options that a program may omit even when it writes the configuration out in full. */
-type Defaulted = 'versionLifetimeMs';
+type Defaulted = 'snapshotGcIntervalMs' | 'versionLifetimeMs';
 
 /** One node on this machine, with its scheduler inside, reachable from this machine only. */
 export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
@@ -97,6 +98,7 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   regionMaxBytes: 144 * 1024 * 1024,
   regionSplitBytes: 96 * 1024 * 1024,
   splitCheckIntervalMs: 10_000,
+  snapshotGcIntervalMs: 60_000,
   // A new store gets its first replica within this time of joining.
   regionHeartbeatIntervalMs: 3_000,
   // Ten reports: what the scheduler wants of a region that was woken for it is done before it sleeps again.

@@ -47,6 +47,7 @@ const raftRows: readonly Row[] = [
   ['regionMaxBytes', '<bytes>', 'size from which on a region is split'],
   ['regionSplitBytes', '<bytes>', 'size of the parts of a region that is split'],
   ['splitCheckIntervalMs', '<ms>', 'how often a leader considers having its region measured'],
+  ['snapshotGcIntervalMs', '<ms>', 'how often the files of snapshots that are no longer needed are removed'],
   ['regionHeartbeatIntervalMs', '<ms>', 'how often leaders report their regions to the scheduler'],
   ['hibernateAfterMs', '<ms>', 'how long a region is idle before it hibernates; 0 keeps all awake'],
   ['idleRegionHeartbeatIntervalMs', '<ms>', 'how often leaders report regions that hibernate'],

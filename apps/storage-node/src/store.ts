@@ -30,7 +30,7 @@ import {
 import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
 import type { CleanupStack } from './cleanup-stack.ts';
-import type { StorageNodeConfig } from './config.ts';
+import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
@@ -219,6 +219,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     regionMaxBytes: config.regionMaxBytes,
     regionSplitBytes: config.regionSplitBytes,
     splitCheckIntervalMs: config.splitCheckIntervalMs,
+    snapshotGcIntervalMs: config.snapshotGcIntervalMs ?? defaultStorageNodeConfig.snapshotGcIntervalMs,
     regionHeartbeatIntervalMs: config.regionHeartbeatIntervalMs,
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,

@@ -19,6 +19,7 @@ import type { World } from './world/world.ts';
 const quickly = [
   ...['--region-heartbeat-interval-ms', '500', '--store-heartbeat-interval-ms', '500'],
   ...['--log-gc-interval-ms', '1000', '--log-gc-max-entries', '500', '--split-check-interval-ms', '1000'],
+  ...['--snapshot-gc-interval-ms', '1000'],
 ];
 /** The split size grows by this much for each minute of the run: long runs have more data, not many more regions. */
 const regionBytesPerMinute = 48 * 1024;

@@ -66,6 +66,7 @@ export class RegionCluster {
       'region-max-bytes': regionMaxBytes,
       'region-split-bytes': regionSplitBytes,
       'split-check-interval-ms': 300,
+      'snapshot-gc-interval-ms': 300,
       'region-heartbeat-interval-ms': 1000,
       'store-heartbeat-interval-ms': 500,
     }).flatMap(([name, value]) => [`--${name}`, String(value)]);
