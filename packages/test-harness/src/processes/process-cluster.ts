@@ -174,11 +174,18 @@ export class ProcessCluster {
     await waitUntil(
       `${name} to be ready`,
       async () => {
-        if (!this.isRunning(member)) throw new HopelessError(`${name} does not run:\n${await this.logTail(member)}`);
+        await this.checkRunning(member);
         return (await request(`http://${http}/readyz`)) !== undefined;
       },
       limitMs,
     );
+  }
+
+  /** @throws {HopelessError} with the end of its log when one of the members does not run, which ends a `waitUntil` at once. */
+  async checkRunning(...members: readonly ClusterMember[]): Promise<void> {
+    const ended = members.find((member) => !this.isRunning(member));
+    if (ended === undefined) return;
+    throw new HopelessError(`${this.planOf(ended).name} does not run:\n${await this.logTail(ended)}`);
   }
 
   /** Whether a member says that it is ready. */
@@ -191,11 +198,18 @@ export class ProcessCluster {
   /** Waits until every region has its replicas, three or one on each node, and a leader that all of them know. */
   async awaitReplicas(limitMs?: number): Promise<void> {
     const { length } = this.plans;
-    await waitUntil(
-      'every region to have its replicas',
-      async () => isReplicated(await this.statuses(), Math.min(length, replicas)),
-      limitMs,
-    );
+    const running = this.members.filter((member) => this.isRunning(member));
+    try {
+      await waitUntil(
+        'every region to have its replicas',
+        async () => isReplicated(await this.statuses(), Math.min(length, replicas)),
+        limitMs,
+      );
+    } catch (error) {
+      // A member that has ended meanwhile is the better explanation.
+      await this.checkRunning(...running);
+      throw error;
+    }
   }
 
   /** The statuses of the nodes that answer. */

@@ -58,6 +58,7 @@ async function moveAll(from: number, to: number): Promise<number> {
   await waitUntil(
     `store ${from} to be empty`,
     async () => {
+      await cluster.processes.checkRunning(...cluster.processes.members);
       const left = await cluster.regions('--store', String(from));
       await Promise.all(
         left.slice(0, 4).map(async ({ id, peers }) => {
