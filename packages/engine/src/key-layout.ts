@@ -1,4 +1,3 @@
-import { prefixEnd, successorOf } from '@flotilla/region';
 // The byte layout of both databases of a store. Numbers are unsigned 64-bit, big-endian, so that byte order is their order.
 //
 //   key               bytes                                     database
@@ -10,6 +9,7 @@ import { prefixEnd, successorOf } from '@flotilla/region';
 //   apply state       01 02 region 03                           kv
 //   region state      01 03 region 01                           kv
 //   data              column family, '_', key                   kv
+import { prefixEnd, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { KeyRange } from './engine.ts';
 

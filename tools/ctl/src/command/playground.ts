@@ -84,8 +84,8 @@ class PlaygroundSession {
       // Each waits for those that it needs.
       for (const child of this.#children) child.start();
       await Promise.all(this.#children.map((child) => this.#awaitReady(child, signal)));
-      await this.#configure(signal);
       this.#controls.tell();
+      await this.#configure(signal);
       this.#welcome();
     } catch (error) {
       if (!signal.aborted) throw error;
@@ -98,7 +98,7 @@ class PlaygroundSession {
       await disregardDiskUse(this.#context.runtime, this.#plan.address, signal);
     } catch (error) {
       signal.throwIfAborted();
-      this.#note(`the scheduler's settings for a shared disk were not made: ${describeFailure(error).message}`);
+      this.#note(`the scheduler's settings for a shared disk could not be set: ${describeFailure(error).message}`);
     }
   }
 

@@ -7,7 +7,7 @@ const spaceSettings = [
 ];
 
 /**
- * Tells the scheduler to mind the use of a disk only when the disk is all but full. The stores of a playground share one disk with everything
+ * Tells the scheduler to consider disk use only from 98 % on. The stores of a playground share one disk with everything
  * else on the machine, and by default no store gets a replica once 80 % of its disk is used. Settings that the user has changed stay.
  */
 export async function disregardDiskUse(runtime: Runtime, scheduler: string, signal: AbortSignal): Promise<void> {
