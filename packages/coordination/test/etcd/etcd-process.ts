@@ -77,7 +77,7 @@ export class EtcdProcess {
       const response = await fetch(`http://${this.endpoint}/health`, { signal: AbortSignal.timeout(2000) });
       const { health } = (await response.json()) as { readonly health: string };
       if (health !== 'true') throw new Error(`etcd is not healthy: ${health}`);
-    }, 20_000);
+    });
   }
 
   /** SIGSTOP: its sockets stay open and nothing answers. */

@@ -38,7 +38,7 @@ class Program {
   }
 
   async says(text: string): Promise<void> {
-    await eventually(() => expect(this.output).toContain(text), 20_000);
+    await eventually(() => expect(this.output).toContain(text));
   }
 }
 

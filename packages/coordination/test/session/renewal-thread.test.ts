@@ -7,6 +7,8 @@ import { eventually } from '../etcd/eventually.ts';
 
 /** The shortest that etcd grants. */
 const ttlMs = 2_000;
+/** For leases whose time plays no part in a test: on a busy machine a thread takes seconds to start. */
+const longTtlMs = 60_000;
 
 /** Keeps this thread from doing anything else. */
 function stallFor(ms: number): void {
@@ -30,7 +32,8 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     await readiness.get(thread);
     return thread;
   };
-  const open = (over = backend) => openSession(over, { ttlMs, runtime: createSystemRuntime({ logger }) });
+  const open = (over = backend) => openSession(over, { ttlMs: longTtlMs, runtime: createSystemRuntime({ logger }) });
+  const openShort = () => openSession(backend, { ttlMs, runtime: createSystemRuntime({ logger }) });
   const liveThreads = (): number => threads.filter((thread) => thread.threadId !== -1).length;
 
   beforeAll(async () => {
@@ -53,9 +56,9 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
   });
 
   it('keeps a lease alive while the main thread stands still for longer than its ttl, from when it is open', async () => {
-    const first = await open();
+    const first = await openShort();
     await ready(0);
-    const session = await open();
+    const session = await openShort();
     // Nothing runs in this thread from here on.
     stallFor(3 * ttlMs);
     expect(first.isAlive).toBe(true);
@@ -69,8 +72,10 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
   });
 
   it('leaves a lease dead right after a stall in which no server answered', async () => {
-    const session = await open();
+    const first = await open();
     await ready(0);
+    await first.renew();
+    const session = await openShort();
     await session.renew();
     etcd.pause();
     try {
@@ -80,12 +85,12 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     } finally {
       etcd.resume();
     }
-    await session.close();
+    await Promise.all([first.close(), session.close()]);
     expect(session.isAlive).toBe(false);
   });
 
   it('tells a loss to a main thread that is free to hear it', async () => {
-    const session = await open();
+    const session = await openShort();
     await session.renew();
     await backend.revokeLease(session.leaseId);
     await new Promise((resolve) => session.signal.addEventListener('abort', resolve));
@@ -107,7 +112,7 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
   });
 
   it('is replaced when it ends, and what it was asked for is done by the next', async () => {
-    const session = await open();
+    const session = await openShort();
     const thread = await ready(0);
     const renewed = session.renew();
     await thread.terminate();
@@ -137,7 +142,7 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     await first.close();
     // The thread rests after a second, and the main thread hears of that only after it has handed over the next lease.
     stallMs = 2_500;
-    const second = await openSession(slow, { ttlMs: 30_000, runtime: createSystemRuntime({ logger }) });
+    const second = await open(slow);
     await ready(1);
     await second.renew();
     expect(logger.messages('warn')).toEqual([]);
