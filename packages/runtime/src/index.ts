@@ -2,6 +2,14 @@ export { assert, InvariantError, unreachable } from './assert.ts';
 export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
+export {
+  makeDirectoryDurably,
+  renameDurably,
+  renameFile,
+  replaceFileDurably,
+  syncDirectory,
+  syncFile,
+} from './durable-files.ts';
 export { createElapsedClock } from './elapsed-clock.ts';
 export { hostOf, isDialable, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';

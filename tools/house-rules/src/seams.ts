@@ -14,6 +14,7 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
 const edges = [
   'packages/runtime/src/system-timers.ts',
   'packages/runtime/src/clock.ts',
+  'packages/runtime/src/durable-files.ts',
   'packages/runtime/src/system-runtime.ts',
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',

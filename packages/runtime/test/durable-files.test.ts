@@ -1,0 +1,130 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } from '../src/durable-files.ts';
+
+/** The real file system, with a record of its syncs and renames, which a test can make fail. */
+const disk = vi.hoisted(() => ({
+  root: '',
+  steps: [] as string[],
+  failureOf: (_step: string): string | undefined => undefined,
+}));
+
+vi.mock('node:fs/promises', async (importOriginal) => {
+  const real = await importOriginal<typeof import('node:fs/promises')>();
+  const nameOf = (path: string) =>
+    (relative(disk.root, path) || '.').replaceAll('\\', '/').replace(/\.\w+\.tmp$/, '.tmp');
+  const take = (step: string) => {
+    const code = disk.failureOf(step);
+    if (code !== undefined) throw Object.assign(new Error(code), { code });
+    disk.steps.push(step);
+  };
+  return {
+    ...real,
+    open: async (path: string, flags: string, mode?: number) => {
+      // As on Windows, a directory can be opened for writing.
+      const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory();
+      const handle = await real.open(path, isDirectory ? 'r' : flags, mode);
+      return Object.assign(handle, { sync: async () => take(`sync ${nameOf(path)} ${flags}`) });
+    },
+    rename: async (from: string, to: string) => {
+      take(`rename ${nameOf(from)} ${nameOf(to)}`);
+      await real.rename(from, to);
+    },
+  };
+});
+
+const inside = (...names: string[]) => join(disk.root, ...names);
+const platform = process.platform;
+
+beforeEach(() => {
+  Object.assign(disk, { root: mkdtempSync(join(tmpdir(), 'durable-')), steps: [], failureOf: () => undefined });
+});
+
+afterEach(() => {
+  Object.defineProperty(process, 'platform', { value: platform });
+  rmSync(disk.root, { recursive: true });
+});
+
+describe('syncFile', () => {
+  it('syncs through a handle that may write, and leaves the content', async () => {
+    writeFileSync(inside('a'), 'kept');
+    await syncFile(inside('a'));
+    expect(disk.steps).toEqual(['sync a r+']);
+    expect(readFileSync(inside('a'), 'utf8')).toBe('kept');
+  });
+
+  it('rejects for a missing file, and does not create it', async () => {
+    await expect(syncFile(inside('a'))).rejects.toMatchObject({ code: 'ENOENT' });
+    expect(readdirSync(disk.root)).toEqual([]);
+  });
+});
+
+describe('syncDirectory', () => {
+  it('opens the directory for writing where a read-only handle cannot be flushed', async () => {
+    disk.failureOf = (step) => (step === 'sync . r' ? 'EPERM' : undefined);
+    await syncDirectory(disk.root);
+    expect(disk.steps).toEqual(['sync . r+']);
+  });
+
+  it.each(['EPERM', 'EINVAL', 'ENOTSUP', 'EISDIR'])('resolves where every flush is refused with %s', async (code) => {
+    disk.failureOf = () => code;
+    await expect(syncDirectory(disk.root)).resolves.toBeUndefined();
+  });
+
+  it.each(['EIO', 'ENOSPC', 'EROFS', 'EMFILE'])('rejects with %s, at either attempt', async (code) => {
+    disk.failureOf = () => code;
+    await expect(syncDirectory(disk.root)).rejects.toMatchObject({ code });
+    disk.failureOf = (step) => (step === 'sync . r' ? 'EPERM' : code);
+    await expect(syncDirectory(disk.root)).rejects.toMatchObject({ code });
+  });
+});
+
+describe('makeDirectoryDurably', () => {
+  it('syncs the parent of every directory that it made', async () => {
+    await makeDirectoryDurably(inside('a', 'b', 'c'));
+    expect(disk.steps).toEqual(['sync a/b r', 'sync a r', 'sync . r']);
+    expect(statSync(inside('a', 'b', 'c')).isDirectory()).toBe(true);
+  });
+
+  it('syncs the parent of a directory that exists, unless the parent is on a read-only file system', async () => {
+    mkdirSync(inside('a'));
+    await makeDirectoryDurably(inside('a'));
+    expect(disk.steps).toEqual(['sync . r']);
+    disk.failureOf = () => 'EROFS';
+    await makeDirectoryDurably(inside('a'));
+    await expect(makeDirectoryDurably(inside('b'))).rejects.toMatchObject({ code: 'EROFS' });
+  });
+});
+
+describe('replaceFileDurably', () => {
+  it('syncs the content, renames, and then syncs the name', async () => {
+    writeFileSync(inside('a'), 'old');
+    await replaceFileDurably(inside('a'), 'new', 0o600);
+    expect(disk.steps).toEqual(['sync a.tmp wx', 'rename a.tmp a', 'sync . r']);
+    expect(readFileSync(inside('a'), 'utf8')).toBe('new');
+    if (platform !== 'win32') expect(statSync(inside('a')).mode & 0o777).toBe(0o600);
+  });
+
+  it.each(['sync a.tmp wx', 'rename a.tmp a'])('leaves only the old file when "%s" fails', async (failing) => {
+    writeFileSync(inside('a'), 'old');
+    disk.failureOf = (step) => (step === failing ? 'EIO' : undefined);
+    await expect(replaceFileDurably(inside('a'), 'new')).rejects.toMatchObject({ code: 'EIO' });
+    expect(readdirSync(disk.root)).toEqual(['a']);
+    expect(readFileSync(inside('a'), 'utf8')).toBe('old');
+  });
+});
+
+describe('renameFile', () => {
+  it('tries again after a refusal on Windows, and only there', async () => {
+    writeFileSync(inside('a'), '');
+    const refusals = ['EPERM', 'EPERM', 'EBUSY'];
+    disk.failureOf = () => refusals.shift();
+    Object.defineProperty(process, 'platform', { value: 'linux' });
+    await expect(renameFile(inside('a'), inside('b'))).rejects.toMatchObject({ code: 'EPERM' });
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+    await renameFile(inside('a'), inside('b'));
+    expect(readdirSync(disk.root)).toEqual(['b']);
+  });
+});
