@@ -75,6 +75,7 @@ export {
 export { calmNetwork, cutAtRandom, disturbNetwork, type NetworkChaos } from './nemesis/network-chaos.ts';
 export { findFreeBase, findFreePorts } from './processes/free-ports.ts';
 export { buildGoProgram } from './processes/go-program.ts';
+export { type InstalledPrograms, installedPrograms } from './processes/installed-programs.ts';
 export type { NodeStatus, PeerReport, RegionReport, ReportingNode } from './processes/node-status.ts';
 export {
   type ClusterMember,

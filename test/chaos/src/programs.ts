@@ -1,11 +1,17 @@
 import { fileURLToPath } from 'node:url';
+import { installedPrograms } from '@flotilla/test-harness';
 
-/** The programs as they are installed: what `npx` would run. */
-export const programs = {
-  flotilla: pathOf('../../../tools/ctl/bin/flotilla.js'),
-  node: pathOf('../../../apps/storage-node/bin/flotilla-node.js'),
-  scheduler: pathOf('../../../apps/scheduler/bin/flotilla-scheduler.js'),
-} as const;
+const project = process.env['FLOTILLA_INSTALLED_PROJECT'];
+
+/** The programs under test: those of the package that is installed in the project `FLOTILLA_INSTALLED_PROJECT`, or the checkout's. */
+export const programs =
+  project === undefined
+    ? {
+        flotilla: pathOf('../../../tools/ctl/bin/flotilla.js'),
+        node: pathOf('../../../apps/storage-node/bin/flotilla-node.js'),
+        scheduler: pathOf('../../../apps/scheduler/bin/flotilla-scheduler.js'),
+      }
+    : installedPrograms(project);
 
 function pathOf(relative: string): string {
   return fileURLToPath(new URL(relative, import.meta.url));

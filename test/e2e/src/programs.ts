@@ -1,13 +1,8 @@
 import { fileURLToPath } from 'node:url';
+import { installedPackage } from './installed-package.ts';
 
-/** The entry points of the commands, as `npx` runs them. */
+/** The entry points of the installed package's commands, and of the chaos test, which is not part of the package. */
 export const programs = {
-  chaos: pathOf('../../chaos/dist/main.js'),
-  flotilla: pathOf('../../../tools/ctl/bin/flotilla.js'),
-  node: pathOf('../../../apps/storage-node/bin/flotilla-node.js'),
-  scheduler: pathOf('../../../apps/scheduler/bin/flotilla-scheduler.js'),
+  ...installedPackage().programs,
+  chaos: fileURLToPath(new URL('../../chaos/dist/main.js', import.meta.url)),
 } as const;
-
-function pathOf(relative: string): string {
-  return fileURLToPath(new URL(relative, import.meta.url));
-}

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ProcessUnderTest, pairEvents, parseHistory } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
+import { installedPackage } from '../src/installed-package.ts';
 import { programs } from '../src/programs.ts';
 
 async function chaos(
@@ -12,7 +13,11 @@ async function chaos(
 ): Promise<{ readonly run: ProcessUnderTest; readonly history: string }> {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-e2e-'));
   const history = join(directory, 'deeper', 'history.ndjson');
-  const environment = { PATH: process.env['PATH'] ?? '', TMPDIR: directory };
+  const environment = {
+    PATH: process.env['PATH'] ?? '',
+    TMPDIR: directory,
+    FLOTILLA_INSTALLED_PROJECT: installedPackage().directory,
+  };
   const run = new ProcessUnderTest('chaos', [programs.chaos, '--history', history, ...args], { environment });
   onTestFinished(async () => {
     await run.stop('SIGKILL');

@@ -1,5 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +15,12 @@ export interface CommandEnd {
   readonly output: string;
 }
 
+/** A tarball of the package, and the paths of the files in it. */
+export interface PackedPackage {
+  readonly tarball: string;
+  readonly files: readonly string[];
+}
+
 /** An empty project outside the checkout, in which people install and run the package. */
 export class InstalledProject {
   readonly directory: string;
@@ -24,9 +31,33 @@ export class InstalledProject {
   }
 
   static async create(): Promise<InstalledProject> {
-    const directory = await mkdtemp(join(tmpdir(), 'flotilla-project-'));
+    const directory = await realpath(await mkdtemp(join(tmpdir(), 'flotilla-project-')));
     await writeFile(join(directory, 'package.json'), '{"name":"project","private":true}\n');
     return new InstalledProject(directory);
+  }
+
+  /** Packs the package into this project as the last build has left it. npm's scripts would build again, under running tests. */
+  async pack(): Promise<PackedPackage> {
+    const home = fileURLToPath(new URL('../..', import.meta.url));
+    if (!existsSync(join(home, 'dist', 'bin'))) throw new Error('the package is not built; run `npm run build` first');
+    const report = await npm(home, ['pack', '--ignore-scripts', '--json', '--pack-destination', this.directory]);
+    // A list or an object, depending on the version of npm.
+    const [packed] = Object.values<{ filename: string; files: { path: string }[] }>(JSON.parse(report));
+    if (packed === undefined) throw new Error(`npm has packed nothing: ${report}`);
+    return { tarball: `./${packed.filename}`, files: packed.files.map(({ path }) => path) };
+  }
+
+  /**
+   * Makes the next installation take libraries in the versions of the checkout's lockfile, which `npm ci` has left in npm's cache. npm
+   * drops the entries that the installed package does not depend on.
+   */
+  async lockVersions(): Promise<void> {
+    const lock = JSON.parse(await readFile(new URL('../../../../package-lock.json', import.meta.url), 'utf8'));
+    const libraries = Object.entries<{ link?: boolean }>(lock.packages).filter(
+      ([path, { link }]) => path.startsWith('node_modules/') && link !== true,
+    );
+    const packages = { '': {}, ...Object.fromEntries(libraries) };
+    await this.write('package-lock.json', JSON.stringify({ lockfileVersion: lock.lockfileVersion, packages }));
   }
 
   /**
@@ -37,9 +68,8 @@ export class InstalledProject {
    */
   async install(specifier: string): Promise<string | undefined> {
     const flags = ['--prefer-offline', '--engine-strict', '--no-audit', '--no-fund', '--loglevel=error'];
-    const options = { cwd: this.directory, env: environment(), timeout: 1_000_000, maxBuffer: 64 * 1024 * 1024 };
     try {
-      await run('npm', ['install', ...flags, specifier], options);
+      await npm(this.directory, ['install', ...flags, specifier]);
       return undefined;
     } catch (error) {
       const said = String((error as { stderr?: string }).stderr ?? error);
@@ -103,10 +133,18 @@ export class InstalledProject {
   }
 }
 
-/** What the test itself was started with must not reach a user's project. */
+/** Runs npm and returns its output. On Windows npm is a batch file, which only a shell starts. */
+async function npm(cwd: string, args: readonly string[]): Promise<string> {
+  const shell = process.platform === 'win32';
+  const options = { cwd, shell, env: environment(), timeout: 1_000_000, maxBuffer: 64 * 1024 * 1024 };
+  return (await run('npm', shell ? args.map((argument) => `"${argument}"`) : args, options)).stdout;
+}
+
+/** What the test itself was started with must not reach a user's project, except for the settings by which npm finds packages. */
 function environment(): NodeJS.ProcessEnv {
+  const kept = /^(npm_config_(cache|registry|offline|userconfig)|NODE_EXTRA_CA_CERTS)$/;
   return Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !/^(npm_|FLOTILLA_|NODE_|VITEST)/.test(name)),
+    Object.entries(process.env).filter(([name]) => kept.test(name) || !/^(npm_|FLOTILLA_|NODE_|VITEST)/.test(name)),
   );
 }
 

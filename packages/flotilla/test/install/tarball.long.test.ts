@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { InstalledProject } from './installed-project.ts';
 import { doMainJob } from './main-job.ts';
@@ -8,24 +7,16 @@ import { checkTypes } from './type-check.ts';
 
 let project: InstalledProject;
 let obstacle: string | undefined;
-let files: readonly { readonly path: string }[];
+let paths: readonly string[];
 beforeAll(async () => {
   project = await InstalledProject.create();
-  // Built already: what is packed here is what the build has left.
-  const packed = execFileSync('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', project.directory], {
-    cwd: new URL('../..', import.meta.url),
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  const parsed = JSON.parse(packed) as { filename: string; files: { path: string }[] }[] | Record<string, never>;
-  const [tarball] = Object.values(parsed) as { filename: string; files: { path: string }[] }[];
-  files = tarball?.files ?? [];
-  obstacle = await project.install(`./${tarball?.filename}`);
+  const packed = await project.pack();
+  paths = packed.files;
+  obstacle = await project.install(packed.tarball);
 }, 900_000);
 afterAll(() => project?.remove(), 120_000);
 
 test('holds what it needs and no leftovers', () => {
-  const paths = files.map(({ path }) => path);
   expect(paths).toContain('README.md');
   expect(paths).toContain('dist/coordination/dist/session/worker/entry.js');
   expect(paths.filter((path) => /\.(map|tsbuildinfo|cache)$|\/test\//.test(path))).toEqual([]);
