@@ -58,11 +58,10 @@ export interface WriteBatch {
 }
 
 /**
- * When a write counts as done: `sync` waits until it, and every write before it through the same
- * engine object, survives a power cut; what another thread wrote through its own is that thread's to sync. A write that is not
- * synced survives the end of the process but not a power cut, which need not take the latest writes alone:
- * LevelDB starts a new log file every few megabytes without syncing the one before. Writes that have to be lost in order,
- * or not at all, are written with `sync`.
+ * When a write counts as done: `sync` waits until the write survives a power cut. A power cut never keeps a synced write, even one that
+ * has not resolved yet, without every write before it through the same engine object. A write that is not synced survives the end of
+ * the process but not a power cut, which need not take the latest writes alone: LevelDB starts a new log file every few megabytes
+ * without syncing the one before. Writes that have to be lost in order, or not at all, are written with `sync`.
  */
 export interface WriteOptions {
   readonly sync: boolean;

@@ -1,7 +1,7 @@
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
 import type { ValueKeeper } from './kept-values.ts';
-import type { Level } from './level.ts';
+import type { Level, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelReader } from './level-reader.ts';
 import { LevelView } from './level-view.ts';
@@ -26,10 +26,10 @@ export class LevelEngine extends ViewEngine {
   readonly #keepers = new Set<ValueKeeper>();
   #isClosing = false;
 
-  constructor(level: Level) {
+  constructor(level: Level, files: LevelFiles) {
     super(level);
     this.#reader = new LevelReader(level, this.epochs);
-    this.#queue = new LevelWriteQueue(level, {
+    this.#queue = new LevelWriteQueue(level, files, {
       before: async (batches) => {
         if (this.#keepers.size > 0) await this.#keepValues(batches);
         await this.epochs.settled();

@@ -4,8 +4,9 @@
 //
 // How it is known: each opening of LevelDB makes a new manifest, whose name is in the file CURRENT. This engine writes that name into
 // a file of its own beside it. Where the two differ, another program, or an earlier build, has opened the database since.
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
 
 const markFile = 'LAST-SAFE-MANIFEST';
@@ -18,6 +19,16 @@ export async function currentManifest(path: string): Promise<string | undefined>
   return readIfThere(join(path, 'CURRENT'));
 }
 
+/**
+ * Lets LevelDB create a database again whose creation a power cut has interrupted. LevelDB does not sync its very first manifest before
+ * CURRENT names it, and refuses the empty file as damaged. It replaces that manifest before it takes a write, so there are no data.
+ */
+export async function forgetUnfinishedCreation(path: string): Promise<void> {
+  const first = 'MANIFEST-000001';
+  if ((await currentManifest(path)) !== `${first}\n`) return;
+  if ((await readIfThere(join(path, first))) === '') await rm(join(path, 'CURRENT'));
+}
+
 /** Repairs a database that was just opened and had the manifest `before` until then, unless this engine was the last to open it. */
 export async function repairVersions(
   level: ClassicLevel<Uint8Array, Uint8Array>,
@@ -25,7 +36,7 @@ export async function repairVersions(
 ): Promise<void> {
   const mark = join(level.location, markFile);
   if (before !== undefined && (await readIfThere(mark)) !== before) await compactAll(level);
-  await writeFile(mark, (await currentManifest(level.location)) ?? '');
+  await replaceFileDurably(mark, (await currentManifest(level.location)) ?? '');
 }
 
 /**

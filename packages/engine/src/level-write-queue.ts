@@ -2,12 +2,13 @@
 // order. This queue has one under way at a time and, as that alone would make every small synced write wait for the disk in
 // turn, joins what has queued up meanwhile into one batch: group commit.
 //
+// A synced write may claim that everything before it is durable, as an apply state's `durableIndex` does. A power cut can keep a write
+// whose sync has not ended yet, so the earlier writes are made durable before the synced write begins, not together with it.
+//
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
-import { open, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
-import type { Level } from './level.ts';
+import type { Level, LevelBatch, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import type { OperationBatch } from './write-batch.ts';
 
@@ -37,6 +38,7 @@ export interface WriteSurroundings {
 /** Brings writes to LevelDB in the order they came, in groups. */
 export class LevelWriteQueue {
   readonly #level: Pick<Level, 'batch' | 'location'>;
+  readonly #files: LevelFiles;
   readonly #surroundings: WriteSurroundings | undefined;
   #queued: QueuedWrite[] = [];
   #queuedBytes = 0;
@@ -48,11 +50,11 @@ export class LevelWriteQueue {
   #hurry: (() => void) | undefined;
   #isDraining = false;
   #failure: EngineError | undefined;
-  /** Whether a write since the last sync may sit in a log file that is no longer the current one. */
   #hasUnsynced = false;
 
-  constructor(level: Pick<Level, 'batch' | 'location'>, surroundings?: WriteSurroundings) {
+  constructor(level: Pick<Level, 'batch' | 'location'>, files: LevelFiles, surroundings?: WriteSurroundings) {
     this.#level = level;
+    this.#files = files;
     this.#surroundings = surroundings;
   }
 
@@ -124,36 +126,42 @@ export class LevelWriteQueue {
 
   async #writeGroup(group: readonly QueuedWrite[]): Promise<void> {
     const sync = group.some((write) => write.sync);
-    const chained = this.#level.batch();
-    const target = {
-      put: (key: Uint8Array, value: Uint8Array) => chained.put(key, value),
-      delete: (key: Uint8Array) => chained.del(key),
-    };
     const batches = group.map(({ batch }) => batch);
-    for (const batch of batches) batch.replay(target);
-    if (sync && chained.length === 0) chained.del(noKey);
+    if (sync && this.#hasUnsynced) await this.#syncEarlierWrites();
+    await this.#writeBatches(batches, sync);
+    if (sync) await this.#files.flushDiskCache?.();
+    else this.#hasUnsynced = true;
+  }
+
+  async #syncEarlierWrites(): Promise<void> {
+    // This write may itself begin a new log file, so the older files come second.
+    await this.#writeBatches([], true);
+    await this.#files.syncOlderLogs();
+    await this.#files.flushDiskCache?.();
+    this.#hasUnsynced = false;
+  }
+
+  async #writeBatches(batches: readonly OperationBatch[], sync: boolean): Promise<void> {
+    const joined = this.#join(batches);
+    if (sync && joined.length === 0) joined.del(noKey);
     await this.#surroundings?.before(batches);
     let isWritten = false;
     try {
-      await chained.write({ sync });
+      await joined.write({ sync });
       isWritten = true;
     } finally {
       this.#surroundings?.after(batches, isWritten);
     }
-    if (sync && this.#hasUnsynced) await this.#syncOlderLogs();
-    this.#hasUnsynced = !sync;
   }
 
-  /**
-   * LevelDB syncs its current log only. When a full write buffer made it start a new one, the log before holds un-synced
-   * writes until its table is written; syncing that file closes the gap. A log that is gone is in a synced table.
-   */
-  async #syncOlderLogs(): Promise<void> {
-    const path = this.#level.location;
-    if (path === undefined) return;
-    const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
-    if (logs.length < 2) return;
-    for (const name of logs) await syncFile(join(path, name));
+  #join(batches: readonly OperationBatch[]): LevelBatch {
+    const joined = this.#level.batch();
+    const target = {
+      put: (key: Uint8Array, value: Uint8Array) => joined.put(key, value),
+      delete: (key: Uint8Array) => joined.del(key),
+    };
+    for (const batch of batches) batch.replay(target);
+    return joined;
   }
 
   /**
@@ -166,19 +174,5 @@ export class LevelWriteQueue {
     if (this.#failure === undefined) return;
     const { message, cause } = this.#failure;
     throw new EngineError('engineFailed', `refused since an earlier write failed: ${message}`, undefined, { cause });
-  }
-}
-
-/** Syncs a file's data; one that no longer exists needs none. */
-async function syncFile(path: string): Promise<void> {
-  try {
-    const file = await open(path, 'r');
-    try {
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
   }
 }

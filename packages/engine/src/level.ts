@@ -34,3 +34,14 @@ export interface Level {
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
   close(): Promise<void>;
 }
+
+/** What LevelDB's own sync leaves undone. The engine does it through the database's files. */
+export interface LevelFiles {
+  /**
+   * Syncs the log files before the current one. LevelDB syncs its current log file only, and leaves a full one un-synced until it has
+   * written that file's data to a table.
+   */
+  syncOlderLogs(): Promise<void>;
+  /** To be called after a synced write. Present where LevelDB's sync leaves the data in the disk's cache. */
+  readonly flushDiskCache?: (() => Promise<void>) | undefined;
+}

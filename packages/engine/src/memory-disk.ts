@@ -18,9 +18,19 @@ export interface MemoryDiskFaults {
 /** The step that a disk is about to take, or has just taken, when its watch hears of it. */
 export type MemoryDiskStep = 'write' | 'written' | 'sync' | 'synced';
 
+/** A log file that the database has left behind with un-synced batches in it. */
+interface OlderLog {
+  /** What was durable when the file was left. */
+  readonly before: PairTree;
+  readonly unsynced: readonly OperationBatch[];
+  /** The batches of the current log file that have been synced since. */
+  readonly syncedSince: OperationBatch[];
+}
+
 /**
- * A simulated disk that holds one database. Writes happen in order; a sync makes every write so far durable; `crash`
- * drops the ones that were not. Outlives the engines opened over it, one at a time.
+ * A simulated disk that holds one database. Writes go to a log file in order; a sync makes every write in that file durable; `crash`
+ * drops the ones that were not. After `switchLog` there are two log files, as in LevelDB, and a sync covers only the newer one.
+ * The disk outlives the engines opened over it, one at a time.
  */
 export class MemoryDisk {
   faults: MemoryDiskFaults;
@@ -29,6 +39,7 @@ export class MemoryDisk {
   #current: PairTree = createByteMap();
   #durable: PairTree = createByteMap();
   #unsynced: OperationBatch[] = [];
+  #olderLog: OlderLog | undefined;
   #writes = 0;
   #generation = 0;
   #isOpen = false;
@@ -39,7 +50,7 @@ export class MemoryDisk {
 
   /** Batches that a crash now would lose. */
   get unsyncedCount(): number {
-    return this.#unsynced.length;
+    return this.#unsynced.length + (this.#olderLog?.unsynced.length ?? 0);
   }
 
   /** The value of a key after a power cut now that takes everything that is not synced. */
@@ -49,20 +60,20 @@ export class MemoryDisk {
 
   /** The values of some keys after each power cut that is possible now: one for each number of un-synced batches kept. */
   possibleCrashes(keys: readonly Uint8Array[]): (Uint8Array | undefined)[][] {
-    const tree = this.#durable.clone();
-    const values = (): (Uint8Array | undefined)[] => keys.map((key) => tree.get(key));
-    const possible = [values()];
-    for (const batch of this.#unsynced) {
-      applyTo(tree, batch);
-      possible.push(values());
-    }
-    return possible;
+    return Array.from({ length: this.unsyncedCount + 1 }, (_, keep) => {
+      const tree = this.#afterCrash(keep);
+      return keys.map((key) => tree.get(key));
+    });
   }
 
-  /** Ends as a power cut does: of the un-synced batches the first `keep` survive; the open engine is dead. */
+  /**
+   * Ends as a power cut does: `keep` of the un-synced batches survive, and the open engine is dead. Each log file keeps its first
+   * batches, and the newer file is served first, so that later writes may survive earlier ones.
+   */
   crash(keep = 0): void {
-    for (const batch of this.#unsynced.slice(0, keep)) applyTo(this.#durable, batch);
+    this.#durable = this.#afterCrash(keep);
     this.#unsynced = [];
+    this.#olderLog = undefined;
     this.#current = this.#durable.clone();
     this.#generation += 1;
     this.#isOpen = false;
@@ -79,13 +90,14 @@ export class MemoryDisk {
     this.#durable = image.clone();
     this.#current = image.clone();
     this.#unsynced = [];
+    this.#olderLog = undefined;
   }
 
   /** Changes or removes a key's stored value as bit rot does: at once, permanently and silently. */
   rot(key: Uint8Array, value: Uint8Array | undefined): void {
-    for (const tree of [this.#current, this.#durable]) {
-      if (value === undefined) tree.delete(key);
-      else if (tree.has(key)) tree.set(key, value);
+    for (const tree of [this.#current, this.#durable, this.#olderLog?.before]) {
+      if (value === undefined) tree?.delete(key);
+      else if (tree?.has(key) === true) tree.set(key, value);
     }
   }
 
@@ -128,27 +140,67 @@ export class MemoryDisk {
     this.#step('written', generation);
   }
 
-  /** Makes every write that came before this call durable. */
-  async sync(): Promise<void> {
+  /** Makes every write in the current log file that came before this call durable. */
+  sync(): Promise<void> {
     const target = this.#writes;
-    const generation = this.#generation;
-    this.#step('sync', generation);
-    const code = await this.faults.sync?.();
-    if (code !== undefined) throw new EngineError(code, 'a simulated fault of a sync');
-    if (generation !== this.#generation) throw new EngineError('engineClosed', 'the disk crashed during a sync');
-    const synced = this.#unsynced.splice(0, target - (this.#writes - this.#unsynced.length));
-    for (const batch of synced) applyTo(this.#durable, batch);
-    this.noteDurable(synced.length);
-    this.#step('synced', generation);
+    return this.#sync(() => {
+      const synced = this.#unsynced.splice(0, target - (this.#writes - this.#unsynced.length));
+      for (const batch of synced) applyTo(this.#durable, batch);
+      this.#olderLog?.syncedSince.push(...synced);
+      this.noteDurable(synced.length);
+    });
+  }
+
+  /** Begins a new log file without syncing the current one. The file before that one is in a synced table by now. */
+  switchLog(): void {
+    this.#keepOlderLog();
+    if (this.#unsynced.length === 0) return;
+    this.#olderLog = { before: this.#durable.clone(), unsynced: this.#unsynced, syncedSince: [] };
+    this.#unsynced = [];
+  }
+
+  /** Makes the writes durable that `switchLog` has left behind. */
+  async syncOlderLog(): Promise<void> {
+    if (this.#olderLog !== undefined) await this.#sync(() => this.#keepOlderLog());
   }
 
   /** Called when so many batches, the oldest un-synced ones, have just become durable. */
   protected noteDurable(_batches: number): void {}
 
+  async #sync(makeDurable: () => void): Promise<void> {
+    const generation = this.#generation;
+    this.#step('sync', generation);
+    const code = await this.faults.sync?.();
+    if (code !== undefined) throw new EngineError(code, 'a simulated fault of a sync');
+    if (generation !== this.#generation) throw new EngineError('engineClosed', 'the disk crashed during a sync');
+    makeDurable();
+    this.#step('synced', generation);
+  }
+
+  #keepOlderLog(): void {
+    if (this.#olderLog === undefined) return;
+    const { before, unsynced, syncedSince } = this.#olderLog;
+    this.#durable = withBatches(before, [...unsynced, ...syncedSince]);
+    this.#olderLog = undefined;
+  }
+
+  #afterCrash(keep: number): PairTree {
+    const newer = this.#unsynced.slice(0, keep);
+    if (this.#olderLog === undefined) return withBatches(this.#durable, newer);
+    const { before, unsynced, syncedSince } = this.#olderLog;
+    return withBatches(before, [...unsynced.slice(0, keep - newer.length), ...syncedSince, ...newer]);
+  }
+
   #step(step: MemoryDiskStep, generation: number): void {
     this.watch?.(step);
     if (generation !== this.#generation) throw new EngineError('engineClosed', 'the disk crashed');
   }
+}
+
+function withBatches(before: PairTree, batches: readonly OperationBatch[]): PairTree {
+  const tree = before.clone();
+  for (const batch of batches) applyTo(tree, batch);
+  return tree;
 }
 
 function applyTo(tree: PairTree, batch: OperationBatch): void {

@@ -6,7 +6,8 @@ import { EngineError } from './engine-error.ts';
 import { GuestEngine } from './guest-engine.ts';
 import { HostLink } from './host-link.ts';
 import { LevelEngine } from './level-engine.ts';
-import { currentManifest, repairVersions } from './level-repair.ts';
+import { levelFilesIn } from './level-files.ts';
+import { currentManifest, forgetUnfinishedCreation, repairVersions } from './level-repair.ts';
 import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
 
 /** Options of LevelDB. A database has the options of the user who opened it first. */
@@ -104,6 +105,7 @@ async function open(path: string, options: LevelOptions): Promise<OpenDatabase> 
 
 async function openAsHost(path: string, options: LevelOptions): Promise<OpenDatabase> {
   try {
+    await forgetUnfinishedCreation(path);
     const before = await currentManifest(path);
     const level = await openLevel(path, options);
     try {
@@ -116,7 +118,7 @@ async function openAsHost(path: string, options: LevelOptions): Promise<OpenData
       await level.close();
       throw error;
     }
-    const engine = new LevelEngine(level);
+    const engine = new LevelEngine(level, levelFilesIn(path));
     return new OpenDatabase(path, engine, new DatabaseHost(path, engine));
   } catch (error) {
     releaseHost(path);

@@ -8,11 +8,13 @@ import { OperationBatch } from './write-batch.ts';
 
 /** Writes after which a compaction has merged the versions of a key that had changed places. */
 const mergedAfterWrites = 200;
+/** Writes that fill a log file. A real one takes thousands; so few bring a power cut together with a switch of files in most runs. */
+const writesPerLog = 5;
 
 /**
- * LevelDB on a simulated disk, as far as an engine can tell, with the real one's fault: where a write begins although a snapshot from
- * before the end of the write before it is open, the keys that were written since that snapshot read as they were then, until they
- * are written again or a compaction merges them.
+ * LevelDB on a simulated disk, as far as an engine can tell, with the real one's two faults. A full log file is left un-synced, and a
+ * sync covers only the current one. And where a write begins although a snapshot from before the end of the write before it is open,
+ * the keys that were written since that snapshot read as they were then, until they are written again or a compaction merges them.
  */
 class SimulatedLevel implements Level {
   readonly location = undefined;
@@ -112,6 +114,7 @@ class SimulatedLevel implements Level {
   async #write(batch: OperationBatch, sync: boolean): Promise<void> {
     this.#checkAttached();
     this.#mixVersions();
+    if (this.#writes % writesPerLog === 0) this.#disk.switchLog();
     for (const { key } of batch) {
       if (this.#snapshots.size > 0 && !this.#replaced.has(key)) this.#replaced.set(key, this.#disk.pairs.get(key));
       this.#older.delete(key);
@@ -173,6 +176,6 @@ class SimulatedLevel implements Level {
  */
 export class SimulatedEngine extends LevelEngine {
   constructor(disk: MemoryDisk) {
-    super(new SimulatedLevel(disk));
+    super(new SimulatedLevel(disk), { syncOlderLogs: () => disk.syncOlderLog() });
   }
 }

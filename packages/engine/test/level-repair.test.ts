@@ -1,4 +1,5 @@
-import { rm } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, onTestFinished, test } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
@@ -31,4 +32,14 @@ test('a database that others wrote while snapshots were open is left with one ve
     expect(await engine.approximateSize({ start: Buffer.from('a') })).toBeLessThan(keys.length * 11_000);
     await engine.close();
   }
+});
+
+test('a database whose creation a power cut has interrupted is created again', async () => {
+  const path = await makeTemporaryDirectory();
+  onTestFinished(() => rm(path, { recursive: true, force: true }));
+  await writeFile(join(path, 'MANIFEST-000001'), '');
+  await writeFile(join(path, 'CURRENT'), 'MANIFEST-000001\n');
+  const engine = await openClassicLevelEngine({ path });
+  expect(await engine.scan({ start: Buffer.of(0) })).toEqual([]);
+  await engine.close();
 });

@@ -56,7 +56,7 @@ const batchOf = (key: string, size = 1): OperationBatch => {
 
 const setUp = () => {
   const level = new ManualLevel();
-  return { level, queue: new LevelWriteQueue(level as unknown as Level) };
+  return { level, queue: new LevelWriteQueue(level as unknown as Level, { syncOlderLogs: async () => {} }) };
 };
 
 test('has one write under way, and joins what queues up behind it in order', async () => {
@@ -73,7 +73,30 @@ test('has one write under way, and joins what queues up behind it in order', asy
   expect(done).toEqual([]);
   await level.end();
   expect(done).toEqual(['a']);
-  expect(level.groups[1]).toEqual({ operations: ['put b', 'put c', 'put d'], sync: true });
+  await level.end();
+  expect(level.groups.slice(1)).toEqual([
+    { operations: ['delete '], sync: true },
+    { operations: ['put b', 'put c', 'put d'], sync: true },
+  ]);
+});
+
+test("where LevelDB's sync stops at the disk's cache, that is emptied before a synced write begins and before it resolves", async () => {
+  const level = new ManualLevel();
+  const steps: string[] = [];
+  const note = (step: string) => async () => void steps.push(`${step} after write ${level.groups.length}`);
+  const files = { syncOlderLogs: note('older logs'), flushDiskCache: note('cache') };
+  const queue = new LevelWriteQueue(level as unknown as Level, files);
+  void queue.write(batchOf('a'), { sync: false });
+  await level.end();
+  void queue.write(batchOf('b'), { sync: true }).then(note('resolved'));
+  await level.end();
+  await level.end();
+  expect(steps).toEqual([
+    'older logs after write 2',
+    'cache after write 2',
+    'cache after write 3',
+    'resolved after write 3',
+  ]);
 });
 
 test('a group takes no batch more once it is large', async () => {

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from '../src/memory-disk.ts';
 import { SimulatedEngine } from '../src/simulated-engine.ts';
+import { OperationBatch } from '../src/write-batch.ts';
 import { describeEngine } from './engine-contract.ts';
 
 describeEngine({
@@ -94,4 +95,56 @@ test('the simulated disk brings old values back when writes do not wait for snap
     wrong.push(...(await play(engine, disk, history)));
   }
   expect(wrong).not.toEqual([]);
+});
+
+test('a power cut at any step keeps no synced write without all writes before it', async () => {
+  const keyOf = (position: number) => Buffer.of(1, position);
+  const writes = fc.array(fc.record({ sync: fc.nat(3).map((n) => n === 0), isAwaited: fc.boolean() }), {
+    minLength: 12,
+    maxLength: 30,
+  });
+  await fc.assert(
+    fc.asyncProperty(writes, async (history) => {
+      const disk = new MemoryDisk();
+      const engine = new SimulatedEngine(disk);
+      const allKeys = history.map((_, position) => keyOf(position));
+      const holes: string[] = [];
+      disk.watch = (step) => {
+        for (const values of disk.possibleCrashes(allKeys)) {
+          const claim = history.findLastIndex(({ sync }, position) => sync && values[position] !== undefined);
+          const lost = values.indexOf(undefined);
+          if (lost >= 0 && lost < claim) holes.push(`at "${step}" write ${claim} may survive without write ${lost}`);
+        }
+      };
+      for (const [position, { sync, isAwaited }] of history.entries()) {
+        const batch = engine.batch();
+        batch.put(keyOf(position), Buffer.of(1));
+        const written = engine.write(batch, { sync });
+        if (isAwaited) await written;
+        if (isAwaited && sync) expect(disk.durable(keyOf(position))).toBeDefined();
+      }
+      await engine.close();
+      expect(holes).toEqual([]);
+    }),
+    { numRuns: 100, seed: 1 },
+  );
+});
+
+test('a sync of the simulated disk covers only the newer of its two log files', async () => {
+  const disk = new MemoryDisk();
+  const write = (key: Buffer, value: string) => {
+    const batch = new OperationBatch();
+    batch.put(key, Buffer.from(value));
+    disk.write(batch);
+  };
+  const [a, b] = keys as [Buffer, Buffer];
+  const durable = () => [a, b].map((key) => disk.durable(key)?.toString());
+  write(a, 'older');
+  write(b, 'older');
+  disk.switchLog();
+  write(b, 'newer');
+  await disk.sync();
+  expect(durable()).toEqual([undefined, 'newer']);
+  await disk.syncOlderLog();
+  expect(durable()).toEqual(['older', 'newer']);
 });

@@ -9,4 +9,18 @@ export const storageMutants: readonly Mutant[] = [
     profile: 'storm',
     edits: [{ module: 'engine/level-engine', find: 'await this.epochs.settled();', replace: '' }],
   },
+  {
+    id: 'claim-before-older-log',
+    description:
+      "a synced write begins before LevelDB's previous log file is synced, so that a power cut keeps it alone",
+    profile: 'storm',
+    edits: [
+      { module: 'engine/level-write-queue', find: 'await this.#syncEarlierWrites();', replace: ';' },
+      {
+        module: 'engine/level-write-queue',
+        find: 'await this.#writeBatches(batches, sync);',
+        replace: 'await this.#writeBatches(batches, sync); if (sync) await this.#files.syncOlderLogs();',
+      },
+    ],
+  },
 ];
