@@ -6,6 +6,9 @@ import { StartError } from './start-error.ts';
 /** Names that LevelDB gives its files, and the engine the mark beside them. */
 const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp)|LAST-SAFE-MANIFEST.*)$/;
 
+/** Files that macOS and Windows put into any directory, for example when a user looks at it in the file manager. */
+const desktopFile = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
+
 /**
  * Makes the directory of the database if need be, and checks that it is nothing else's and can be written to.
  *
@@ -15,7 +18,7 @@ export async function openDataDirectory(dataDir: string): Promise<string> {
   const path = resolve(dataDir);
   await makeWritable(path, notWritable);
   const names = await namesIn(path);
-  const stranger = names.find((name) => !databaseFile.test(name));
+  const stranger = names.find((name) => !databaseFile.test(name) && !desktopFile.test(name));
   if (stranger === undefined) {
     await keepPrivate(path);
     return path;

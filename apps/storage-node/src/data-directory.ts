@@ -1,6 +1,7 @@
-import { open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { keepPrivate, makeWritable } from '@flotilla/program';
+import { replaceFileDurably } from '@flotilla/runtime';
 import * as z from 'zod';
 import { NodeError } from './node-error.ts';
 
@@ -144,26 +145,10 @@ async function writeFirstMarker(path: string): Promise<z.infer<typeof markerSche
   return { format: formatVersion };
 }
 
-/** A rename shows either the old marker or the new one, and the directory's own sync keeps it there. */
 async function writeMarker(path: string, identity: DirectoryIdentity): Promise<void> {
-  const temporary = `${markerPath(path)}.${process.pid}.tmp`;
   try {
-    const file = await open(temporary, 'w');
-    try {
-      await file.writeFile(`${JSON.stringify({ format: formatVersion, ...identity })}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, markerPath(path));
-    const directory = await open(path, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    await replaceFileDurably(markerPath(path), `${JSON.stringify({ format: formatVersion, ...identity })}\n`);
   } catch (cause) {
-    await rm(temporary, { force: true });
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new NodeError('directoryNotWritable', `cannot write ${markerPath(path)}: ${reason}`, { cause });
   }

@@ -1,5 +1,5 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
-import { isDialable } from '@flotilla/runtime';
+import { readFile } from 'node:fs/promises';
+import { isDialable, replaceFileDurably } from '@flotilla/runtime';
 import type { DataDirectory } from './data-directory.ts';
 
 /** Where members of the scheduler were reached when this node last asked; empty for a node that has not joined a cluster. */
@@ -13,6 +13,5 @@ export async function readMembers({ membersPath }: DataDirectory): Promise<strin
 
 /** Keeps where members are reached, so that the node finds its cluster again when the one that it joined through is gone. */
 export async function rememberMembers({ membersPath }: DataDirectory, addresses: readonly string[]): Promise<void> {
-  await writeFile(`${membersPath}.tmp`, `${addresses.join('\n')}\n`);
-  await rename(`${membersPath}.tmp`, membersPath);
+  await replaceFileDurably(membersPath, `${addresses.join('\n')}\n`);
 }

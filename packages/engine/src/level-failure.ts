@@ -12,8 +12,8 @@ const codeOfLevel: Readonly<Record<string, EngineErrorCode>> = {
   EDQUOT: 'diskFull',
 };
 
-/** LevelDB passes on the text of errno only. */
-const diskFullText = /no space left on device|disk quota exceeded/i;
+/** LevelDB passes on only the text of errno, or of the error of Windows. */
+const diskFullText = /no space left on device|disk quota exceeded|not enough space on the disk/i;
 
 /**
  * The engine's error for whatever classic-level or the system threw, which is kept as `cause`. A failure to open comes as

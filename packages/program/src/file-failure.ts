@@ -1,6 +1,9 @@
 /** Remedies for file system errors, matched by the error code or by the message that a database passes on. */
 const cures: readonly (readonly [RegExp, string])[] = [
-  [/\b(ENOSPC|EDQUOT)\b|no space left|quota exceeded/i, 'make room on that disk and start again; nothing was lost'],
+  [
+    /\b(ENOSPC|EDQUOT)\b|no space left|quota exceeded|not enough space/i,
+    'make room on that disk and start again; nothing was lost',
+  ],
   [
     /\b(EACCES|EPERM)\b|permission denied|not permitted/i,
     'start as the user who owns the files, or make this one their owner',

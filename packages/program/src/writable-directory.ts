@@ -1,5 +1,6 @@
-import { chmod, mkdir, open, stat, unlink } from 'node:fs/promises';
+import { chmod, open, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeDirectoryDurably } from '@flotilla/runtime';
 import { cureOf } from './file-failure.ts';
 import { reasonOf } from './program-error.ts';
 
@@ -15,7 +16,7 @@ export type RefuseDirectory = (message: string, options: ErrorOptions) => Error;
 export async function makeWritable(path: string, refuse: RefuseDirectory): Promise<void> {
   const probe = join(path, `.write-probe-${process.pid}`);
   try {
-    await mkdir(path, { recursive: true, mode: 0o700 });
+    await makeDirectoryDurably(path, 0o700);
     const file = await open(probe, 'w');
     await file.close();
     await unlink(probe);

@@ -6,7 +6,8 @@ const others: readonly string[] = ['ca', 'node'];
 /** The users whose certificates a directory holds. */
 export async function usersIn(directory: string): Promise<readonly string[]> {
   const files = await readdir(directory).catch(() => []);
-  const names = files.filter((file) => file.endsWith('.crt')).map((file) => file.slice(0, -4));
+  // An archive made on macOS has a file `._NAME` beside each file.
+  const names = files.filter((file) => file.endsWith('.crt') && !file.startsWith('.')).map((file) => file.slice(0, -4));
   return names.filter((name) => !others.includes(name));
 }
 

@@ -1,4 +1,5 @@
-import { open, rename, rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
+import { renameDurably } from '@flotilla/runtime';
 import { CommandError } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
 import { describeFailure } from './failure.ts';
@@ -23,7 +24,7 @@ export async function writeWholeFile<T>(path: string, work: (write: FileWrite) =
     const result = await work((chunk) => attempt(file.appendFile(chunk)));
     await attempt(file.sync());
     await attempt(file.close());
-    await attempt(rename(temporary, path));
+    await attempt(renameDurably(temporary, path));
     return result;
   } catch (error) {
     await file.close().catch(() => {});

@@ -1,7 +1,7 @@
-import { appendFile, mkdir, readFile, rename } from 'node:fs/promises';
+import { appendFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { flotillapb } from '@flotilla/protocol';
-import type { Logger } from '@flotilla/runtime';
+import { type Logger, renameFile } from '@flotilla/runtime';
 import { crc32c } from '@node-rs/crc32';
 
 /**
@@ -56,7 +56,7 @@ export class HistoryFile {
     const current = join(this.#directory, 'current');
     if (this.#firstAtMs === undefined) await mkdir(this.#directory, { recursive: true });
     else if (atMs - this.#firstAtMs >= this.#keptMs) {
-      await rename(current, join(this.#directory, 'previous'));
+      await renameFile(current, join(this.#directory, 'previous'));
       this.#firstAtMs = undefined;
     }
     const body = flotillapb.StoreHistoryResponse.encode(sample);

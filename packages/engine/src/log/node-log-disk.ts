@@ -6,7 +6,6 @@ import {
   fdatasync,
   fdatasyncSync,
   fstatSync,
-  fsync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -18,7 +17,7 @@ import {
 } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, makeDirectoryDurably, syncDirectory } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
 import { toEngineError } from '../level-failure.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
@@ -28,14 +27,14 @@ import { WritePace } from './write-pace.ts';
 const ownedPaths = new Set<string>();
 
 /**
- * On Linux a write to a file opened so is durable when it returns, in one call. Elsewhere the flag is missing, or, on macOS,
- * leaves the data in the disk's cache; there a sync of its own follows each write.
+ * On Linux a write to a file opened so is durable when it returns, in one call. Windows lacks the flag, and on macOS it
+ * leaves the data in the disk's cache. There a sync follows each write, which libuv makes with `FlushFileBuffers` and `F_FULLFSYNC`.
  */
 const syncFlag = process.platform === 'linux' ? constants.O_DSYNC : 0;
 
 const writeAsync = promisify(write);
 const syncAsync = promisify(fdatasync);
-const syncDirectoryAsync = promisify(fsync);
+const closeAsync = promisify(close);
 
 /** Longer writes go to the pool: switching threads costs little compared with such a write. */
 const maxDirectBytes = 192 * 1024;
@@ -115,15 +114,15 @@ class NodeSegmentFiles implements SegmentFiles {
   readonly #path: string;
   readonly #clock: Clock;
   readonly #release: () => void;
-  readonly #directory: number;
   readonly #descriptors = new Map<string, number>();
   readonly #pace = new WritePace();
+  #closingRemoved: Promise<unknown> = Promise.resolve();
+  #isDirectoryDurable = false;
 
   constructor(path: string, clock: Clock, release: () => void) {
     this.#path = path;
     this.#clock = clock;
     this.#release = release;
-    this.#directory = openSync(path, 'r');
   }
 
   names(): readonly string[] {
@@ -149,12 +148,18 @@ class NodeSegmentFiles implements SegmentFiles {
     unlinkSync(join(this.#path, name));
     const descriptor = this.#descriptors.get(name);
     this.#descriptors.delete(name);
-    // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file has no name any more, so a failure loses nothing.
-    if (descriptor !== undefined) close(descriptor, () => {});
+    // Closing frees the file's blocks and cached pages, which takes tens of milliseconds. The file is removed, so a failure loses nothing.
+    if (descriptor === undefined) return;
+    const closing = closeAsync(descriptor).catch(() => {});
+    this.#closingRemoved = this.#closingRemoved.then(() => closing);
   }
 
   async syncNames(): Promise<void> {
-    await syncDirectoryAsync(this.#directory);
+    // Windows keeps the name of a removed file until the file is closed.
+    await this.#closingRemoved;
+    await syncDirectory(this.#path);
+    if (!this.#isDirectoryDurable) await makeDirectoryDurably(this.#path);
+    this.#isDirectoryDurable = true;
   }
 
   newSalt(): number {
@@ -163,7 +168,6 @@ class NodeSegmentFiles implements SegmentFiles {
 
   close(): void {
     for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
-    closeSync(this.#directory);
     this.#descriptors.clear();
     this.#release();
   }

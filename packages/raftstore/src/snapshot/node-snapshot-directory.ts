@@ -1,12 +1,18 @@
-import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { threadId } from 'node:worker_threads';
+import { makeDirectoryDurably, renameDurably, renameFile } from '@flotilla/runtime';
 import type { SnapshotDirectory, SnapshotFileInfo, SnapshotFileWriter } from './snapshot-directory.ts';
 
 const temporarySuffix = '.tmp';
 
+/** How many files this thread has removed, which makes their last names unique. */
+let removals = 0;
+
 /** Snapshot files in a directory of the file system: written under a temporary name, synced, then renamed. */
 export class NodeSnapshotDirectory implements SnapshotDirectory {
   readonly #path: string;
+  #isDurable = false;
 
   constructor(path: string) {
     this.#path = path;
@@ -25,8 +31,11 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
       commit: async () => {
         await file.sync();
         await file.close();
-        await rename(temporary, path);
-        await this.#syncDirectory();
+        // Windows cannot rename over a file that is open, as one is while it is being sent.
+        if (process.platform === 'win32') await this.remove(name);
+        await renameDurably(temporary, path);
+        if (!this.#isDurable) await makeDirectoryDurably(this.#path);
+        this.#isDurable = true;
       },
       abort: async () => {
         await file.close();
@@ -63,28 +72,33 @@ export class NodeSnapshotDirectory implements SnapshotDirectory {
     return files;
   }
 
+  /**
+   * Renames the file before removing it. On Windows a removed file keeps its name until its last reader closes it, and meanwhile every
+   * use of that name fails with `EPERM`.
+   */
   async remove(name: string): Promise<void> {
-    await rm(join(this.#path, name), { force: true });
+    removals += 1;
+    const removed = join(this.#path, `removed-${threadId}-${removals}${temporarySuffix}`);
+    try {
+      await renameFile(join(this.#path, name), removed);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === 'ENOENT') return;
+      // A full disk may have no room for another name, and removing files is what makes room.
+      if (code !== 'ENOSPC' && code !== 'EDQUOT') throw error;
+      return rm(join(this.#path, name), { force: true });
+    }
+    await rm(removed, { force: true });
   }
 
   async removeUncommitted(): Promise<void> {
     for (const name of await this.#names()) {
-      if (name.endsWith(temporarySuffix)) await this.remove(name);
+      if (name.endsWith(temporarySuffix)) await rm(join(this.#path, name), { force: true });
     }
   }
 
   async #names(): Promise<string[]> {
     await mkdir(this.#path, { recursive: true });
     return readdir(this.#path);
-  }
-
-  /** A rename survives a power cut only once its directory is synced. */
-  async #syncDirectory(): Promise<void> {
-    const directory = await open(this.#path, 'r');
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
   }
 }

@@ -1,6 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeDirectoryDurably, replaceFileDurably } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { CertificateWithKey } from './issue-certificate.ts';
@@ -53,12 +55,20 @@ export class CertificateDirectory {
   async #put(file: string, text: string, mode: number): Promise<void> {
     const path = join(this.path, file);
     try {
-      await mkdir(this.path, { recursive: true, mode: 0o700 });
-      await writeFile(`${path}.new`, text, { mode });
-      await rename(`${path}.new`, path);
+      await makeDirectoryDurably(this.path, 0o700);
+      await this.#checkCase(file);
+      await replaceFileDurably(path, text, mode);
     } catch (cause) {
       throw new CommandError(`cannot write ${path}: ${(cause as Error).message}`, exitCode.outputFailed, { cause });
     }
+  }
+
+  /** Windows and macOS ignore case in file names, so that the key of a user "CA" would replace the key of the authority. */
+  async #checkCase(file: string): Promise<void> {
+    const names = await readdir(this.path);
+    if (names.includes(file) || !existsSync(join(this.path, file))) return;
+    const other = names.find((name) => name.toLowerCase() === file.toLowerCase());
+    throw new Error(`this file system ignores case, so the file would replace ${other}`);
   }
 }
 

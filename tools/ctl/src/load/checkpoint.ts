@@ -1,4 +1,5 @@
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { renameFile } from '@flotilla/runtime';
 
 /** How far a file has been loaded into a cluster: everything before `offset` is acknowledged. */
 export interface LoadCheckpoint {
@@ -45,7 +46,7 @@ export async function writeCheckpoint(inputPath: string, checkpoint: LoadCheckpo
   const path = checkpointPath(inputPath);
   const temporary = `${path}.${process.pid}.tmp`;
   await writeFile(temporary, `${JSON.stringify(checkpoint)}\n`);
-  await rename(temporary, path);
+  await renameFile(temporary, path);
 }
 
 /** Forgets the checkpoint, if there is one. */
