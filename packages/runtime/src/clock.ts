@@ -15,8 +15,9 @@ export const systemClock: Clock = {
 };
 
 /**
- * The clock of this process as all its threads read it alike. Readings of `systemClock` count from an origin that each thread may
- * have of its own, and `performance.timeOrigin` cannot reconcile them, because it follows the wall clock.
+ * The clock for times that cross threads. Readings of `systemClock` count from an origin that each thread may have of its own, and
+ * `performance.timeOrigin` cannot reconcile them, because it follows the wall clock. On Node all threads read this clock alike; on Bun
+ * and Deno they do not, so that a worker thread has to read it through a `ThreadClock`.
  */
 export const processClock: Clock = {
   monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,

@@ -25,5 +25,6 @@ export { type SimulatedRuntime, SimulatedWorld } from './simulated-world.ts';
 export { sleepOn } from './sleep.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
+export { ThreadClock } from './thread-clock.ts';
 export type { TimerHandle, Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';

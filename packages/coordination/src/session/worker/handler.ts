@@ -12,7 +12,7 @@ const longestRetryMs = 1_000;
 /** The least time that an attempt is given, as far as the lease lasts: a busy server must not look like a dead one. */
 const leastAttemptMs = 1_000;
 
-/** The dependencies of the renewer; `clock` must read the same in all threads that read the deadlines. */
+/** The dependencies of the renewer; `clock` must never be ahead of the clock by which sessions read the deadlines. */
 export interface RenewerOptions {
   readonly backend: Pick<CoordinationBackend, 'keepLeaseAlive'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'random'>;

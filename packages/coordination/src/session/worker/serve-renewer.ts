@@ -1,9 +1,8 @@
 import type { MessagePort } from 'node:worker_threads';
-import { createSystemRuntime, processClock, silentLogger } from '@flotilla/runtime';
-import type { BackendLocation } from '../../backend/coordination-backend.ts';
+import { createSystemRuntime, processClock, silentLogger, ThreadClock } from '@flotilla/runtime';
 import { openBackend } from '../../backend/open-backend.ts';
 import { LeaseRenewer } from './handler.ts';
-import type { RenewerMessage, ThreadEvent } from './message.ts';
+import type { ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';
 
 /** How long a thread without leases stays, in case that another session is opened. */
 const lingerMs = 1_000;
@@ -12,14 +11,16 @@ const lingerMs = 1_000;
  * The whole of a renewer's thread: opens its own backend, keeps leases alive as it is told, and ends by itself a while after the
  * last of them. Messages that come while the backend is being opened wait in the port.
  */
-export async function serveRenewer(port: MessagePort, location: BackendLocation): Promise<void> {
-  const runtime = { ...createSystemRuntime({ logger: silentLogger }), clock: processClock };
+export async function serveRenewer(port: MessagePort, { location, ownerMs }: ThreadStart): Promise<void> {
+  const clock = new ThreadClock(processClock);
+  clock.catchUp(ownerMs);
+  const runtime = createSystemRuntime({ logger: silentLogger });
   const backend = await openBackend(location, runtime);
   const say = (event: ThreadEvent): void => {
     port.postMessage(event);
     rest();
   };
-  const renewer = new LeaseRenewer({ backend, runtime, emit: say });
+  const renewer = new LeaseRenewer({ backend, runtime: { ...runtime, clock }, emit: say });
   let lingering: { cancel(): void } | undefined;
   /** Ends the thread once it has had nothing to do for a while. */
   const rest = (): void => {
@@ -27,13 +28,16 @@ export async function serveRenewer(port: MessagePort, location: BackendLocation)
     if (renewer.leases > 0) return;
     lingering = runtime.timers.after(lingerMs, () => {
       port.postMessage({ type: 'resting' } satisfies ThreadEvent);
-      port.close();
+      // A port without a listener lets the thread end. Deno's port has no `close`.
+      port.off('message', take);
       void backend.close();
     });
   };
-  port.on('message', (message: RenewerMessage) => {
-    renewer.handle(message);
+  const take = (message: ThreadMessage): void => {
+    if (message.type === 'time') clock.catchUp(message.ownerMs);
+    else renewer.handle(message);
     rest();
-  });
+  };
+  port.on('message', take);
   say({ type: 'ready' });
 }

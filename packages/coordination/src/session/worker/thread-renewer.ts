@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { processClock, type Runtime, unreachable } from '@flotilla/runtime';
 import type { BackendLocation } from '../../backend/coordination-backend.ts';
-import type { RenewerEvent, RenewerMessage, ThreadEvent } from './message.ts';
+import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';
 import type { Renewer } from './renewer.ts';
 
 /** After this many threads in a row have ended before opening their backend, renewals stay in this thread. */
@@ -82,7 +82,7 @@ export class ThreadRenewer implements Renewer {
     // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
     const thread = new Worker(entryUrl(), {
       name: 'lease-renewer',
-      workerData: this.#location,
+      workerData: { location: this.#location, ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
       execArgv: [],
     });
     this.#thread = thread;
@@ -118,6 +118,8 @@ export class ThreadRenewer implements Renewer {
   #take(event: ThreadEvent): void {
     if (event.type === 'ready') {
       this.#failuresInARow = 0;
+      // The first reading grew old while the thread was loading; this one finds the thread idle.
+      this.#thread?.postMessage({ type: 'time', ownerMs: this.clock.monotonicMs() } satisfies ThreadMessage);
       for (const sessionId of this.#kept.keys()) this.#standIn?.send({ type: 'forget', sessionId });
       this.#standIn = undefined;
       return;
