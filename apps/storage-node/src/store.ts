@@ -17,6 +17,7 @@ import {
   createMachineService,
   createRaftProtocol,
   createRawBatchService,
+  createStoreCalls,
   createTinyKvService,
   createTransactionService,
   defaultServerConfig,
@@ -174,7 +175,7 @@ async function serve(
       ? undefined
       : createEtcdServer({
           store,
-          localStore: createLocalStore(store),
+          localStore: createStoreCalls(store),
           schedulerClient: parts.scheduler,
           access,
           removeStore: (storeId, signal) => removeStore(parts.schedulerAddress, storeId, runtime, signal),

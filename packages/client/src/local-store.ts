@@ -2,7 +2,10 @@ import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
 import { onceAborted, type Timers } from '@flotilla/runtime';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
-/** A store in this process, whose calls go to it directly. */
+/**
+ * A store in this process, whose calls go to it directly. The store may keep the bytes of a request, so that a client sends only bytes
+ * that it has copied from its caller and never changes. The bytes of an answer go to the caller as they are.
+ */
 export interface LocalStore {
   readonly storeId: number;
   /**

@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { copyBytes, type Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { CallOptions } from './call-deadline.ts';
 import { ClosedError } from './client-error.ts';
@@ -25,6 +25,8 @@ export interface MachineClientOptions {
   readonly localStore?: LocalStore | undefined;
   /** How stores are reached: over gRPC unless given. Closed with the client. */
   readonly channels?: StoreChannels | undefined;
+  /** Set by a caller that never changes a payload after passing it. Unless set, each payload is copied when the call is made. */
+  readonly arePayloadsHandedOver?: boolean | undefined;
 }
 
 /** The options of a call of a machine. */
@@ -83,12 +85,15 @@ class RoutingMachineClient implements MachineClient {
   readonly #channels: StoreChannels;
   readonly #caller: RegionCaller;
   readonly #replicas: ReplicaChoice;
+  readonly #own: (payload: Uint8Array) => Uint8Array;
   readonly #streams = new Set<RegionStream<flotillapb.MachineSubscribeRequest, flotillapb.MachinePiece>>();
 
-  constructor({ key, schedulerClient, runtime, config: partial, localStore, channels }: MachineClientOptions) {
+  constructor(options: MachineClientOptions) {
+    const { key, schedulerClient, runtime, config: partial, localStore, channels } = options;
     // A call sent twice would count twice, however the caller's records are made.
     const config = resolveRawClientConfig({ ...partial, retryUnknownWrites: false });
-    this.#key = key;
+    this.#key = copyBytes(key);
+    this.#own = options.arePayloadsHandedOver === true ? (payload) => payload : copyBytes;
     this.#runtime = runtime;
     this.#config = config;
     this.#directory = new RegionDirectory(schedulerClient, config, runtime);
@@ -97,7 +102,8 @@ class RoutingMachineClient implements MachineClient {
     this.#replicas = new ReplicaChoice(runtime.clock);
   }
 
-  async call(payload: Uint8Array, options: MachineCallOptions = {}): Promise<Uint8Array> {
+  async call(given: Uint8Array, options: MachineCallOptions = {}): Promise<Uint8Array> {
+    const payload = this.#own(given);
     const key = this.#key;
     const { isRead = false, readPreference } = options;
     const { response } = await this.#caller.call(
@@ -114,7 +120,8 @@ class RoutingMachineClient implements MachineClient {
     return response.payload;
   }
 
-  subscribe(payload: Uint8Array, { signal, readPreference }: MachineStreamOptions = {}): MachineStream {
+  subscribe(given: Uint8Array, { signal, readPreference }: MachineStreamOptions = {}): MachineStream {
+    const payload = this.#own(given);
     const key = this.#key;
     const stream = new RegionStream(
       {

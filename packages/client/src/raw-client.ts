@@ -1,5 +1,5 @@
 import { type flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { copyBytes, type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Items } from './batch-cutter.ts';
 import { runBounded } from './bounded-batch.ts';
@@ -54,6 +54,9 @@ export interface BatchOptions extends RawCallOptions {
 /**
  * Reads and writes single keys of a cluster, and scans them. Every call rejects with a `ClientError` of a stable `code`;
  * a write that rejects with any code but `outcomeUnknown` certainly took no effect.
+ *
+ * Keys, values and the bounds of scans are copied when a call is made, so that the caller may reuse its buffers at once. The bytes that
+ * a call returns belong to the caller.
  */
 export interface RawClient {
   /** The key's value; `undefined` when there is none. An empty value is a value. */
@@ -74,6 +77,7 @@ export interface RawClient {
   /**
    * Puts pairs, in batches of up to `maxBatchWrites` and `maxBatchBytes`, each of which a region writes at once. Pairs with the
    * same key are put in their order, others in any. Begins no more batches after a failure. Resolves with how many there were.
+   * The pairs of an array or a set are copied when the call is made, and those of other sources as each is read.
    *
    * @throws {BatchIncompleteError} that tells which failed; by then nothing is under way.
    */
@@ -161,13 +165,19 @@ class RoutingRawClient implements RawClient {
     options: RawCallOptions | undefined,
   ): Promise<Uint8Array | undefined> {
     try {
-      const operation = { name, key: this.#inner(userKey), value };
-      if (name === 'put') checkValue(value as Uint8Array, this.#config);
-      const mayBeShort = options === undefined && (name !== 'get' || this.#config.readPreference === 'leader');
-      return (mayBeShort ? this.#direct?.run(operation) : undefined) ?? this.#runLong(operation, options ?? {});
+      const key = this.#inner(userKey);
+      return this.#send(
+        { name, key, value: name === 'put' ? this.#ownValue(value as Uint8Array) : undefined },
+        options,
+      );
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  #send(operation: ShortOperation, options: RawCallOptions | undefined): Promise<Uint8Array | undefined> {
+    const mayBeShort = options === undefined && (operation.name !== 'get' || this.#config.readPreference === 'leader');
+    return (mayBeShort ? this.#direct?.run(operation) : undefined) ?? this.#runLong(operation, options ?? {});
   }
 
   async #runLong({ key, name, value }: ShortOperation, options: RawCallOptions): Promise<Uint8Array | undefined> {
@@ -189,20 +199,27 @@ class RoutingRawClient implements RawClient {
     return undefined;
   }
 
-  async *scan(range?: ScanRange, options?: ScanOptions): AsyncGenerator<Pair> {
-    for await (const page of this.scanPages(range, options)) yield* page;
+  scan(range?: ScanRange, options?: ScanOptions): AsyncGenerator<Pair> {
+    return pairsOf(this.scanPages(range, options));
   }
 
-  async *scanPages(range: ScanRange = {}, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
+  /** Not a generator, which would look at the bounds only when its first page is asked for. */
+  scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
+    const { start, end, limit } = range ?? {};
+    return this.#pages(withOwnBytes({ start, end, limit }), options);
+  }
+
+  async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {
     checkScan(range, this.#config);
     const pages = scanPages(this.#caller, this.#config, this.#space.innerRange(range), options);
     for await (const page of pages) yield this.#space.outerPairs(page);
   }
 
   async getMany(keys: readonly Uint8Array[], options: BatchOptions = {}): Promise<(Uint8Array | undefined)[]> {
-    const values = new Array<Uint8Array | undefined>(keys.length).fill(undefined);
-    await runBounded(keys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
-      values[index] = await this.get(key, options);
+    const innerKeys = [...keys].map((key) => this.#inner(key));
+    const values = new Array<Uint8Array | undefined>(innerKeys.length).fill(undefined);
+    await runBounded(innerKeys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
+      values[index] = await this.#send({ name: 'get', key, value: undefined }, options);
       return true;
     });
     return values;
@@ -210,9 +227,7 @@ class RoutingRawClient implements RawClient {
 
   async putMany(pairs: Items<Pair>, options: BatchOptions = {}): Promise<number> {
     return this.#writeMany(pairs, options, ({ key, value }) => {
-      const inner = this.#inner(key);
-      checkValue(value, this.#config);
-      return { key: inner, value };
+      return { key: this.#inner(key), value: this.#ownValue(value) };
     });
   }
 
@@ -250,10 +265,17 @@ class RoutingRawClient implements RawClient {
     this.#channels.close();
   }
 
-  /** @throws {InvalidArgumentError} for an empty key, or one that is too long. */
+  /** A copy of a key, as the cluster has it. @throws {InvalidArgumentError} for an empty key, or one that is too long. */
   #inner(userKey: Uint8Array): Uint8Array {
     checkKey(userKey, this.#config);
-    return this.#space.inner(userKey);
+    const inner = this.#space.inner(userKey);
+    return inner === userKey ? copyBytes(inner) : inner;
+  }
+
+  /** A copy of a value. @throws {InvalidArgumentError} for one that is too long. */
+  #ownValue(value: Uint8Array): Uint8Array {
+    checkSize('value', value, this.#config.maxValueBytes);
+    return copyBytes(value);
   }
 
   async #write<Request>(
@@ -271,13 +293,13 @@ class RoutingRawClient implements RawClient {
   }
 }
 
+async function* pairsOf(pages: AsyncIterable<readonly Pair[]>): AsyncGenerator<Pair> {
+  for await (const page of pages) yield* page;
+}
+
 function checkKey(key: Uint8Array, config: RawClientConfig): void {
   if (key.length === 0) throw new InvalidArgumentError('key: empty, at least 1 byte is needed');
   checkSize('key', key, config.maxKeyBytes);
-}
-
-function checkValue(value: Uint8Array, config: RawClientConfig): void {
-  checkSize('value', value, config.maxValueBytes);
 }
 
 function checkScan(range: ScanRange, config: RawClientConfig): void {

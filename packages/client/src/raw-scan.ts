@@ -26,11 +26,13 @@ export async function* scanPages(
     const page: Pair[] = [];
     for (const { key, value } of kvs) if (isBefore(key, end)) page.push({ key, value });
     left -= page.length;
+    const lastKey = kvs.at(-1)?.key;
+    // Before the reader has the page, and may change its keys.
+    const next = lastKey && successorOf(lastKey);
     if (page.length > 0) yield page;
     if (page.length < kvs.length) return;
-    const lastKey = kvs.at(-1)?.key;
     // A page may be short because of its bytes; only an empty one shows that the region has no more.
-    if (lastKey !== undefined) start = successorOf(lastKey);
+    if (next !== undefined) start = next;
     else if (region.endKey.length === 0) return;
     else start = region.endKey;
   }

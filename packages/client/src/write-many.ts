@@ -41,7 +41,11 @@ export async function writeMany<Item>(
   const failures: BatchFailure[] = [];
   let succeeded = 0;
   let begun = 0;
-  const batches = keepKeyOrder(cutBatches(items, toWrite, config, timers), () => failures.length > 0);
+  const cut =
+    Array.isArray(items) || items instanceof Set
+      ? cutBatches(takeNow(items, toWrite), (write) => write, config, timers)
+      : cutBatches(items, toWrite, config, timers);
+  const batches = keepKeyOrder(cut, () => failures.length > 0);
   await runBounded(batches, options.concurrency, async ({ first, writes, invalid, end }) => {
     begun = first + (invalid === undefined ? writes.length : 1);
     if (invalid !== undefined) failures.push({ index: first, error: invalid });
@@ -60,6 +64,23 @@ export async function writeMany<Item>(
   if (failures.length === 0) return succeeded;
   failures.sort((one, other) => one.index - other.index);
   throw new BatchIncompleteError(succeeded, failures, begun);
+}
+
+/**
+ * Converts all items at once, so that later changes to them have no effect. The error of an item that is no write is thrown when
+ * the reader gets to that item.
+ */
+function takeNow<Item>(items: Iterable<Item>, toWrite: (item: Item) => Write): Iterable<Write> {
+  const writes: Write[] = [];
+  try {
+    for (const item of items) writes.push(toWrite(item));
+    return writes;
+  } catch (error) {
+    return (function* () {
+      yield* writes;
+      throw error;
+    })();
+  }
 }
 
 /** Holds each batch back until all earlier ones with a key of it have ended; ends early once `isStopped`. */

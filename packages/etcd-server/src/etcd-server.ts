@@ -64,6 +64,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     schedulerClient,
     runtime,
     localStore,
+    arePayloadsHandedOver: true,
     config: { retryMaxMs: 250, attemptTimeoutMs: 2_000 },
   });
   const machine = new MachineAccess({ store, keys: machineRange, client });

@@ -74,6 +74,8 @@ export interface DatabaseParts {
  * `connect`. Where a key is given as text its value is given as text, and where it is given as bytes as bytes. An open database keeps its
  * process alive.
  *
+ * Bytes are copied when a call is made, so that the caller may reuse its buffers at once; the bytes that a call returns are the caller's.
+ *
  * Calls reject with a `ClientError` of `flotilla/client`, whose `code` tells whether a write may have taken effect; those of locks,
  * configuration and services with a `CoordinationError` of `flotilla/coordination`, those of transactions with a `TransactionError` of
  * `flotilla/transaction`.
@@ -120,10 +122,12 @@ export class Database implements AsyncDisposable {
   }
 
   /** Pairs as texts, in the order of their keys' bytes. @throws {NotTextError} at a pair that is none. */
-  async *scan(range: ScanRange<TextOrBytes> = {}, options?: CallOptions): AsyncGenerator<Pair<string>> {
-    for await (const { key, value } of this.#scan(range, options)) {
-      const text = textOf(key, 'a key');
-      yield { key: text, value: textOf(value, `the value of ${JSON.stringify(text)}`) };
+  scan(range: ScanRange<TextOrBytes> = {}, options?: CallOptions): AsyncGenerator<Pair<string>> {
+    // The bounds count as they are now, and what is wrong with them is thrown when the first pair is asked for.
+    try {
+      return textPairs(this.#scan(range, options));
+    } catch (error) {
+      return textPairs({ [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) });
     }
   }
 
@@ -233,6 +237,13 @@ function bytesOf(content: TextOrBytes): Uint8Array {
   // What is not well formed would come back as another text.
   if (/\p{Surrogate}/u.test(content)) throw new TypeError('the text holds half of a surrogate pair');
   return Buffer.from(content);
+}
+
+async function* textPairs(pairs: AsyncIterable<Pair<Uint8Array>>): AsyncGenerator<Pair<string>> {
+  for await (const { key, value } of pairs) {
+    const text = textOf(key, 'a key');
+    yield { key: text, value: textOf(value, `the value of ${JSON.stringify(text)}`) };
+  }
 }
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -1,5 +1,5 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
-import type { Timers } from '@flotilla/runtime';
+import { type Timers, withOwnBytes } from '@flotilla/runtime';
 import { type Observable, Subject, type Subscription } from 'rxjs';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient } from './scheduler-client.ts';
 import { isSchedulerError, refuseIfAborted, SchedulerError } from './scheduler-error.ts';
@@ -26,7 +26,7 @@ export interface InProcessScheduler {
 
 /**
  * One store's client of a scheduler in the same process. Closing the client leaves the scheduler open. Answers to heartbeats arrive
- * after the sender has returned, never within.
+ * after the sender has returned, never within. Regions are copied in both directions, so that the scheduler shares no keys with a caller.
  */
 export abstract class InProcessSchedulerClient<Scheduler extends InProcessScheduler> implements SchedulerClient {
   protected readonly scheduler: Scheduler;
@@ -62,7 +62,7 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
   abstract getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]>;
 
   async bootstrap(store: metapb.Store, region: metapb.Region, signal?: AbortSignal): Promise<BootstrapOutcome> {
-    return this.reach('bootstrap', signal).bootstrap(store, region);
+    return this.reach('bootstrap', signal).bootstrap(store, withOwnBytes(region));
   }
 
   async putStore(store: metapb.Store, signal?: AbortSignal): Promise<void> {
@@ -70,11 +70,11 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
   }
 
   async getRegion(key: Uint8Array, signal?: AbortSignal): Promise<RegionWithLeader | undefined> {
-    return this.reach('getRegion', signal).getRegion(key);
+    return withOwnBytes(this.reach('getRegion', signal).getRegion(key));
   }
 
   async getRegionById(regionId: number, signal?: AbortSignal): Promise<RegionWithLeader | undefined> {
-    return this.reach('getRegionById', signal).getRegionById(regionId);
+    return withOwnBytes(this.reach('getRegionById', signal).getRegionById(regionId));
   }
 
   async scanRegions(
@@ -83,15 +83,15 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
     limit: number,
     signal?: AbortSignal,
   ): Promise<readonly RegionWithLeader[]> {
-    return this.reach('scanRegions', signal).scanRegions(startKey, endKey, limit);
+    return withOwnBytes(this.reach('scanRegions', signal).scanRegions(startKey, endKey, limit));
   }
 
   async askSplit(region: metapb.Region, count: number, signal?: AbortSignal): Promise<schedulerpb.AskSplitResponse> {
-    return this.reach('askSplit', signal).askSplit(region, count);
+    return this.reach('askSplit', signal).askSplit(withOwnBytes(region), count);
   }
 
   async reportSplit(regions: readonly metapb.Region[], signal?: AbortSignal): Promise<void> {
-    this.reach('reportSplit', signal).reportSplit(regions);
+    this.reach('reportSplit', signal).reportSplit(withOwnBytes(regions));
   }
 
   async storeHeartbeat(stats: schedulerpb.StoreStats, signal?: AbortSignal): Promise<void> {
@@ -101,7 +101,7 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): void {
     if (this.#isClosed || !this.isReachable) return;
     this.#storeId = heartbeat.leader?.storeId ?? this.#storeId;
-    const response = this.#report(heartbeat);
+    const response = this.#report(withOwnBytes(heartbeat));
     if (response !== undefined) this.#answerLater(response);
   }
 
@@ -127,7 +127,7 @@ export abstract class InProcessSchedulerClient<Scheduler extends InProcessSchedu
 
   #answerLater(response: schedulerpb.RegionHeartbeatResponse): void {
     this.#timers.defer(() => {
-      if (!this.#isClosed && this.isReachable) this.#responses.next(response);
+      if (!this.#isClosed && this.isReachable) this.#responses.next(withOwnBytes(response));
     });
   }
 

@@ -35,7 +35,7 @@ export {
   startHttpServer,
 } from './http-server.ts';
 export { formatListenAddress, type ListenAddress, parseListenAddress } from './listen-address.ts';
-export { createLocalStore, type LocalStoreCalls } from './local-store.ts';
+export { createLocalStore, createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 export { createMachineService } from './machine-service.ts';
 export { GrpcMemberNetwork } from './member-network.ts';
 export { createOperatorService, type OperatorServiceOptions } from './operator-service.ts';

@@ -1,10 +1,11 @@
 import { flotillapb, type kvrpcpb, type raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { createBackupCalls } from './backup-calls.ts';
 import { defaultServerConfig, type ServerConfig } from './config.ts';
 import { createMachineCalls } from './machine-calls.ts';
+import { ownAnswer, ownResult } from './own-answers.ts';
 import { batchWrite } from './raw-batch-service.ts';
 import { createRawService } from './raw-service.ts';
 import type { LocalStream } from './served-streams.ts';
@@ -33,8 +34,40 @@ export interface LocalStoreCalls {
  * Offers the raw calls of `store`, single and in batches, and the calls of its state machines, to clients of this
  * process. With `transactions`, which all callers of a store must share, it also offers transaction calls; with
  * `runtime`, backup calls.
+ *
+ * The bytes of every answer are copies, which the client may pass to its caller. The bytes of a request are handed over: the store
+ * may keep them, and the client must not change them afterwards.
  */
 export function createLocalStore(
+  store: RaftStoreHandle,
+  config: ServerConfig = defaultServerConfig,
+  transactions?: TransactionStore,
+  runtime?: Runtime,
+): LocalStoreCalls {
+  const calls = createStoreCalls(store, config, transactions, runtime);
+  return {
+    storeId: calls.storeId,
+    call: (path, request) => calls.call(path, request)?.then((answer) => ownAnswer(path, answer)),
+    execute: (command, hear) => calls.execute(command, (result) => hear(ownResult(result))),
+    stream(path, request) {
+      const stream = calls.stream(path, request);
+      if (stream === undefined) return undefined;
+      return {
+        next: () => stream.next().then(withOwnBytes),
+        get isCutOff() {
+          return stream.isCutOff;
+        },
+        close: () => stream.close(),
+      };
+    },
+  };
+}
+
+/**
+ * The calls of `createLocalStore` without the copies, for the node's own servers, which only encode the answers. An answer may hold
+ * bytes that the store still uses, or that other answers hold too.
+ */
+export function createStoreCalls(
   store: RaftStoreHandle,
   config: ServerConfig = defaultServerConfig,
   transactions?: TransactionStore,

@@ -3,7 +3,7 @@ import type { Logger, Timers } from '@flotilla/runtime';
 import type { Caller } from './caller.ts';
 import type { ServerConfig } from './config.ts';
 import { type CallObserver, decodeRequest } from './grpc-service.ts';
-import { createLocalStore, type LocalStoreCalls } from './local-store.ts';
+import { createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 import { type SingleKeyCall, singleKeyCalls } from './raw-service.ts';
 import { type CallStatus, RequestError, statusOf } from './request-error.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
@@ -48,7 +48,7 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
   const { store, config, runtime } = options;
   const single = singleKeyCalls(config);
   return {
-    calls: createLocalStore(store, config, options.transactions),
+    calls: createStoreCalls(store, config, options.transactions),
     singleKeyCalls: new Map<flotillapb.CommandMethod, SingleKeyCall<unknown, unknown>>([
       [CommandMethod.RawGet, single.get as SingleKeyCall<unknown, unknown>],
       [CommandMethod.RawPut, single.put as SingleKeyCall<unknown, unknown>],

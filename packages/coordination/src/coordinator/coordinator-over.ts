@@ -31,6 +31,7 @@ export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
     runtime,
     config: clientConfig,
     localStore,
+    arePayloadsHandedOver: true,
   });
   const backend = new MachineBackend(new ClientChannel(client, async () => {}), {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,

@@ -1,4 +1,4 @@
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
@@ -33,7 +33,7 @@ export interface BackendSurroundings {
  * A backend whose calls are observed, and tried again while no server can be reached.
  *
  * Only `unavailable` is tried again: it promises that the call had no effect, so that even a write may be sent once more. A
- * write of unknown outcome never is.
+ * write of unknown outcome never is. Every attempt sends the request as it was when the call was made.
  */
 export class ObservedBackend implements CoordinationBackend {
   readonly #backend: CoordinationBackend;
@@ -53,19 +53,23 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResult> {
-    return this.#call('range', options, (each) => this.#backend.range(request, each));
+    const own = withOwnBytes(request);
+    return this.#call('range', options, (each) => this.#backend.range(own, each));
   }
 
   put(request: PutRequest, options?: CallOptions): Promise<PutResult> {
-    return this.#call('put', options, (each) => this.#backend.put(request, each));
+    const own = withOwnBytes(request);
+    return this.#call('put', options, (each) => this.#backend.put(own, each));
   }
 
   delete(request: DeleteRequest, options?: CallOptions): Promise<DeleteResult> {
-    return this.#call('delete', options, (each) => this.#backend.delete(request, each));
+    const own = withOwnBytes(request);
+    return this.#call('delete', options, (each) => this.#backend.delete(own, each));
   }
 
   transact(request: TransactionRequest, options?: CallOptions): Promise<TransactionResult> {
-    return this.#call('transact', options, (each) => this.#backend.transact(request, each));
+    const own = withOwnBytes(request);
+    return this.#call('transact', options, (each) => this.#backend.transact(own, each));
   }
 
   compact(revision: bigint, options?: CallOptions): Promise<void> {

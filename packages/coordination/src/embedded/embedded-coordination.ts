@@ -65,6 +65,7 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
     runtime,
     config: clientConfig,
     localStore,
+    arePayloadsHandedOver: true,
   });
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
   const channel = new ClientChannel(client, () => node.close());
@@ -93,7 +94,7 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
   }
   const parts = { schedulerClient, runtime, config: clientConfig };
   const channels = isShortLived ? new FramedStoreChannels(parts) : undefined;
-  const client = createMachineClient({ key: machineRange.start, ...parts, channels });
+  const client = createMachineClient({ key: machineRange.start, ...parts, channels, arePayloadsHandedOver: true });
   const channel = new ClientChannel(client, () => schedulerClient.close());
   const name = `embedded at ${schedulers.join(', ')}`;
   const location: BackendLocation = isShortLived ? { type: 'here' } : clusterLocation(schedulers, runtime, timeoutMs);

@@ -1,5 +1,5 @@
 import { coordinationpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
@@ -68,7 +68,8 @@ export class MachineBackend implements CoordinationBackend {
   }
 
   range(request: RangeRequest, options: CallOptions = {}): Promise<RangeResult> {
-    return readInPages(this.#caller, request, options);
+    // Later pages read the request again. The other calls encode theirs at once.
+    return readInPages(this.#caller, withOwnBytes(request), options);
   }
 
   async put(request: PutRequest, options: CallOptions = {}): Promise<PutResult> {

@@ -1,5 +1,5 @@
 import { etcdserverpb, mvccpb } from '@flotilla/protocol';
-import { onceAborted, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { onceAborted, type Runtime, type TimerHandle, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import type { MachineCaller } from './machine-caller.ts';
@@ -59,7 +59,7 @@ export class MachineWatch implements Watch {
   #isEnded = false;
 
   constructor(request: WatchRequest, options: MachineWatchOptions) {
-    this.#request = request;
+    this.#request = withOwnBytes(request);
     this.#options = options;
     const { signal } = options;
     if (signal?.aborted === true) this.#finish();

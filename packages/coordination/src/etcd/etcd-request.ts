@@ -104,8 +104,9 @@ export function wireInteger(value: bigint | undefined): string {
 
 const empty = new Uint8Array(0);
 
+/** A copy: a request may wait for a connection, or be sent again, after the caller has reused its buffer. */
 function wireBytes(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return Buffer.from(bytes);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { withOwnBytes } from '@flotilla/runtime';
 import type { IWatchRequest, IWatchResponse } from 'etcd3';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
@@ -48,7 +49,7 @@ export class EtcdWatch implements Watch {
     currentRevision: (signal: AbortSignal) => Promise<bigint>,
   ) {
     this.#connection = connection;
-    this.#request = request;
+    this.#request = withOwnBytes(request);
     this.#next = request.startRevision === undefined || request.startRevision <= 0n ? undefined : request.startRevision;
     this.#currentRevision = currentRevision;
     this.#progress = new ProgressRounds(connection.runtime.clock.monotonicMs());

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { copyBytes, type Runtime, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
@@ -45,9 +45,9 @@ class Attempt implements TransactionBody {
     const bytes = Buffer.from(key as Uint8Array);
     const name = nameOf(key);
     const written = this.writes.get(name);
-    if (written !== undefined) return written === 'delete' ? undefined : written.value;
+    if (written !== undefined) return written === 'delete' ? undefined : copyBytes(written.value);
     if (!this.reads.has(name)) this.reads.set(name, await this.#read(bytes));
-    return this.reads.get(name)?.value;
+    return withOwnBytes(this.reads.get(name)?.value);
   }
 
   put(key: string | Uint8Array, value: string | Uint8Array, options: { readonly leaseId?: bigint } = {}): void {

@@ -1,4 +1,5 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
+import { withOwnBytes } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
@@ -88,7 +89,12 @@ export class ViewReader<Data> implements ReadView<Data> {
     return values;
   }
 
-  async *scan(options: ScanOptions = {}): AsyncGenerator<Pair<Data>> {
+  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {
+    return this.scanOwn(ownScanOptions(options));
+  }
+
+  /** Scans by options that `ownScanOptions` has made. */
+  async *scanOwn(options: ScanOptions): AsyncGenerator<Pair<Data>> {
     const range = rangeOf(options);
     const limit = options.limit ?? Number.POSITIVE_INFINITY;
     if (limit === 0) return;
@@ -147,6 +153,12 @@ export class ViewReader<Data> implements ReadView<Data> {
       if (write.value.value !== undefined) yield write.value as BytePair;
     }
   }
+}
+
+/** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
+export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
+  const { end, limit, prefix, reverse, start } = options ?? {};
+  return withOwnBytes({ end, limit, prefix, reverse, start });
 }
 
 function rangeOf({ end, limit, prefix, reverse, start }: ScanOptions): ByteRange {

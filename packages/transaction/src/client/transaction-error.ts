@@ -1,4 +1,5 @@
 import { ClientError } from '@flotilla/client';
+import { copyBytes } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
 /**
@@ -58,7 +59,8 @@ export class TransactionError extends Error {
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
     this.name = 'TransactionError';
     this.code = code;
-    this.key = facts.key;
+    // A copy: the transaction, and a store in this process, may still use the original.
+    this.key = facts.key && copyBytes(facts.key);
     this.other = facts.other;
     this.waitedMs = facts.waitedMs;
   }

@@ -12,7 +12,7 @@ import { yieldTo } from './lock-wait.ts';
 import { Patience, unlessCancelled } from './patience.ts';
 import { type PlacedMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
-import { type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
+import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
@@ -118,9 +118,13 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#view.getMany(keys);
   }
 
-  async *scan(options: ScanOptions = {}): AsyncGenerator<Pair<Data>> {
+  scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {
+    return this.#scan(ownScanOptions(options));
+  }
+
+  async *#scan(options: ScanOptions): AsyncGenerator<Pair<Data>> {
     this.#use();
-    for await (const pair of this.#view.scan(options)) {
+    for await (const pair of this.#view.scanOwn(options)) {
       yield pair;
       this.#use();
     }

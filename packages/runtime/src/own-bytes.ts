@@ -1,0 +1,22 @@
+/** A copy of bytes, of the same class: a `Buffer` for a `Buffer`, and a plain `Uint8Array` otherwise. */
+export function copyBytes(bytes: Uint8Array): Uint8Array {
+  return Buffer.isBuffer(bytes) ? Buffer.from(bytes) : new Uint8Array(bytes);
+}
+
+/**
+ * A copy of a message that shares no bytes with the original. Bytes, arrays and plain objects are copied at every depth; instances of
+ * other classes are passed on as they are.
+ */
+export function withOwnBytes<Message>(message: Message): Message {
+  if (typeof message !== 'object' || message === null) return message;
+  if (message instanceof Uint8Array) return copyBytes(message) as Message;
+  if (Array.isArray(message)) return message.map(withOwnBytes) as Message;
+  const prototype: unknown = Object.getPrototypeOf(message);
+  if (prototype !== Object.prototype && prototype !== null) return message;
+  const copy = { ...message };
+  for (const name in copy) {
+    const field = copy[name];
+    if (typeof field === 'object') copy[name] = withOwnBytes(field);
+  }
+  return copy;
+}
