@@ -121,7 +121,7 @@ export class OperatorClient {
   }
 
   /** Every store by rising id. */
-  async listStores(signal?: AbortSignal): Promise<readonly flotillapb.StoreInfo[]> {
+  async listStores(signal?: AbortSignal): Promise<readonly flotillapb.WholeStoreInfo[]> {
     const request = flotillapb.ListStoresRequest.create({ header: this.#header });
     return (await this.#ask(flotillapb.Operators.listStores, request, signal)).stores;
   }

@@ -1,7 +1,7 @@
 import type { flotillapb, metapb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch, RegionTree } from '@flotilla/region';
 
-type ListRegions = (fields: Partial<flotillapb.ListRegionsRequest>) => Promise<flotillapb.ListRegionsResponse>;
+type ListRegions = (fields: Partial<flotillapb.ListRegionsRequest>) => Promise<flotillapb.WholeListRegionsResponse>;
 type Mirrored = flotillapb.RegionInfo & { region: metapb.Region };
 
 const noKey = new Uint8Array(0);

@@ -143,7 +143,8 @@ async function scanRaw(
   let start = startKey;
   while (true) {
     const found = await snapshot.scan(family, start, limit, maxBytes);
-    const wanted = endKey.length === 0 ? found : found.filter(({ key }) => Buffer.compare(key, endKey) < 0);
+    const wanted =
+      endKey === undefined || endKey.length === 0 ? found : found.filter(({ key }) => Buffer.compare(key, endKey) < 0);
     const pairs = wanted.filter(({ key }) => isForRawCalls(key, family));
     if (wanted.length < found.length) return pairs;
     const last = found.at(-1)?.key;

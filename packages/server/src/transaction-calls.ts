@@ -88,7 +88,11 @@ function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerC
     (request) => store.checkTxnStatus(request),
   );
   serve(TinyKv.kvBatchRollback, keysOf, (request) => store.batchRollback(request));
-  serve(TinyKv.kvResolveLock, keysOf, (request) => store.resolveLock(request));
+  serve(
+    TinyKv.kvResolveLock,
+    ({ keys = [] }) => keys,
+    (request) => store.resolveLock(request),
+  );
 }
 
 function serveAdditionalCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {

@@ -1,9 +1,10 @@
 // Generates strict TypeScript codecs from .proto files: `generate.mjs PROTO_DIRECTORY OUTPUT_DIRECTORY`.
-// One module per proto package. Messages are plain readonly objects with every field present, so that spreading and
+// One module per proto package. Messages are plain readonly objects; created and decoded ones have every field, so that spreading and
 // comparing them is safe; the bytes are read and written with the Reader and Writer of protobufjs.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
+import { readLaterFields } from './later-fields.mjs';
 import { renderModule } from './module.mjs';
 
 const [protoDirectory, outputDirectory] = process.argv.slice(2);
@@ -21,6 +22,7 @@ function load(file, options) {
   return root.loadSync(file, options).resolveAll();
 }
 
+const laterFields = readLaterFields(protoDirectory);
 rmSync(outputDirectory, { recursive: true, force: true });
 mkdirSync(outputDirectory, { recursive: true });
 for (const file of readdirSync(protoDirectory).filter((name) => name.endsWith('.proto'))) {
@@ -34,6 +36,7 @@ for (const file of readdirSync(protoDirectory).filter((name) => name.endsWith('.
       root.lookup(name),
       file,
       (type, id) => asWritten.lookupType(type.fullName).fieldsById[id].name,
+      laterFields,
     ),
   );
 }

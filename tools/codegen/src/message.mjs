@@ -1,4 +1,5 @@
 // Renders one message: its interface, defaults, encoder and decoder.
+import { hasDefault } from './later-fields.mjs';
 import { referenceTo } from './reference.mjs';
 
 const SCALARS = {
@@ -14,12 +15,19 @@ const SCALARS = {
 };
 
 /** Everything the templates need to know of one field. */
-function describe(protobuf, field, packageName) {
+function describe(protobuf, field, packageName, { isLater, hasWholeForm }) {
   if (field.map) throw new Error(`${field.fullName}: map fields are not supported`);
-  const base = { name: field.name, id: field.id, repeated: field.repeated, optional: field.partOf !== null };
+  const base = {
+    name: field.name,
+    id: field.id,
+    repeated: field.repeated,
+    optional: !hasDefault(field),
+    later: isLater(field),
+  };
   if (field.resolvedType instanceof protobuf.Type) {
     const reference = referenceTo(field.resolvedType, packageName);
-    return { ...base, kind: 'message', ts: reference, reference, wire: 2, optional: !field.repeated };
+    const whole = hasWholeForm(field.resolvedType) ? referenceTo(field.resolvedType, packageName, 'Whole') : undefined;
+    return { ...base, kind: 'message', ts: reference, whole, reference, wire: 2 };
   }
   if (field.resolvedType instanceof protobuf.Enum) {
     const reference = referenceTo(field.resolvedType, packageName);
@@ -53,9 +61,46 @@ function descriptionOf(field, protoName) {
   return `{ ${parts.join(', ')} }`;
 }
 
-function typeOf(field) {
-  if (field.repeated) return `readonly ${field.ts}[]`;
-  return field.optional ? `${field.ts} | undefined` : field.ts;
+function typeOf(field, element) {
+  if (field.repeated) return `readonly ${element}[]`;
+  return field.optional ? `${element} | undefined` : element;
+}
+
+/** The field as programs give it. */
+function memberOf(field) {
+  if (!field.later) return `  readonly ${field.name}: ${typeOf(field, field.ts)};`;
+  return `  readonly ${field.name}?: ${typeOf(field, field.ts)}${field.optional ? '' : ' | undefined'};`;
+}
+
+/** The interface of the message as `create` and `decode` give it, with only the fields in which it promises more. */
+function renderWholeForm(name, fields) {
+  const members = fields
+    .filter((field) => field.whole !== undefined || (field.later && !field.optional))
+    .map((field) => {
+      const mark = field.later && field.optional ? '?' : '';
+      return `  readonly ${field.name}${mark}: ${typeOf(field, field.whole ?? field.ts)};`;
+    });
+  return `/** A \`${name}\` as \`create\` and \`decode\` give it: fields that may be left out have their defaults. */
+export interface Whole${name} extends ${name} {\n${members.join('\n')}\n}\n\n`;
+}
+
+/** The value that `create` gives a field. Messages inside are completed too, if they may lack fields. */
+function createdValue(field) {
+  const given = `fields?.${field.name}`;
+  if (field.whole === undefined) return field.optional ? given : `${given} ?? ${defaultOf(field)}`;
+  if (field.repeated) return `completeAll(${field.reference}, ${given} ?? [])`;
+  return `${given} && complete(${field.reference}, fields.${field.name})`;
+}
+
+function renderIsWhole(name, fields) {
+  const conditions = fields.flatMap((field) => {
+    const value = `message.${field.name}`;
+    const isGiven = field.later && !field.optional ? [`${value} !== undefined`] : [];
+    if (field.whole === undefined) return isGiven;
+    const test = `${field.reference}.isWhole`;
+    return [...isGiven, field.repeated ? `${value}.every(${test})` : `(${value} === undefined || ${test}(${value}))`];
+  });
+  return `\n  isWhole(message): message is Whole${name} {\n    return ${conditions.join(' && ')};\n  },`;
 }
 
 function defaultOf(field) {
@@ -84,6 +129,9 @@ function isSetExpression(field, value) {
 
 function encodeField(field) {
   const value = `message.${field.name}`;
+  if (field.later && !field.optional) {
+    return `    if (${value} !== undefined) {\n${encodeField({ ...field, later: false }).replace(/^/gm, '  ')}\n    }`;
+  }
   const tag = (wire) => `writer.uint32(${((field.id << 3) | wire) >>> 0});`;
   if (!field.repeated)
     return `    if (${isSetExpression(field, value)}) {\n      ${tag(field.wire)}\n      ${writeStatement(field, value)}\n    }`;
@@ -108,22 +156,23 @@ function decodeField(field) {
 }
 
 /** Interface, fields, `create`, `encode` and `decode` of one message; `protoNameOf` tells a field's name as it is in its file. */
-export function renderMessage(protobuf, type, packageName, protoNameOf) {
+export function renderMessage(protobuf, type, packageName, protoNameOf, laterFields) {
   const name = referenceTo(type, packageName);
   // In the order of their numbers, as every other implementation writes them.
   const sorted = [...type.fieldsArray].sort((left, right) => left.id - right.id);
-  const fields = sorted.map((field) => describe(protobuf, field, packageName));
-  const shape = fields.map((field) => `  readonly ${field.name}: ${typeOf(field)};`);
-  const mutable = fields.map((field) => `${field.name}: ${field.repeated ? `${field.ts}[]` : typeOf(field)}`);
+  const fields = sorted.map((field) => describe(protobuf, field, packageName, laterFields));
+  const hasGrown = laterFields.hasWholeForm(type);
+  const mutable = fields.map(
+    (field) => `${field.name}: ${typeOf(field, field.whole ?? field.ts).replace('readonly ', '')}`,
+  );
   // Field by field: a spread over the defaults is a call into V8's runtime, and costs ten times as much. Decoding begins with
   // `create` too: from a literal of constants V8 would go on making objects of an outdated shape once a field has held a large number.
-  const given = fields.map(
-    (field) => `${field.name}: fields?.${field.name}${field.optional ? '' : ` ?? ${defaultOf(field)}`}`,
-  );
+  const given = fields.map((field) => `${field.name}: ${createdValue(field)}`);
+  const codec = hasGrown ? `GrownCodec<${name}, Whole${name}>` : `Codec<${name}>`;
   const unused = fields.length === 0;
-  return `export interface ${name} {\n${shape.join('\n')}\n}
+  return `export interface ${name} {\n${fields.map(memberOf).join('\n')}\n}
 
-export const ${name}: Codec<${name}> = {
+${hasGrown ? renderWholeForm(name, fields) : ''}export const ${name}: ${codec} = {${hasGrown ? renderIsWhole(name, fields) : ''}
   fields() {
     return [${fields.map((field) => descriptionOf(field, protoNameOf(type, field.id))).join(', ')}];
   },

@@ -56,6 +56,8 @@ export const ${service.name} = {\n${methods.join('\n')}\n} as const;\n`;
 /** What a module may need of the codecs' own primitives. */
 const wireNames = [
   'WireError',
+  'complete',
+  'completeAll',
   'countPart',
   'decodeWhole',
   'emptyBytes',
@@ -76,7 +78,7 @@ const wireNames = [
 ];
 
 /** The whole module as text. */
-export function renderModule(protobuf, namespace, file, protoNameOf) {
+export function renderModule(protobuf, namespace, file, protoNameOf, laterFields) {
   // Services come last: their definitions hold the codecs of the messages.
   const items = flatten(protobuf, namespace).sort(
     (a, b) => Number(a instanceof protobuf.Service) - Number(b instanceof protobuf.Service),
@@ -87,11 +89,11 @@ export function renderModule(protobuf, namespace, file, protoNameOf) {
   const bodies = items.map((item) => {
     if (item instanceof protobuf.Enum) return renderEnum(item, namespace.name);
     if (item instanceof protobuf.Service) return renderService(item, namespace.name);
-    return renderMessage(protobuf, item, namespace.name, protoNameOf);
+    return renderMessage(protobuf, item, namespace.name, protoNameOf, laterFields);
   });
   const text = bodies.join('\n');
-  const wire = ['type Codec', ...wireNames].filter((name) =>
-    new RegExp(`\\b${name.replace('type ', '')}\\b`).test(text),
+  const wire = ['type Codec', 'type GrownCodec', ...wireNames].filter((name) =>
+    new RegExp(`(?<![.'])\\b${name.replace('type ', '')}\\b(?!\\??:)`).test(text),
   );
   return `// Generated from ${file}; edit that file instead.\n${imports.join('\n')}${imports.length > 0 ? '\n' : ''}${
     wire.length > 0 ? `import { ${wire.join(', ')} } from '../wire.ts';\n` : ''

@@ -1,5 +1,6 @@
-/** How `type` is written in the module of `packageName`; a nested type `A.B` becomes `AB`. */
-export function referenceTo(type, packageName) {
+/** How `type` is written in the module of `packageName`; a nested type `A.B` becomes `AB`, and `prefix` stands before that. */
+export function referenceTo(type, packageName, prefix = '') {
   const [owner, ...path] = type.fullName.slice(1).split('.');
-  return owner === packageName ? path.join('') : `${owner}.${path.join('')}`;
+  const name = prefix + path.join('');
+  return owner === packageName ? name : `${owner}.${name}`;
 }

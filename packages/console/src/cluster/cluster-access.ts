@@ -30,7 +30,7 @@ export class ClusterAccess {
   readonly #runtime: Runtime;
   readonly #closing = new AbortController();
   #operators: Promise<OperatorClient> | undefined;
-  #stores: readonly flotillapb.StoreInfo[] = [];
+  #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
   #coordinator: Coordinator | undefined;
@@ -60,7 +60,7 @@ export class ClusterAccess {
   }
 
   /** All stores. @throws {SchedulerError} when the scheduler does not answer. */
-  async listStores(): Promise<readonly flotillapb.StoreInfo[]> {
+  async listStores(): Promise<readonly flotillapb.WholeStoreInfo[]> {
     this.#stores = await (await this.operators()).listStores();
     return this.#stores;
   }

@@ -19,7 +19,7 @@ export class GlanceReader {
   readonly #nowMs: () => number;
   readonly #traffic = new TrafficSeries({ intervalMs: trafficIntervalMs, keptMs: trafficKeptMs });
   readonly #sums = new RegionSums();
-  #stores: readonly flotillapb.StoreInfo[] = [];
+  #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #lastRegions: RegionSnapshot | undefined;
   #asking: Promise<string | undefined> | undefined;
 
@@ -64,7 +64,7 @@ export class GlanceReader {
     return this.#traffic.until(this.#memory.askedAtMs);
   }
 
-  get #presentStores(): readonly flotillapb.StoreInfo[] {
+  get #presentStores(): readonly flotillapb.WholeStoreInfo[] {
     return this.#stores.filter(({ store }) => store?.state !== metapb.StoreState.Tombstone);
   }
 
@@ -93,7 +93,7 @@ export class GlanceReader {
     }
   }
 
-  #storeGlance(info: flotillapb.StoreInfo, regionBytes: ReadonlyMap<number, number>): StoreGlance {
+  #storeGlance(info: flotillapb.WholeStoreInfo, regionBytes: ReadonlyMap<number, number>): StoreGlance {
     const { store, stats, liveness, silentMs } = info;
     const id = store?.id ?? 0;
     const told = this.#memory.stores.get(id);
@@ -118,7 +118,7 @@ export class GlanceReader {
   }
 }
 
-function stateOf({ store }: flotillapb.StoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {
+function stateOf({ store }: flotillapb.WholeStoreInfo, told: RememberedStore | undefined): StoreGlance['state'] {
   if (store?.state === metapb.StoreState.Tombstone) return 'gone';
   if (told?.refusal !== undefined) return 'silent';
   return store?.state === metapb.StoreState.Offline ? 'leaving' : 'up';

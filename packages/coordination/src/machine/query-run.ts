@@ -26,7 +26,7 @@ export function runQuery(source: QuerySource, query: coordinationpb.Query): coor
   checkQueryPermission(store, query);
   if (range !== undefined) {
     checkRange(range);
-    const { maxBytes, withoutCount } = query;
+    const { maxBytes = 0, withoutCount = false } = query;
     const page = { maxBytes: maxBytes === 0 ? Number.POSITIVE_INFINITY : maxBytes, withoutCount };
     return create({ range: readRange(store, range, store.revision, page) });
   }

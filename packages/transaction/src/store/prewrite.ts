@@ -8,7 +8,7 @@ import { lastOfEach, type RequestScope } from './request-scope.ts';
 
 /** The outcome of a prewrite. */
 export interface PrewriteOutcome {
-  readonly response: kvrpcpb.PrewriteResponse;
+  readonly response: kvrpcpb.WholePrewriteResponse;
   /** The computed timestamp from which on readers have to find the keys locked or changed; 0n when none was computed. */
   readonly computed: bigint;
 }
@@ -16,7 +16,7 @@ export interface PrewriteOutcome {
 /** How a key's mutation is to be carried out, once no key has an error. */
 interface Step {
   readonly records: KeyRecords;
-  readonly mutation: kvrpcpb.Mutation;
+  readonly mutation: kvrpcpb.WholeMutation;
   /** The transaction's pessimistic lock, which the new one takes the place of. */
   readonly held: Lock | undefined;
 }
@@ -44,7 +44,7 @@ const { Op } = kvrpcpb;
  * one.
  */
 export function prewrite(
-  request: kvrpcpb.PrewriteRequest,
+  request: kvrpcpb.WholePrewriteRequest,
   scope: RequestScope,
   maxReadTs: bigint | undefined,
 ): PrewriteOutcome {
@@ -71,12 +71,12 @@ export function prewrite(
   return { response: kvrpcpb.PrewriteResponse.create({ minCommitTs: latest(found) }), computed: found.computed };
 }
 
-function ordinary(response: kvrpcpb.PrewriteResponse): PrewriteOutcome {
+function ordinary(response: kvrpcpb.WholePrewriteResponse): PrewriteOutcome {
   return { response, computed: 0n };
 }
 
 /** The earliest commit timestamp that no reader has missed or was told of; 0 when the client does not allow one that late. */
-function commitAfter(request: kvrpcpb.PrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
+function commitAfter(request: kvrpcpb.WholePrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
   const { forUpdateTs, maxCommitTs, minCommitTs, startVersion } = request;
   const afterReads = laterOf(maxReadTs, laterOf(startVersion, forUpdateTs)) + 1n;
   const earliest = steps.reduce((most, { held }) => laterOf(most, held?.min ?? 0n), laterOf(afterReads, minCommitTs));
@@ -95,7 +95,7 @@ function latest({ computed, unchanged }: Found): bigint {
 }
 
 /** Commits the whole transaction with this one request. */
-function commitAtOnce(request: kvrpcpb.PrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
+function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
   const { computed, steps } = found;
   for (const { held, mutation, records } of steps) {
     if (held !== undefined) records.deleteLock(scope.changes);
@@ -105,7 +105,7 @@ function commitAtOnce(request: kvrpcpb.PrewriteRequest, scope: RequestScope, fou
   return { response: kvrpcpb.PrewriteResponse.create({ onePcCommitTs: latest(found) }), computed };
 }
 
-function examine(mutation: kvrpcpb.Mutation, request: kvrpcpb.PrewriteRequest, scope: RequestScope): Finding {
+function examine(mutation: kvrpcpb.WholeMutation, request: kvrpcpb.WholePrewriteRequest, scope: RequestScope): Finding {
   const { primaryLock, startVersion: start } = request;
   const { key } = mutation;
   if (start <= scope.safePoint && scope.safePoint > 0n) return failure(collectedError(start, scope.safePoint));
@@ -137,7 +137,7 @@ function failure(error: kvrpcpb.KeyError): Finding {
 /** Locks one key; with `computed`, for a transaction that is committed once all its keys are locked. */
 function lockKey(
   { held, mutation, records }: Step,
-  request: kvrpcpb.PrewriteRequest,
+  request: kvrpcpb.WholePrewriteRequest,
   scope: RequestScope,
   computed: bigint | undefined,
 ): void {
@@ -156,7 +156,7 @@ function lockKey(
   });
 }
 
-function contentOf({ op, value }: kvrpcpb.Mutation): {
+function contentOf({ op, value }: kvrpcpb.WholeMutation): {
   readonly kind: LockKind;
   readonly value: Uint8Array | undefined;
 } {

@@ -29,7 +29,7 @@ export function snapshotRefusal(version: bigint, safePoint: bigint): kvrpcpb.Key
 }
 
 /** Reads one key in a snapshot. Returns `undefined` for an unblocked key with too many newer versions; the caller then uses `readFarBack`. */
-export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpcpb.GetResponse | undefined {
+export function readKey(request: kvrpcpb.WholeGetRequest, scope: RequestScope): kvrpcpb.GetResponse | undefined {
   const { key, version } = request;
   const refusal = snapshotRefusal(version, scope.safePoint);
   if (refusal !== undefined) return kvrpcpb.GetResponse.create({ error: refusal });
@@ -46,7 +46,7 @@ export function readKey(request: kvrpcpb.GetRequest, scope: RequestScope): kvrpc
 
 /** Reads a key that has been written many times since the snapshot. */
 export async function readFarBack(
-  { key, version }: kvrpcpb.GetRequest,
+  { key, version }: kvrpcpb.WholeGetRequest,
   snapshot: RecordSnapshot,
   safePoint: bigint,
 ): Promise<kvrpcpb.GetResponse> {

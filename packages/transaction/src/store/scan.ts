@@ -14,8 +14,8 @@ const maxScanBytes = 4 * 1024 * 1024;
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
   snapshot: RecordSnapshot,
-  request: kvrpcpb.ScanRequest,
-): Promise<kvrpcpb.ScanResponse> {
+  request: kvrpcpb.WholeScanRequest,
+): Promise<kvrpcpb.WholeScanResponse> {
   const { limit, reverse: isReverse, version } = request;
   const pairs: kvrpcpb.KvPair[] = [];
   if (limit === 0) return kvrpcpb.ScanResponse.create();

@@ -9,7 +9,7 @@ const { Action } = kvrpcpb;
 
 /** Reports a transaction's status by its primary key, and rolls back a transaction whose ttl has expired. */
 export function checkTxnStatus(
-  request: kvrpcpb.CheckTxnStatusRequest,
+  request: kvrpcpb.WholeCheckTxnStatusRequest,
   scope: RequestScope,
 ): kvrpcpb.CheckTxnStatusResponse {
   const { failIfNotExist, lockTs, primaryKey } = request;
@@ -32,7 +32,7 @@ function isExpired({ start, ttl }: Lock, currentTs: bigint): boolean {
 }
 
 function checkLock(
-  request: kvrpcpb.CheckTxnStatusRequest,
+  request: kvrpcpb.WholeCheckTxnStatusRequest,
   records: KeyRecords,
   lock: Lock,
   scope: RequestScope,

@@ -46,7 +46,7 @@ export class TransactionCounts {
     this.#counts[counter] += 1;
   }
 
-  prewritten({ errors, onePcCommitTs, regionError }: kvrpcpb.PrewriteResponse): void {
+  prewritten({ errors, onePcCommitTs, regionError }: kvrpcpb.WholePrewriteResponse): void {
     if (regionError !== undefined) return;
     if (errors.length > 0) this.failed(errors[0]);
     else this.add(onePcCommitTs > 0n ? 'commitsAtOnce' : 'prewrites');

@@ -1,4 +1,4 @@
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { complete, errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
@@ -95,7 +95,8 @@ export class TransactionStore {
     return { ...this.#counts.all, latchedKeys: this.#latches.size, waitingClients: this.#waiters.size };
   }
 
-  async get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
+  async get(given: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
+    const request = complete(kvrpcpb.GetRequest, given);
     const context = contextOf(request);
     this.#horizon.raise(request.version);
     const before = this.#horizon.beforeKey(request.key, request.version);
@@ -113,7 +114,8 @@ export class TransactionStore {
     return response;
   }
 
-  async scan(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.ScanResponse> {
+  async scan(given: kvrpcpb.ScanRequest): Promise<kvrpcpb.WholeScanResponse> {
+    const request = complete(kvrpcpb.ScanRequest, given);
     const { endKey, startKey, version } = request;
     this.#horizon.raise(version);
     await this.#horizon.beforeRange(startKey, endKey, version);
@@ -124,7 +126,8 @@ export class TransactionStore {
     });
   }
 
-  async prewrite(request: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.PrewriteResponse> {
+  async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
+    const request = complete(kvrpcpb.PrewriteRequest, given);
     if (request.maxCommitTs > 0n) this.#knowledge.doubtReadsFrom(request.maxCommitTs);
     let computed = 0n;
     const keys = request.mutations.map(({ key }) => key);
@@ -158,7 +161,8 @@ export class TransactionStore {
     return this.#change(request, kvrpcpb.BatchRollbackResponse.create, { keys, decide });
   }
 
-  async checkTxnStatus(request: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
+  async checkTxnStatus(given: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
+    const request = complete(kvrpcpb.CheckTxnStatusRequest, given);
     for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#horizon.raise(read);
     const decide = (scope: RequestScope) => checkTxnStatus(request, scope);
     const create = kvrpcpb.CheckTxnStatusResponse.create;
@@ -167,7 +171,8 @@ export class TransactionStore {
     return response;
   }
 
-  async resolveLock(request: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
+  async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
+    const request = complete(kvrpcpb.ResolveLockRequest, given);
     const answer = kvrpcpb.ResolveLockResponse.create;
     let { keys } = request;
     if (keys.length === 0) {

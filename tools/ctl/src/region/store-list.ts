@@ -30,7 +30,7 @@ export const storeList: Command<StoreListArguments> = (context, { store, watch }
     return exitCode.ok;
   });
 
-function renderStores(stores: readonly flotillapb.StoreInfo[], terminal: Terminal): string {
+function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Terminal): string {
   const table = new TextTable(terminal, [
     ...['store', 'address', 'state', 'heard', 'leaders', 'regions', 'size', 'score', 'capacity', 'available'],
     ...['snapshots s/r/a', 'gets no'],
@@ -58,12 +58,12 @@ function renderStores(stores: readonly flotillapb.StoreInfo[], terminal: Termina
 }
 
 /** Describes why a store currently receives no leaders or replicas. */
-function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.StoreInfo): string {
+function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.WholeStoreInfo): string {
   if (leaders !== '' && leaders === replicas) return `leaders, replicas: ${leaders}`;
   return [leaders && `leaders: ${leaders}`, replicas && `replicas: ${replicas}`].filter(Boolean).join('; ');
 }
 
-function storeJson(info: flotillapb.StoreInfo): unknown {
+function storeJson(info: flotillapb.WholeStoreInfo): unknown {
   const { store, stats, liveness, silentMs } = info;
   return {
     id: store?.id ?? 0,
