@@ -1,26 +1,26 @@
 import type { Runtime } from '@flotilla/runtime';
-import { OperatorClient } from '@flotilla/scheduler-client';
+import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import type { KnownMembers } from '@flotilla/server';
 
 /** How long an answer serves further askers. */
 const freshMs = 500;
 
-/** Tracks the scheduler's members for a node that does not run one. */
+/** Tracks the scheduler's members for a node that does not run one, or whose member was removed. */
 export class MemberDirectory {
   readonly #runtime: Runtime;
-  readonly #client: OperatorClient;
+  readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'endpoints'>;
+  readonly #ownAddress: string;
+  readonly #closing = new AbortController();
+  #client: OperatorClient | undefined;
   #latest: KnownMembers | undefined;
   #latestAtMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<KnownMembers> | undefined;
 
-  private constructor(client: OperatorClient, runtime: Runtime) {
-    this.#client = client;
+  /** Connects at the first question, by the addresses that the node's `scheduler` client knows then. */
+  constructor(scheduler: Pick<SchedulerClient, 'clusterId' | 'endpoints'>, ownAddress: string, runtime: Runtime) {
+    this.#scheduler = scheduler;
+    this.#ownAddress = ownAddress;
     this.#runtime = runtime;
-  }
-
-  /** @throws {SchedulerError} with code `unavailable` when nobody answers at `endpoints`, or `cancelled`. */
-  static async open(endpoints: readonly string[], runtime: Runtime, signal: AbortSignal): Promise<MemberDirectory> {
-    return new MemberDirectory(await OperatorClient.connect({ endpoints, runtime, signal }), runtime);
   }
 
   /** Asks the members for the member list. Falls back to the last answer while none of them responds. */
@@ -32,12 +32,24 @@ export class MemberDirectory {
     return this.#asking.catch(() => this.#latest);
   }
 
-  close(): Promise<void> {
-    return this.#client.close();
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the node is closing'));
+    await this.#asking?.catch(() => {});
+    await this.#client?.close();
+  }
+
+  async #connect(): Promise<OperatorClient> {
+    // This node's port would pass the question back to this directory.
+    const endpoints = (this.#scheduler.endpoints ?? []).filter((address) => address !== this.#ownAddress);
+    const client = await OperatorClient.connect({ endpoints, runtime: this.#runtime, signal: this.#closing.signal });
+    if (client.clusterId === this.#scheduler.clusterId) return client;
+    await client.close();
+    throw new SchedulerError('clusterIdMismatch', `a scheduler of cluster ${client.clusterId} has answered`);
   }
 
   async #ask(): Promise<KnownMembers> {
-    const { leader, members } = await this.#client.getMembers();
+    this.#client ??= await this.#connect();
+    const { leader, members } = await this.#client.getMembers(this.#closing.signal);
     this.#latest = { clusterId: this.#client.clusterId, leader, members };
     this.#latestAtMs = this.#runtime.clock.monotonicMs();
     return this.#latest;

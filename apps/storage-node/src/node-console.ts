@@ -10,7 +10,7 @@ import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { PlaygroundLink } from './playground-link.ts';
-import type { SchedulerLink } from './scheduler-link.ts';
+import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 import type { ServingStore } from './store.ts';
 
 /** The dependencies of a node's console. */
@@ -61,7 +61,7 @@ export class NodeConsole {
       schedulerAddress: link.address,
       connectOperators: (signal) => {
         const config = { connectTimeoutMs: 1_000, requestTimeoutMs: 2_000, electionTimeoutMs: 3_000, maxAttempts: 2 };
-        return OperatorClient.connect({ endpoints: [link.address], runtime, signal, config });
+        return OperatorClient.connect({ endpoints: currentEndpoints(link), runtime, signal, config });
       },
       localStore: createLocalStore(store, defaultServerConfig, transactions),
       history,

@@ -1,6 +1,20 @@
 import { readFile } from 'node:fs/promises';
-import { isDialable, replaceFileDurably } from '@flotilla/runtime';
+import { isDialable, type Runtime, replaceFileDurably, untilAborted } from '@flotilla/runtime';
+import { memberAddresses } from '@flotilla/scheduler-client';
+import type { SchedulerHost } from '@flotilla/server';
+import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
+
+/** How often a node without a member of the scheduler looks whether the members have changed. */
+const lookEveryMs = 5_000;
+
+/** Options for keeping the addresses of the scheduler's members on disk. */
+export interface RememberOptions {
+  readonly cleanup: CleanupStack;
+  readonly directory: DataDirectory;
+  readonly host: SchedulerHost;
+  readonly runtime: Runtime;
+}
 
 /** Where members of the scheduler were reached when this node last asked; empty for a node that has not joined a cluster. */
 export async function readMembers({ membersPath }: DataDirectory): Promise<string[]> {
@@ -11,7 +25,32 @@ export async function readMembers({ membersPath }: DataDirectory): Promise<strin
   }
 }
 
-/** Keeps where members are reached, so that the node finds its cluster again when the one that it joined through is gone. */
-export async function rememberMembers({ membersPath }: DataDirectory, addresses: readonly string[]): Promise<void> {
-  await replaceFileDurably(membersPath, `${addresses.join('\n')}\n`);
+/**
+ * Keeps the members' addresses on disk while this node runs no member, so that its next start finds the cluster when the address that it
+ * was given is gone. A sole member at `givenAddress` needs no record.
+ */
+export function rememberMembers({ cleanup, directory, host, runtime }: RememberOptions, givenAddress?: string): void {
+  const closing = new AbortController();
+  const { signal } = closing;
+  let remembered = givenAddress;
+  const look = async (): Promise<void> => {
+    if (host.member?.isRemoved === false) return;
+    const addresses = memberAddresses((await untilAborted(host.askElsewhere(), signal))?.members ?? []);
+    if (addresses.length === 0 || addresses.join() === remembered) return;
+    await replaceFileDurably(directory.membersPath, `${addresses.join('\n')}\n`);
+    remembered = addresses.join();
+  };
+  const keepLooking = async (): Promise<void> => {
+    while (!signal.aborted) {
+      await look().catch((error: unknown) => {
+        if (!signal.aborted) runtime.logger.warn("the addresses of the scheduler's members cannot be saved", { error });
+      });
+      await runtime.timers.sleep(lookEveryMs, signal).catch(() => {});
+    }
+  };
+  const looking = keepLooking();
+  cleanup.push("saving the addresses of the scheduler's members", async () => {
+    closing.abort(new Error('the node is closing'));
+    await looking;
+  });
 }

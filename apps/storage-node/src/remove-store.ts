@@ -4,12 +4,12 @@ import { OperatorClient } from '@flotilla/scheduler-client';
 
 /** Asks the scheduler to remove a store permanently, as `flotilla store remove` does. @throws {SchedulerError}. */
 export async function removeStore(
-  schedulerAddress: string,
+  endpoints: readonly string[],
   storeId: number,
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<void> {
-  const operators = await OperatorClient.connect({ endpoints: [schedulerAddress], runtime, signal });
+  const operators = await OperatorClient.connect({ endpoints, runtime, signal });
   try {
     await operators.changeStoreState(storeId, flotillapb.StoreStateChange.RemoveStore, signal);
   } finally {

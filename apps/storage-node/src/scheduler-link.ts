@@ -10,7 +10,7 @@ import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
 import { MemberDirectory } from './member-directory.ts';
 import { toNodeError } from './node-error.ts';
-import { readMembers } from './remembered-members.ts';
+import { readMembers, rememberMembers } from './remembered-members.ts';
 import { volunteer } from './volunteer.ts';
 
 /** A node's way to its cluster's scheduler. */
@@ -20,6 +20,12 @@ export interface SchedulerLink {
   readonly address: string;
   /** Whether this process runs a member of the scheduler. */
   readonly isInside: boolean;
+}
+
+/** The addresses with which a further client of the node's scheduler begins. The address that the node was given may be gone by now. */
+export function currentEndpoints({ address, client, isInside }: SchedulerLink): readonly string[] {
+  const known = client.endpoints ?? [];
+  return isInside ? [address, ...known] : [...known, address];
 }
 
 /** Options for connecting a node to its scheduler. */
@@ -45,10 +51,18 @@ export interface SchedulerLinkOptions {
  */
 export async function linkScheduler(options: SchedulerLinkOptions): Promise<SchedulerLink> {
   const { config, directory } = options;
-  if (config.scheduler !== undefined) return reachScheduler([config.scheduler], options);
-  const endpoints = [...(config.join === undefined ? [] : [config.join]), ...(await readMembers(directory))];
-  const joins = endpoints.length > 0 && !(await hasMember(directory));
-  return joins ? joinScheduler(endpoints, options) : runMember(options);
+  const given = config.scheduler ?? config.join;
+  const endpoints = [...(given === undefined ? [] : [given]), ...(await readMembers(directory))];
+  const link = await chooseLink(endpoints, options);
+  checkCluster(directory, link.client.clusterId);
+  rememberMembers(options, config.scheduler);
+  return link;
+}
+
+async function chooseLink(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
+  if (options.config.scheduler !== undefined) return reachScheduler(endpoints, options);
+  const joins = endpoints.length > 0 && !(await hasMember(options.directory));
+  return joins ? joinScheduler(endpoints, options) : runMember(endpoints, options);
 }
 
 /** Whether the node has run a member of the scheduler before. */
@@ -78,28 +92,34 @@ async function joinScheduler(endpoints: readonly string[], options: SchedulerLin
   );
   if (invitation !== undefined) {
     await link.client.close();
-    return runMember(options, invitation);
+    return runMember(endpoints, options, invitation);
   }
   volunteer(options, (place) => openMember(options, place));
   // This node's port leads to the scheduler too, also when the one that it joined through is gone.
   return { ...link, address };
 }
 
-async function runMember(options: SchedulerLinkOptions, invitation?: Invitation): Promise<SchedulerLink> {
+/** `endpoints` are addresses of the cluster beside those that the member knows. */
+async function runMember(
+  endpoints: readonly string[],
+  options: SchedulerLinkOptions,
+  invitation?: Invitation,
+): Promise<SchedulerLink> {
   const { address, cleanup, config, runtime, signal } = options;
   try {
     const { member, close } = await openMember(options, invitation);
     if (member.isRemoved) {
       runtime.logger.warn("this node's member was removed from the scheduler, and stays out of it");
       await close();
-      return await reachScheduler(memberAddresses(member.members), options);
+      return await reachScheduler([...memberAddresses(member.members), ...endpoints], options);
     }
     const isAlone = member.members.length === 1;
     if (isAlone) await member.whenLeading();
     const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
     const listen = ownPort ? await serveApart(options) : address;
-    const client = new MemberSchedulerClient(member, runtime);
+    const client = new MemberSchedulerClient(member, runtime, [address, ...endpoints]);
     cleanup.push("the scheduler's client", () => client.close());
+    leadCallersOn(client, options);
     if (!isAlone) await waitForLeader(client, runtime, signal);
     return { client, address: listen, isInside: true };
   } catch (error) {
@@ -155,12 +175,19 @@ async function waitForLeader(client: SchedulerClient, { logger }: Runtime, signa
   }
 }
 
+/** Has the node's port tell callers where the members are, whenever the node runs no member that could. */
+function leadCallersOn(client: SchedulerClient, { address, cleanup, host, runtime }: SchedulerLinkOptions): void {
+  const members = new MemberDirectory(client, address, runtime);
+  cleanup.push('the list of members', () => members.close());
+  host.askElsewhere = () => members.ask();
+}
+
 /** How often a node that waits for its scheduler says so. */
 const reachTimeoutMs = 5_000;
 
 /** A node may well be started before its scheduler: it waits, and says so. */
 async function reachScheduler(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
-  const { runtime, cleanup, host, signal } = options;
+  const { runtime, cleanup, signal } = options;
   const address = endpoints[0] ?? '';
   runtime.logger.info('connecting to the scheduler', { scheduler: address });
   try {
@@ -176,9 +203,7 @@ async function reachScheduler(endpoints: readonly string[], options: SchedulerLi
       },
     });
     cleanup.push("the scheduler's client", () => client.close());
-    const members = await MemberDirectory.open(endpoints, runtime, signal);
-    cleanup.push('the list of members', () => members.close());
-    host.askElsewhere = () => members.ask();
+    leadCallersOn(client, options);
     return { client, address, isInside: false };
   } catch (error) {
     signal.throwIfAborted();

@@ -17,13 +17,13 @@ import { createTransactionClient } from '@flotilla/transaction';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
-import { checkCluster, openDataDirectory, recordIdentity } from './data-directory.ts';
+import { openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
 import { NodeConsole, overhear } from './node-console.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
-import { linkScheduler, type SchedulerLink } from './scheduler-link.ts';
+import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
 import type { StorageNode } from './storage-node.ts';
 import { openStore, type ServingStore } from './store.ts';
 import { refuseTwin } from './twin-check.ts';
@@ -120,7 +120,6 @@ async function start(context: StartContext): Promise<StorageNode> {
   );
   cleanup.push('the HTTP server', () => http.close());
   const link = await linkScheduler({ ...context, directory, host, address });
-  checkCluster(directory, link.client.clusterId);
   const history = await nodeConsole.openHistory(directory);
   const scheduler = overhear(link.client, {
     onReport: (report) => history.noteRegion(report),
@@ -132,7 +131,7 @@ async function start(context: StartContext): Promise<StorageNode> {
     databases,
     grpc,
     scheduler,
-    schedulerAddress: link.address,
+    schedulerEndpoints: () => currentEndpoints(link),
     observe,
     history,
   });

@@ -62,8 +62,8 @@ export interface StoreParts {
   /** The server of the node's port, which has served nothing of the store's yet. */
   readonly grpc: GrpcServer;
   readonly scheduler: SchedulerClient;
-  /** Where operators of the cluster reach the scheduler, as host:port. */
-  readonly schedulerAddress: string;
+  /** Where the scheduler is reached now, each address as host:port. */
+  readonly schedulerEndpoints: () => readonly string[];
   readonly registry: Registry;
   readonly observe: CallObserver;
   /** The users' permissions, kept up to date once the store is open. */
@@ -178,7 +178,7 @@ async function serve(
           localStore: createStoreCalls(store),
           schedulerClient: parts.scheduler,
           access,
-          removeStore: (storeId, signal) => removeStore(parts.schedulerAddress, storeId, runtime, signal),
+          removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
           runtime,
           metrics: () => registry.metrics(),
           scratchDirectory: directory.path,

@@ -3,8 +3,6 @@ import { type Invitation, wantedMembers } from '@flotilla/scheduler';
 import { memberAddresses } from '@flotilla/scheduler-client';
 import { SchedulerHost } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
-import type { DataDirectory } from './data-directory.ts';
-import { rememberMembers } from './remembered-members.ts';
 
 /** How often a node without a member of the scheduler looks whether one is needed. */
 const lookEveryMs = 5_000;
@@ -14,28 +12,23 @@ export interface VolunteerOptions {
   /** Where others reach the node. */
   readonly address: string;
   readonly cleanup: CleanupStack;
-  readonly directory: DataDirectory;
   readonly host: SchedulerHost;
   readonly runtime: Runtime;
 }
 
 /**
- * Runs on nodes without a scheduler member. Remembers the members' addresses and starts a member when there are too few, so that a
+ * Runs on nodes without a scheduler member. Starts a member when there are too few, so that a
  * removed member is replaced automatically.
  */
 export function volunteer(
-  { address, cleanup, directory, host, runtime }: VolunteerOptions,
+  { address, cleanup, host, runtime }: VolunteerOptions,
   open: (invitation: Invitation) => Promise<unknown>,
 ): void {
   const closing = new AbortController();
   const { signal } = closing;
-  let remembered = '';
   const look = async (): Promise<void> => {
     const endpoints = memberAddresses((await host.askElsewhere())?.members ?? []);
-    if (endpoints.length === 0) return;
-    if (endpoints.join() !== remembered) await rememberMembers(directory, endpoints);
-    remembered = endpoints.join();
-    if (endpoints.length >= wantedMembers) return;
+    if (endpoints.length === 0 || endpoints.length >= wantedMembers) return;
     const request = { name: 'node', address, ifNeeded: true };
     const invitation = await SchedulerHost.requestPlace(request, { endpoints, runtime, signal });
     if (invitation === undefined) return;

@@ -1,9 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { SchedulerHost } from '@flotilla/server';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { openDataDirectory } from '../src/data-directory.ts';
@@ -46,6 +46,15 @@ test('runs a scheduler inside, which others reach too', async () => {
   expect(outside.isInside).toBe(false);
   expect(outside.client.clusterId).toBe(inside.client.clusterId);
   expect(await outside.client.allocId()).not.toBe(await inside.client.allocId());
+});
+
+test('finds its scheduler by the remembered members when the given address is gone, and keeps that list current', async () => {
+  const inside = await link({});
+  const { membersPath, path } = await openDataDirectory(join(root, 'other'));
+  await writeFile(membersPath, `${inside.address}\n`);
+  const outside = await link({ scheduler: '127.0.0.1:2' }, path);
+  expect(outside.client.clusterId).toBe(inside.client.clusterId);
+  await vi.waitFor(async () => expect(await readFile(membersPath, 'utf8')).toBe('127.0.0.1:1\n'), { timeout: 20_000 });
 });
 
 test('keeps the cluster over a restart', async () => {

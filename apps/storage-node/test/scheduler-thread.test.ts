@@ -35,7 +35,11 @@ beforeEach(async () => {
   core = await SchedulerCore.open({ engine: new MemoryEngine(new MemoryDisk()), runtime, config: testSchedulerConfig });
   const nowMs = () => runtime.clock.monotonicMs();
   const context = { logger, maxRequestBytes: defaultServerConfig.maxRequestBytes, nowMs, observe: () => {} };
-  const service = createSchedulerService({ core, context, member: { name: 'one', clientUrls: ['http://h:1'] } });
+  const service = createSchedulerService({
+    core,
+    context,
+    member: { name: 'one', clientUrls: ['http://127.0.0.1:1'] },
+  });
   const listen = '127.0.0.1:0';
   server = await startGrpcServer({ services: [service], listen, config: defaultServerConfig, runtime });
   process.on('worker', note);

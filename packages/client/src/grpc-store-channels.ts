@@ -113,12 +113,16 @@ export class GrpcStoreChannels implements StoreChannels {
 
   close(): void {
     this.#closing.abort(new Error('the client was closed'));
-    for (const { client, commands, follows } of this.#channels.values()) {
-      commands.close();
-      follows.close();
-      client.close();
-    }
-    this.#channels.clear();
+    for (const storeId of this.#channels.keys()) this.#drop(storeId);
+  }
+
+  /** Ends the connection to a store and forgets its address. */
+  #drop(storeId: number): void {
+    const channel = this.#channels.get(storeId);
+    this.#channels.delete(storeId);
+    channel?.commands.close();
+    channel?.follows.close();
+    channel?.client.close();
   }
 
   /** The connection to a store, if it stands. */
@@ -158,7 +162,10 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     this.#closing.signal.throwIfAborted();
     if (store === undefined) throw new Error(`store ${storeId} is not known to the scheduler`);
-    if (store.state === metapb.StoreState.Tombstone) throw new Error(`store ${storeId} was removed from the cluster`);
+    if (store.state === metapb.StoreState.Tombstone) {
+      this.#drop(storeId);
+      throw new Error(`store ${storeId} was removed from the cluster`);
+    }
     if (store.address === '') throw new Error(`store ${storeId} cannot be found: another store answers at its address`);
     this.#doubted.delete(storeId);
     if (known !== undefined && known.address === store.address) return known;

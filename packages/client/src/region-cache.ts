@@ -16,10 +16,15 @@ export interface CachedRegion {
 export class RegionCache {
   readonly #tree = new RegionTree<CachedRegion>();
   readonly #capacity: number;
+  readonly #onDoubt: (region: metapb.Region) => void;
 
-  /** A cache of up to `capacity` regions, at least 1; when there would be more, it starts afresh. */
-  constructor(capacity: number) {
+  /**
+   * A cache of up to `capacity` regions, at least 1; when there would be more, it starts afresh. `onDoubt` is called with a region whose
+   * list of peers may be out of date.
+   */
+  constructor(capacity: number, onDoubt: (region: metapb.Region) => void = () => {}) {
     this.#capacity = capacity;
+    this.#onDoubt = onDoubt;
   }
 
   get size(): number {
@@ -53,21 +58,30 @@ export class RegionCache {
     return true;
   }
 
-  /** Notes who leads a region; a leader that is no peer of the region as it is known shows that this is out of date. */
+  /** As `insert`, but a region that is known as it is keeps its leader: the scheduler hears of an election later than the stores tell of it. */
+  refresh(region: metapb.Region, leader: metapb.Peer | undefined): void {
+    const known = this.#tree.getById(region.id);
+    if (known === undefined || !isSameEpoch(epochOf(region), epochOf(known.region))) this.insert(region, leader);
+  }
+
+  /** Notes the leader of a region. A leader that is not among the known peers is asked all the same, and puts the region in doubt. */
   setLeader(regionId: number, leader: metapb.Peer): void {
     const known = this.#tree.getById(regionId);
     if (known === undefined) return;
-    if (known.region.peers.some(({ id }) => id === leader.id)) this.#tree.update({ region: known.region, leader });
-    else this.#tree.delete(regionId);
+    this.#tree.update({ region: known.region, leader });
+    if (!known.region.peers.some(({ id }) => id === leader.id)) this.#onDoubt(known.region);
   }
 
-  /** Notes that `peer` could not be reached or does not lead: the next voter is asked instead. */
+  /** Notes that `peer` could not be reached or does not lead: the next voter is asked instead, and the region is in doubt. */
   avoid(regionId: number, peer: metapb.Peer): void {
     const known = this.#tree.getById(regionId);
-    if (known === undefined || firstChoice(known)?.id !== peer.id) return;
-    const voters = votersOf(known.region);
-    const position = voters.findIndex(({ id }) => id === peer.id);
-    this.#tree.update({ region: known.region, leader: voters[(position + 1) % voters.length] });
+    if (known === undefined) return;
+    if (firstChoice(known)?.id === peer.id) {
+      const voters = votersOf(known.region);
+      const position = voters.findIndex(({ id }) => id === peer.id);
+      this.#tree.update({ region: known.region, leader: voters[(position + 1) % voters.length] });
+    }
+    this.#onDoubt(known.region);
   }
 
   delete(regionId: number): void {

@@ -156,8 +156,12 @@ export class RegionCaller {
     switch (outcome.type) {
       case 'answered':
         return this.#judge(request, outcome.response, replica === undefined ? located : { region, leader: replica });
-      case 'refused':
-        return { type: 'failed', error: refusedError(request.name, outcome) };
+      case 'refused': {
+        const error = refusedError(request.name, outcome);
+        // A server that does not know the call may be another program, at the address of a store that is gone.
+        if (error instanceof RejectedError) this.#avoid(region, peer, replica !== undefined);
+        return { type: 'failed', error };
+      }
       case 'notSent':
         this.#avoid(region, peer, replica !== undefined);
         return later(

@@ -1,9 +1,13 @@
 import { type Runtime, untilAborted } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import type { RawClientConfig } from './config.ts';
 import { type CachedRegion, RegionCache } from './region-cache.ts';
+import { RegionReloader } from './region-reloader.ts';
 
-/** Finds the region of a key: in the cache, else at the scheduler. */
+/** The least time between two reloads of one region, unless calls are retried more often than that. */
+const reloadIntervalMs = 250;
+
+/** Finds the region of a key: in the cache, else at the scheduler. A cached region that stops working is reloaded in the background. */
 export class RegionDirectory {
   readonly cache: RegionCache;
   readonly #scheduler: SchedulerClient;
@@ -16,7 +20,13 @@ export class RegionDirectory {
     this.#scheduler = scheduler;
     this.#config = config;
     this.#logger = runtime.logger;
-    this.cache = new RegionCache(config.maxCachedRegions);
+    this.cache = new RegionCache(config.maxCachedRegions, (region) => reloader.request(region));
+    const reloader: RegionReloader = new RegionReloader({
+      cache: this.cache,
+      scan: (key) => this.#scan(key),
+      intervalMs: Math.min(reloadIntervalMs, config.retryMaxMs),
+      runtime,
+    });
   }
 
   /**
@@ -53,9 +63,13 @@ export class RegionDirectory {
   }
 
   async #lookUp(key: Uint8Array): Promise<void> {
+    for (const { region, leader } of await this.#scan(key)) this.cache.insert(region, leader);
+  }
+
+  async #scan(key: Uint8Array): Promise<readonly RegionWithLeader[]> {
     const { regionsPerLookup } = this.#config;
     const found = await this.#scheduler.scanRegions(key, new Uint8Array(), regionsPerLookup, this.#closing.signal);
-    for (const { region, leader } of found) this.cache.insert(region, leader);
     this.#logger.debug('asked the scheduler for regions', { found: found.length });
+    return found;
   }
 }

@@ -21,13 +21,16 @@ export function learnFromRefusal(
 ): RefusalAdvice {
   const { region } = asked;
   const peer = firstChoice(asked);
+  // The region stays in the cache: its other peers may serve it while the scheduler cannot be asked.
+  const tryAnotherPeer = (): RefusalAdvice => {
+    if (peer !== undefined) cache.avoid(region.id, peer);
+    return 'retryLater';
+  };
   if (error.outcomeUnknown !== undefined) return 'unknown';
   if (error.raftEntryTooLarge !== undefined) return 'invalid';
   if (error.invalidRequest !== undefined) {
     // The peer that we asked has been replaced by another on the same store: our picture of the region is out of date.
-    if (error.invalidRequest.field !== 'header.peer') return 'invalid';
-    cache.delete(region.id);
-    return 'retryLater';
+    return error.invalidRequest.field === 'header.peer' ? tryAnotherPeer() : 'invalid';
   }
   if (error.notLeader !== undefined) {
     const { leader } = error.notLeader;
@@ -35,8 +38,7 @@ export function learnFromRefusal(
       cache.setLeader(region.id, leader);
       return 'retryNow';
     }
-    if (peer !== undefined) cache.avoid(region.id, peer);
-    return 'retryLater';
+    return tryAnotherPeer();
   }
   if (error.epochNotMatch !== undefined) {
     const { currentRegions } = error.epochNotMatch;
@@ -56,13 +58,10 @@ export function learnFromRefusal(
     cache.delete(region.id);
     return 'retryLater';
   }
-  if (error.regionNotFound !== undefined) {
-    cache.delete(region.id);
-    return 'retryLater';
-  }
+  if (error.regionNotFound !== undefined) return tryAnotherPeer();
   if (error.storeNotMatch !== undefined) {
     if (peer !== undefined) doubtStore(peer.storeId);
-    return 'retryLater';
+    return tryAnotherPeer();
   }
   // `staleCommand`, `serverIsBusy`, and whatever a newer store may add: refusals, by the contract, take no effect.
   return error.staleCommand !== undefined || error.serverIsBusy !== undefined ? 'retryLater' : 'unknown';

@@ -120,7 +120,7 @@ export class RegionStream<Request, Response extends Answer> {
     if (event.type === 'ended') return undefined;
     const { name } = this.#request;
     if (event.type === 'message') throw this.#learn(event.message.regionError as errorpb.Error, open).error;
-    this.#avoid(open);
+    this.#lose(open);
     throw new UnavailableError(`${name}: store ${open.peer.storeId} has ended the stream`, event);
   }
 
@@ -190,7 +190,7 @@ export class RegionStream<Request, Response extends Answer> {
       if (advice === 'retryLater') this.#avoid(open);
       return { type: 'retry', isAtOnce: advice === 'retryNow', error };
     }
-    this.#avoid(open);
+    this.#lose(open);
     return retry(new UnavailableError(`${name}: store ${peer.storeId} sends nothing`, event));
   }
 
@@ -219,6 +219,13 @@ export class RegionStream<Request, Response extends Answer> {
     const text = `${this.#request.name}: ${describeRefusal(regionError, region.id)}`;
     const error = new RegionRefusalError(text, regionError);
     return { advice, error: advice === 'invalid' ? new InvalidArgumentError(text, { cause: error }) : error };
+  }
+
+  /** Leaves a store whose stream broke or fell silent. A stream that its reader has ended says nothing about the store. */
+  #lose(open: OpenStream<Response>): void {
+    if (this.#isOver) return;
+    this.#options.channels.doubt(open.peer.storeId);
+    this.#avoid(open);
   }
 
   #avoid({ region, peer }: OpenStream<Response>): void {

@@ -44,7 +44,7 @@ export class FakeCluster {
   /** What the scheduler was asked. */
   readonly lookups: string[] = [];
   isSchedulerDown = false;
-  /** Whether the scheduler is there and answers nothing about stores, as a process that stands still. */
+  /** Whether the scheduler is there and answers nothing about stores and regions, as a process that stands still. */
   isSchedulerSilent = false;
   readonly #servers = new Map<number, Server>();
   readonly addresses = new Map<number, string>();
@@ -114,6 +114,15 @@ export class FakeCluster {
     this.#byId(regionId).leaderStoreId = storeId;
   }
 
+  /** Puts the first region on other stores, as a change of membership does; the first of them leads. */
+  placeOn(...storeIds: number[]): void {
+    const { region } = this.#byId(1);
+    const peers = storeIds.map((storeId) => metapb.Peer.create({ id: 10 + storeId, storeId }));
+    const { confVer = 0, version = 0 } = region.regionEpoch ?? {};
+    const placed = { ...region, peers, regionEpoch: { confVer: confVer + 1, version } };
+    this.regions[0] = { region: placed, leaderStoreId: storeIds[0] };
+  }
+
   /** Splits the region that holds `key`, which becomes the first key of the new right part. */
   split(key: Uint8Array): number {
     const parent = this.regions.find(({ region }) => holds(region, key)) as FakeRegion;
@@ -163,6 +172,7 @@ export class FakeCluster {
       getRegionById: unused,
       scanRegions: async (startKey, _endKey, limit) => {
         ask('regions');
+        if (this.isSchedulerSilent) await new Promise(() => {});
         const first = this.regions.findIndex(({ region }) => holds(region, startKey));
         return this.regions.slice(first, first + limit).map((entry) => ({
           region: entry.region,
@@ -224,7 +234,9 @@ export class FakeCluster {
     if (actual.requestStoreId !== storeId) return errorpb.Error.create({ storeNotMatch: actual });
     const regionId = context?.regionId ?? 0;
     const entry = this.regions.find(({ region }) => region.id === regionId);
-    if (entry === undefined) return errorpb.Error.create({ regionNotFound: { regionId } });
+    if (!entry?.region.peers.some((peer) => peer.storeId === storeId)) {
+      return errorpb.Error.create({ regionNotFound: { regionId } });
+    }
     if (entry.leaderStoreId !== storeId && context?.replicaRead !== true) {
       return errorpb.Error.create({ notLeader: { regionId, leader: peerOf(entry) } });
     }

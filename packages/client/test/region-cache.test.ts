@@ -53,12 +53,16 @@ describe('a region cache', () => {
     expect(firstChoice(cache.find(key(1)) as CachedRegion)?.storeId).toBe(2);
   });
 
-  it('forgets a region whose leader is none of its peers', () => {
-    const cache = new RegionCache(10);
-    cache.insert(region(1, 0, 0, 1), undefined);
+  it('asks a leader that is none of the known peers, and puts the region in doubt', () => {
+    const doubted: number[] = [];
+    const cache = new RegionCache(10, ({ id }) => doubted.push(id));
+    const one = region(1, 0, 0, 1);
+    cache.insert(one, undefined);
+    cache.setLeader(1, one.peers[1] as metapb.Peer);
+    expect(doubted).toEqual([]);
     cache.setLeader(1, metapb.Peer.create({ id: 99, storeId: 9 }));
-    expect(cache.size).toBe(0);
-    cache.setLeader(1, metapb.Peer.create({ id: 99, storeId: 9 }));
+    expect(firstChoice(cache.find(key(1)) as CachedRegion)?.storeId).toBe(9);
+    expect(doubted).toEqual([1]);
   });
 
   it('starts afresh rather than grow beyond its capacity', () => {

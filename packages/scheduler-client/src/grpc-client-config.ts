@@ -18,6 +18,8 @@ export interface GrpcSchedulerClientConfig {
   /** How often an idle connection is probed, and how long the answer may take before the connection counts as dead. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** How often the member list is refreshed, 5,000 ms unless given; five times as often while there are fewer than three members. */
+  readonly memberRefreshMs?: number;
 }
 
 /** Values for a scheduler on the same network. */

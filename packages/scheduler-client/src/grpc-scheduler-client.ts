@@ -14,7 +14,7 @@ import { TimestampStream } from './timestamp-stream.ts';
 
 /** Options of `GrpcSchedulerClient.connect`. */
 export interface GrpcSchedulerClientOptions {
-  /** Schedulers of one cluster, each `host:port`; one is used until it cannot be reached. */
+  /** Schedulers of one cluster, each `host:port`; the addresses of the other members are learned from them. */
   readonly endpoints: readonly string[];
   readonly runtime: Runtime;
   readonly config?: Partial<GrpcSchedulerClientConfig>;
@@ -78,15 +78,21 @@ export class GrpcSchedulerClient implements SchedulerClient {
   }
 
   /**
-   * A client of a cluster that is known already; it reaches no scheduler before it is used, and refuses those of any other
-   * cluster.
+   * A client of a cluster that is known already; it is there at once, without waiting for a scheduler, and refuses those of
+   * any other cluster.
    *
    * @throws {SchedulerError} with code `invalidArgument` for an endpoint that is none.
    */
   static resume(options: GrpcSchedulerClientOptions, clusterId: number): GrpcSchedulerClient {
     const { endpoints, runtime } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    return new GrpcSchedulerClient(new SchedulerConnection(endpoints, runtime, config), runtime, config, clusterId);
+    const connection = new SchedulerConnection(endpoints, runtime, config);
+    connection.followMembers(clusterId);
+    return new GrpcSchedulerClient(connection, runtime, config, clusterId);
+  }
+
+  get endpoints(): readonly string[] {
+    return this.#connection.endpoints;
   }
 
   get regionHeartbeatResponses(): Observable<schedulerpb.RegionHeartbeatResponse> {

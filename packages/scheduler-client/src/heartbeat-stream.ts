@@ -63,6 +63,7 @@ export class HeartbeatStream {
       return;
     }
     this.#waiting.set(regionId, heartbeat);
+    this.#followEndpoint();
     this.#pump();
   }
 
@@ -74,6 +75,15 @@ export class HeartbeatStream {
     this.#waiting.clear();
     this.#stream?.cancel();
     this.#stream = undefined;
+  }
+
+  /** Drops the stream to a member that calls have left. A member that hangs would never end the stream itself. */
+  #followEndpoint(): void {
+    const stream = this.#stream;
+    if (stream === undefined || this.#endpoint === this.#connection.endpoint) return;
+    this.#stream = undefined;
+    this.#isBlocked = false;
+    stream.cancel();
   }
 
   #pump(): void {

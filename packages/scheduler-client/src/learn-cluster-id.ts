@@ -6,7 +6,8 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
 import { isSchedulerError, SchedulerError } from './scheduler-error.ts';
 
 /**
- * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached.
+ * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. From then on the
+ * connection follows the members of that cluster.
  *
  * @throws {SchedulerError} with code `unavailable`, `denied` when certificates are in the way, `cancelled` or `unknown`.
  */
@@ -27,7 +28,8 @@ export async function learnClusterId(
       if (header === undefined || header.clusterId === 0) {
         throw new SchedulerError('unknown', `${connection.endpoint} does not say which cluster it serves`);
       }
-      connection.learn(members, leader);
+      connection.learn({ members, leader });
+      connection.followMembers(header.clusterId);
       return header.clusterId;
     } catch (error) {
       const isLate = runtime.clock.monotonicMs() - startMs >= config.connectTimeoutMs;

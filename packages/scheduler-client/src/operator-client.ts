@@ -211,7 +211,7 @@ export class OperatorClient {
   async addMember(fields: MemberFields, signal?: AbortSignal): Promise<flotillapb.AddMemberResponse> {
     const request = flotillapb.AddMemberRequest.create({ header: this.#header, ...fields });
     const answer = await this.#ask(flotillapb.Members.addMember, request, signal);
-    this.#connection.learn(answer.members);
+    this.#connection.learn({ members: answer.members, leader: undefined });
     return answer;
   }
 

@@ -27,6 +27,11 @@ export interface SchedulerWorkerStats {
 export interface SchedulerClient {
   /** The cluster's id, learned from the scheduler at connection. */
   readonly clusterId: number;
+  /**
+   * The addresses at which the scheduler is looked for now, each `host:port`. A client that is made later begins with these, since the
+   * addresses given at first may be gone. Undefined for a client that uses no network.
+   */
+  readonly endpoints?: readonly string[];
   /** Records the first store and the first region together, atomically, exactly once in a cluster's life. */
   bootstrap(store: metapb.Store, region: metapb.Region, signal?: AbortSignal): Promise<BootstrapOutcome>;
   isBootstrapped(signal?: AbortSignal): Promise<boolean>;

@@ -1,14 +1,16 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { isDialable, onceAborted, type Runtime } from '@flotilla/runtime';
+import { onceAborted, type Runtime } from '@flotilla/runtime';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientDuplexStream, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
 import { backoffMs } from './backoff.ts';
 import { FramedCalls } from './framed-calls.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import { memberRefusal } from './leader-hint.ts';
-import { memberAddresses } from './member-address.ts';
+import { memberAddress } from './member-address.ts';
+import { followMembers } from './member-refresh.ts';
+import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
 import { isSchedulerError, refuseIfAborted, SchedulerError } from './scheduler-error.ts';
-import { fromServiceError, fromStatus, refuseHeaderError } from './wire-error.ts';
+import { fromServiceError, fromStatus, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
 
 /** Every answer of the scheduler begins with a header. */
 interface Answer {
@@ -24,22 +26,28 @@ export interface CallOptions {
   readonly waitForReady?: boolean;
 }
 
+/** How one request is sent to one address. */
+interface SendOptions extends Omit<CallOptions, 'clusterId'> {
+  readonly address: string;
+  /** Whether the request only refreshes the member list. Its failure leaves the callers' attempts alone. */
+  readonly isRefresh?: boolean;
+}
+
 /** Largest answer taken: a page of 1,024 regions with long keys. */
 const maxAnswerBytes = 32 * 1024 * 1024;
 
-/** How often the connection asks who the members are now. */
-const learnEveryMs = 5000;
+/** How often the member list is refreshed, unless the configuration says otherwise. */
+const defaultMemberRefreshMs = 5000;
 
 /** The longest pause where several members are known: it is for as long as they take to elect one. */
 const mostElectionPauseMs = 200;
 
 /**
  * Calls to the scheduler of one cluster, which may have several members, of which one leads. Calls go to the leader until it is
- * unreachable or names a successor. The member list is learned from the members.
+ * unreachable or names a successor. The member list is learned from the members, and refreshed in the background.
  */
 export class SchedulerConnection {
-  readonly #given: readonly string[];
-  #endpoints: readonly string[];
+  readonly #endpoints: SchedulerEndpoints;
   readonly #clients = new Map<string, Client>();
   readonly #channelOptions: ClientOptions;
   readonly #runtime: Runtime;
@@ -48,8 +56,6 @@ export class SchedulerConnection {
   readonly #underWay = new Set<{ cancel(): void }>();
   /** By endpoint, while calls go over frames. */
   #framed: Map<string, FramedCalls> | undefined;
-  #current: string;
-  #learnedAtMs = Number.NEGATIVE_INFINITY;
 
   /**
    * With `prefersFrames`, calls go over frames until one does not end as it should; from then on gRPC is used.
@@ -62,9 +68,7 @@ export class SchedulerConnection {
     config: GrpcSchedulerClientConfig,
     { prefersFrames = false }: { readonly prefersFrames?: boolean | undefined } = {},
   ) {
-    this.#given = checkEndpoints(endpoints);
-    this.#endpoints = this.#given;
-    this.#current = this.#given[0] as string;
+    this.#endpoints = new SchedulerEndpoints(endpoints);
     this.#runtime = runtime;
     this.#config = config;
     this.#framed = prefersFrames ? new Map() : undefined;
@@ -79,7 +83,12 @@ export class SchedulerConnection {
 
   /** The endpoint in use. */
   get endpoint(): string {
-    return this.#current;
+    return this.#endpoints.current;
+  }
+
+  /** Every address at which the scheduler is looked for, the one in use first. */
+  get endpoints(): readonly string[] {
+    return this.#endpoints.all;
   }
 
   get isClosed(): boolean {
@@ -90,34 +99,42 @@ export class SchedulerConnection {
    * Leaves the endpoint that failed: for the leader that the error names, else for the next. Changes nothing when the connection has
    * left it already, so that many failures of one endpoint count once.
    */
-  rotate(failed: string = this.#current, error?: unknown): void {
-    if (failed !== this.#current) return;
-    const leader = memberRefusal(error)?.leader;
-    const next = (this.#endpoints.indexOf(failed) + 1) % this.#endpoints.length;
-    this.#current = leader ?? (this.#endpoints[next] as string);
+  rotate(failed: string = this.endpoint, error?: unknown): void {
+    this.#endpoints.leave(failed, memberRefusal(error)?.leader);
   }
 
-  /**
-   * Records the member list and switches to the leader. A sole member is known already, perhaps by a better address than it
-   * advertises.
-   */
-  learn(members: readonly schedulerpb.Member[], leader?: schedulerpb.Member): void {
-    this.#learnedAtMs = this.#runtime.clock.monotonicMs();
-    const addresses = memberAddresses(members);
-    this.#endpoints = addresses.length > 1 ? [...new Set([...addresses, ...this.#given])] : this.#given;
-    const [leading] = leader === undefined ? [] : memberAddresses([leader]);
-    if (addresses.length > 1 && leading !== undefined) this.#current = leading;
+  /** Records the member list that the endpoint in use has reported, and switches to the leader if there are several members. */
+  learn(list: MemberList): void {
+    this.#endpoints.learn(this.endpoint, list);
+    const leader = list.leader && memberAddress(list.leader);
+    if (list.members.length > 1 && leader !== undefined) this.#endpoints.use(leader);
+  }
+
+  /** Refreshes the list of a cluster's members from now on, until the connection is closed. */
+  followMembers(clusterId: number): void {
+    const { getMembers } = schedulerpb.Scheduler;
+    const request = schedulerpb.GetMembersRequest.create();
+    void followMembers({
+      endpoints: this.#endpoints,
+      ask: (address) =>
+        this.#send(getMembers, 'GetMembers', request, { address, isRefresh: true }).then(
+          (answer) => (answer.header?.clusterId === clusterId ? answer : undefined),
+          () => undefined,
+        ),
+      intervalMs: this.#config.memberRefreshMs ?? defaultMemberRefreshMs,
+      signal: this.#closing.signal,
+    });
   }
 
   /** Whether a call that has failed so often since `startMs` is worth another attempt: several members may be electing a leader. */
   isWorthAnother(failures: number, startMs: number): boolean {
     if (failures < this.#config.maxAttempts) return true;
-    return this.#endpoints.length > 1 && this.#runtime.clock.monotonicMs() - startMs < this.#config.electionTimeoutMs;
+    return this.#endpoints.hasSeveral && this.#runtime.clock.monotonicMs() - startMs < this.#config.electionTimeoutMs;
   }
 
   /**
-   * Makes one attempt, which is repeated only while members refuse it because they do not lead. Rejects with `SchedulerError`; after
-   * `unavailable` or `cancelled` it may still take effect.
+   * Makes one attempt, which is repeated only while it is refused by members that do not lead, or by another cluster. Rejects with
+   * `SchedulerError`; after `unavailable` or `cancelled` it may still take effect.
    */
   async call<Request, Response extends Answer>(
     method: MethodDefinition<Request, Response>,
@@ -129,7 +146,6 @@ export class SchedulerConnection {
     refuseIfAborted(options.signal, name);
     const response = await this.#sendToLeader(method, name, request, options);
     refuseHeaderError(response.header, options.clusterId, name);
-    this.#learnInTime(options.clusterId);
     return response;
   }
 
@@ -158,7 +174,7 @@ export class SchedulerConnection {
     const until = AbortSignal.any(signal === undefined ? [this.#closing.signal] : [signal, this.#closing.signal]);
     try {
       const { backoffInitialMs, backoffMaxMs } = this.#config;
-      const mostMs = this.#endpoints.length > 1 ? Math.min(backoffMaxMs, mostElectionPauseMs) : backoffMaxMs;
+      const mostMs = this.#endpoints.hasSeveral ? Math.min(backoffMaxMs, mostElectionPauseMs) : backoffMaxMs;
       const bounds = { backoffInitialMs: Math.min(backoffInitialMs, mostMs), backoffMaxMs: mostMs };
       await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until);
     } catch (cause) {
@@ -168,7 +184,7 @@ export class SchedulerConnection {
 
   /** Opens the stream of region heartbeats. */
   openStream<Request, Response>(method: MethodDefinition<Request, Response>): ClientDuplexStream<Request, Response> {
-    return this.#clientOf(this.#current).makeBidiStreamRequest(
+    return this.#clientOf(this.endpoint).makeBidiStreamRequest(
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
@@ -192,51 +208,46 @@ export class SchedulerConnection {
     for (const client of this.#clients.values()) client.close();
   }
 
-  async #sendToLeader<Request, Response>(
+  async #sendToLeader<Request, Response extends Answer>(
     method: MethodDefinition<Request, Response>,
     name: string,
     request: Request,
-    options: CallOptions,
+    { clusterId, ...options }: CallOptions,
   ): Promise<Response> {
     const startMs = this.#runtime.clock.monotonicMs();
+    const isLate = (): boolean => this.#runtime.clock.monotonicMs() - startMs >= this.#config.electionTimeoutMs;
     for (let refusals = 1; ; refusals += 1) {
-      const asked = this.#current;
+      const address = this.endpoint;
       try {
-        return await this.#send(method, name, request, options);
+        const response = await this.#send(method, name, request, { ...options, address });
+        if (!isOfOtherCluster(response.header, clusterId) || !this.#endpoints.hasSeveral || isLate()) return response;
+        // Another cluster has taken over the address of a former member.
+        this.rotate(address);
       } catch (error) {
         const refusal = memberRefusal(error);
-        const isLate = this.#runtime.clock.monotonicMs() - startMs >= this.#config.electionTimeoutMs;
-        if (refusal === undefined || isLate) throw error;
-        if (refusal.leader === undefined || refusal.leader === asked) await this.pause(refusals, options.signal);
+        if (refusal === undefined || isLate()) throw error;
+        if (refusal.leader !== undefined && refusal.leader !== address) continue;
       }
+      await this.pause(refusals, options.signal);
     }
   }
 
-  /** Refreshes the member list periodically in the background. */
-  #learnInTime(clusterId: number | undefined): void {
-    const nowMs = this.#runtime.clock.monotonicMs();
-    if (clusterId === undefined || nowMs - this.#learnedAtMs < learnEveryMs) return;
-    this.#learnedAtMs = nowMs;
-    const request = schedulerpb.GetMembersRequest.create();
-    this.#send(schedulerpb.Scheduler.getMembers, 'GetMembers', request, { clusterId }).then(
-      ({ header, members }) => {
-        if (header?.clusterId === clusterId) this.learn(members);
-      },
-      // The next answer brings the next attempt.
-      () => {},
-    );
+  /** A refresh is a probe as a keepalive is, so it does not wait as long as a patient caller does. */
+  #timeoutMs({ isRefresh = false }: SendOptions): number {
+    const { keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
+    return isRefresh ? Math.min(keepaliveTimeoutMs, requestTimeoutMs) : requestTimeoutMs;
   }
 
   async #send<Request, Response>(
     method: MethodDefinition<Request, Response>,
     name: string,
     request: Request,
-    options: CallOptions,
+    options: SendOptions,
   ): Promise<Response> {
-    const framed = this.#framedCallsTo(this.#current);
+    const framed = this.#framedCallsTo(options.address);
     if (framed === undefined) return this.#sendOverGrpc(method, name, request, options);
     const { signal } = options;
-    const outcome = await framed.call(method, request, { signal, timeoutMs: this.#config.requestTimeoutMs });
+    const outcome = await framed.call(method, request, { signal, timeoutMs: this.#timeoutMs(options) });
     if (outcome.type === 'answered') return outcome.response;
     this.#leaveFrames();
     if (this.isClosed || signal?.aborted === true) throw this.#stopError(name, signal, outcome);
@@ -265,14 +276,14 @@ export class SchedulerConnection {
     method: MethodDefinition<Request, Response>,
     name: string,
     request: Request,
-    { signal, waitForReady = false }: CallOptions,
+    options: SendOptions,
   ): Promise<Response> {
-    const used = this.#current;
+    const { address: used, isRefresh = false, signal, waitForReady = false } = options;
     const client = this.#clientOf(used);
     // Where there are other members, the next one is asked rather than waited for a connection.
-    const waits = waitForReady && this.#endpoints.length === 1;
+    const waits = waitForReady && !this.#endpoints.hasSeveral;
     return new Promise((resolve, reject) => {
-      const deadline = this.#runtime.clock.wallMs() + this.#config.requestTimeoutMs;
+      const deadline = this.#runtime.clock.wallMs() + this.#timeoutMs(options);
       const call = client.makeUnaryRequest(
         method.path,
         method.requestSerialize,
@@ -291,8 +302,8 @@ export class SchedulerConnection {
             const failure =
               error === null ? new SchedulerError('unknown', `${name}: no answer`) : fromServiceError(error, name);
             if (failure.code === 'unavailable') {
-              this.#renew(used, client);
-              this.rotate(used, error);
+              if (!isRefresh || this.#underWay.size === 0) this.#renew(used, client);
+              if (!isRefresh) this.rotate(used, error);
             }
             reject(failure);
           }
@@ -332,14 +343,4 @@ export class SchedulerConnection {
       ? new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal.reason })
       : new SchedulerError('closed', `${call}: the client was closed`, { cause });
   }
-}
-
-function checkEndpoints(endpoints: readonly string[]): readonly string[] {
-  if (endpoints.length === 0) throw new SchedulerError('invalidArgument', 'endpoints: at least one is needed');
-  for (const endpoint of endpoints) {
-    if (!isDialable(endpoint)) {
-      throw new SchedulerError('invalidArgument', `endpoints: ${JSON.stringify(endpoint)} is not host:port`);
-    }
-  }
-  return endpoints;
 }

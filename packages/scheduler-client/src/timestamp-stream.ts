@@ -64,6 +64,12 @@ export class TimestampStream {
    * then belong to nobody.
    */
   allocate(count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
+    if (this.#stream !== undefined && this.#endpoint !== this.#connection.endpoint) {
+      this.#lose(
+        this.#stream,
+        new SchedulerError('unavailable', `${call}: ${this.#endpoint} was left for another member`),
+      );
+    }
     return this.#frames?.isProven === true
       ? this.#overFrames(this.#frames.calls, count, signal)
       : this.#overStream(count, signal);

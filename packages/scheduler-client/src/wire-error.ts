@@ -13,13 +13,21 @@ export function refuseHeaderError(
   call: string,
 ): void {
   if (header === undefined) return;
-  if (clusterId !== undefined && header.clusterId !== 0 && header.clusterId !== clusterId) {
+  if (isOfOtherCluster(header, clusterId)) {
     const message = `${call}: this scheduler serves cluster ${header.clusterId}, not ${clusterId}`;
     throw new SchedulerError('clusterIdMismatch', message);
   }
   const { error } = header;
   if (error === undefined || error.type === schedulerpb.ErrorType.OK) return;
   throw new SchedulerError(codeOf(error.type), `${call}: ${error.message}`);
+}
+
+/** Whether an answer comes from another cluster than the expected one, where both are known. */
+export function isOfOtherCluster(
+  header: schedulerpb.ResponseHeader | undefined,
+  clusterId: number | undefined,
+): boolean {
+  return header !== undefined && clusterId !== undefined && header.clusterId !== 0 && header.clusterId !== clusterId;
 }
 
 /** Converts the error of a gRPC call into a `SchedulerError`. */

@@ -3,7 +3,7 @@ import { type Message, toWireMessage } from '@flotilla/raft';
 import type { Runtime } from '@flotilla/runtime';
 import type { MemberNetwork } from '@flotilla/scheduler';
 import { openClient } from '@flotilla/security/grpc';
-import { type Client, Metadata } from '@grpc/grpc-js';
+import { type Client, Metadata, status } from '@grpc/grpc-js';
 
 /** Bytes of a delivery in one message of its stream. */
 const pieceBytes = 1024 * 1024;
@@ -29,13 +29,17 @@ export class GrpcMemberNetwork implements MemberNetwork {
     const deadline = this.#runtime.clock.wallMs() + deliveryTimeoutMs + pieces * pieceTimeoutMs;
     const { path, requestSerialize, responseDeserialize } = flotillapb.Members.deliver;
     return new Promise((resolve) => {
-      const call = this.#clientOf(address).makeClientStreamRequest(
+      const client = this.#clientOf(address);
+      const call = client.makeClientStreamRequest(
         path,
         requestSerialize,
         responseDeserialize,
         new Metadata(),
         { deadline },
-        (error) => resolve(error === null),
+        (error) => {
+          if (error?.code === status.DEADLINE_EXCEEDED) this.#drop(address, client);
+          resolve(error === null);
+        },
       );
       // The callback tells of every failure; without a listener the event would end the process.
       call.on('error', () => {});
@@ -50,6 +54,13 @@ export class GrpcMemberNetwork implements MemberNetwork {
     this.#isClosed = true;
     for (const client of this.#clients.values()) client.close();
     this.#clients.clear();
+  }
+
+  /** Gives up a silent connection, so that the next one looks the name up again: the member may be back elsewhere behind it. */
+  #drop(address: string, client: Client): void {
+    if (this.#clients.get(address) !== client) return;
+    this.#clients.delete(address);
+    client.close();
   }
 
   #clientOf(address: string): Client {

@@ -57,7 +57,11 @@ const maxDeliveryBytes = 1024 * 1024 * 1024;
  */
 export function createMemberServices(options: MemberServicesOptions): GrpcService[] {
   const { askElsewhere = async () => undefined, context, cores, member } = options;
-  const known = async (): Promise<KnownMembers | undefined> => member() ?? askElsewhere();
+  const known = async (): Promise<KnownMembers | undefined> => {
+    const own = member();
+    // The list of a removed member is never updated again.
+    return own === undefined || own.isRemoved ? ((await askElsewhere()) ?? own) : own;
+  };
   const named = (core: SchedulerCore) => ({ core, context, member: { name: '', clientUrls: [] } });
   return [
     servedByLeader(

@@ -47,7 +47,7 @@ beforeEach(async () => {
   core = await SchedulerCore.open({ engine: new MemoryEngine(new MemoryDisk()), runtime, config: patient });
   const nowMs = () => runtime.clock.monotonicMs();
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs, observe: () => {} };
-  const member = { name: 'one', clientUrls: ['http://h:1'] };
+  const member = { name: 'one', clientUrls: ['http://127.0.0.1:1'] };
   const services = [createSchedulerService({ core, context, member }), createOperatorService({ core, context })];
   server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: testServerConfig, runtime });
   const options = { endpoints: [`127.0.0.1:${server.address.port}`], runtime, config: testGrpcSchedulerClientConfig };

@@ -29,7 +29,11 @@ async function serve(listen = '127.0.0.1:0'): Promise<void> {
   core = await SchedulerCore.open({ engine: new MemoryEngine(disk), runtime, config: testSchedulerConfig });
   const nowMs = () => runtime.clock.monotonicMs();
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs, observe: () => {} };
-  const service = createSchedulerService({ core, context, member: { name: 'one', clientUrls: ['http://h:1'] } });
+  const service = createSchedulerService({
+    core,
+    context,
+    member: { name: 'one', clientUrls: ['http://127.0.0.1:1'] },
+  });
   server = await startGrpcServer({ services: [service], listen, config: testServerConfig, runtime });
 }
 
@@ -212,7 +216,7 @@ describe('what any client may send', () => {
   test('members are told to whoever asks', async () => {
     const { header, leader } = await call(Scheduler.getMembers, schedulerpb.GetMembersRequest.create());
     expect(header?.clusterId).toBe(core.clusterId);
-    expect(leader).toMatchObject({ name: 'one', clientUrls: ['http://h:1'] });
+    expect(leader).toMatchObject({ name: 'one', clientUrls: ['http://127.0.0.1:1'] });
   });
 
   test('settings, the safe point, operators and neighbours', async () => {

@@ -35,7 +35,8 @@ export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
   });
   const backend = new MachineBackend(new ClientChannel(client, async () => {}), {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
-    location: schedulers === undefined ? { type: 'here' } : clusterLocation(schedulers, runtime),
+    location: () =>
+      schedulers === undefined ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime),
     runtime,
   });
   return new Coordinator({ config: resolveCoordinationConfig(), runtime, options: {}, backend, isOwn: true });

@@ -97,7 +97,8 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
   const client = createMachineClient({ key: machineRange.start, ...parts, channels, arePayloadsHandedOver: true });
   const channel = new ClientChannel(client, () => schedulerClient.close());
   const name = `embedded at ${schedulers.join(', ')}`;
-  const location: BackendLocation = isShortLived ? { type: 'here' } : clusterLocation(schedulers, runtime, timeoutMs);
+  const location = (): BackendLocation =>
+    isShortLived ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime, timeoutMs);
   return answering(new MachineBackend(channel, { name, location, runtime, timeoutMs }), signal);
 }
 

@@ -39,7 +39,8 @@ import { readInPages } from './paged-range.ts';
 /** The dependencies of a backend over a channel. */
 export interface MachineBackendOptions {
   readonly name: string;
-  readonly location: BackendLocation;
+  /** A function where the location changes, as the addresses of a cluster do. */
+  readonly location: BackendLocation | (() => BackendLocation);
   readonly runtime: Runtime;
   /** The default timeout of calls; 5,000 ms unless given. */
   readonly timeoutMs?: number | undefined;
@@ -50,7 +51,7 @@ export interface MachineBackendOptions {
 /** Implements `CoordinationBackend` over a coordination machine. Owns the channel. */
 export class MachineBackend implements CoordinationBackend {
   readonly name: string;
-  readonly location: BackendLocation;
+  readonly #location: MachineBackendOptions['location'];
   readonly #channel: MachineChannel;
   readonly #caller: MachineCaller;
   readonly #runtime: Runtime;
@@ -60,11 +61,15 @@ export class MachineBackend implements CoordinationBackend {
 
   constructor(channel: MachineChannel, options: MachineBackendOptions) {
     this.name = options.name;
-    this.location = options.location;
+    this.#location = options.location;
     this.#channel = channel;
     this.#runtime = options.runtime;
     this.#caller = new MachineCaller(channel, options.runtime, options.timeoutMs ?? 5_000);
     this.#watchSilenceMs = options.watchSilenceMs ?? 15_000;
+  }
+
+  get location(): BackendLocation {
+    return typeof this.#location === 'function' ? this.#location() : this.#location;
   }
 
   range(request: RangeRequest, options: CallOptions = {}): Promise<RangeResult> {

@@ -23,9 +23,12 @@ export class SchedulerThreadHandler {
   #client: SchedulerClient | undefined;
   /** At most one for each heartbeat that was sent, so that the client's bound on those bounds these. */
   #responses: schedulerpb.RegionHeartbeatResponse[] = [];
+  /** The addresses that the thread's owner knows. */
+  #toldEndpoints: readonly string[];
 
   constructor(options: SchedulerThreadHandlerOptions) {
     this.#options = options;
+    this.#toldEndpoints = options.data.endpoints;
   }
 
   /** Makes the client; without a known cluster it tries until a scheduler is reached. */
@@ -61,6 +64,7 @@ export class SchedulerThreadHandler {
         this.#options.post({ type: 'taken' });
         return;
       case 'ping':
+        this.#tellEndpoints();
         this.#options.post({ type: 'pong' });
         return;
       case 'close':
@@ -74,7 +78,15 @@ export class SchedulerThreadHandler {
   #use(client: SchedulerClient): void {
     this.#client = client;
     client.regionHeartbeatResponses.subscribe((response) => this.#collect(response));
+    this.#tellEndpoints();
     this.#options.post({ type: 'ready', clusterId: client.clusterId });
+  }
+
+  #tellEndpoints(): void {
+    const endpoints = this.#client?.endpoints;
+    if (endpoints === undefined || endpoints.join() === this.#toldEndpoints.join()) return;
+    this.#toldEndpoints = endpoints;
+    this.#options.post({ type: 'endpoints', endpoints });
   }
 
   async #call(id: number, call: SchedulerCall): Promise<void> {

@@ -88,6 +88,8 @@ export type FromSchedulerThread =
   | { readonly type: 'taken' }
   | { readonly type: 'responses'; readonly responses: readonly schedulerpb.RegionHeartbeatResponse[] }
   | { readonly type: 'log'; readonly level: LogLevel; readonly message: string; readonly fields: PlainLogFields }
+  /** The addresses of the scheduler have changed; a thread that replaces this one begins with them. */
+  | { readonly type: 'endpoints'; readonly endpoints: readonly string[] }
   | { readonly type: 'pong' }
   | { readonly type: 'closed' };
 

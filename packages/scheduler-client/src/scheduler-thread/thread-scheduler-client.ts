@@ -44,6 +44,7 @@ export class ThreadSchedulerClient implements SchedulerClient {
   readonly #heartbeats: HeartbeatBatches;
   readonly #responses = new Subject<schedulerpb.RegionHeartbeatResponse>();
   #clusterId: number | undefined;
+  #endpoints: readonly string[];
   #opening: { resolve(): void; reject(error: SchedulerError): void } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -52,6 +53,7 @@ export class ThreadSchedulerClient implements SchedulerClient {
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const threadConfig = resolveSchedulerThreadConfig(options.threadConfig);
     this.#runtime = runtime;
+    this.#endpoints = endpoints;
     this.#onUnreached = options.onUnreached;
     const shared = {
       runtime,
@@ -69,7 +71,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
       config: threadConfig,
       spawn,
       data: () => ({
-        ...{ endpoints, config, clusterId: this.#clusterId, logLevel: lowestLevel(runtime.logger) },
+        endpoints: this.endpoints,
+        config,
+        clusterId: this.#clusterId,
+        logLevel: lowestLevel(runtime.logger),
         certificates: runtime.certificates?.place,
       }),
       onMessage: (message) => this.#take(message),
@@ -99,6 +104,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
   get clusterId(): number {
     assert(this.#clusterId !== undefined, 'a client knows its cluster once it is connected');
     return this.#clusterId;
+  }
+
+  get endpoints(): readonly string[] {
+    return this.#endpoints;
   }
 
   get regionHeartbeatResponses(): Observable<schedulerpb.RegionHeartbeatResponse> {
@@ -243,6 +252,9 @@ export class ThreadSchedulerClient implements SchedulerClient {
         return;
       case 'failed':
         this.#calls.refuse(message.id, reviveSchedulerError(message.error));
+        return;
+      case 'endpoints':
+        this.#endpoints = message.endpoints;
         return;
       case 'taken':
         this.#heartbeats.onTaken();

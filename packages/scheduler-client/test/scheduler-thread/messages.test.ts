@@ -86,6 +86,7 @@ const fromThread: Samples<FromSchedulerThread> = {
   taken: { type: 'taken' },
   responses: { type: 'responses', responses: [response] },
   log: { type: 'log', level: 'warn', message: 'lost', fields: { reason: 'x', failures: 2, isFinal: false } },
+  endpoints: { type: 'endpoints', endpoints: ['127.0.0.1:2'] },
   pong: { type: 'pong' },
   closed: { type: 'closed' },
 };

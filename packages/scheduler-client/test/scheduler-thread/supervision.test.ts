@@ -93,6 +93,16 @@ const region = metapb.Region.create({ id: 7 });
 const heartbeatOf = (id: number, term = 1) =>
   schedulerpb.RegionHeartbeatRequest.create({ region: { ...region, id }, term });
 
+test('a thread that replaces another begins with the addresses that the other had learned', async () => {
+  const { world, threads, connecting } = stage();
+  const client = await connecting;
+  threads[0]!.events.onMessage({ type: 'endpoints', endpoints: ['127.0.0.1:2', '127.0.0.1:3'] });
+  threads[0]!.events.onEnd(new Error('the thread threw'));
+  await world.runUntil(() => threads.length === 2, 10_000);
+  expect(threads[1]!.data.endpoints).toEqual(['127.0.0.1:2', '127.0.0.1:3']);
+  await client.close();
+});
+
 test('a call crosses and is answered; an error comes out as it went in', async () => {
   const { threads, connecting } = stage();
   const client = await connecting;

@@ -23,14 +23,16 @@ export class MemberSchedulerClient implements SchedulerClient {
   readonly clusterId: number;
   readonly #member: SchedulerMember;
   readonly #runtime: Runtime;
+  readonly #otherAddresses: readonly string[];
   readonly #responses = new Subject<schedulerpb.RegionHeartbeatResponse>();
   readonly #cores: Subscription;
   #local: LocalSchedulerClient | undefined;
   #remote: GrpcSchedulerClient | undefined;
   #isClosed = false;
 
-  /** The member must know its cluster. */
-  constructor(member: SchedulerMember, runtime: Runtime) {
+  /** The member must know its cluster. `otherAddresses` lead to the cluster too, and are tried when those that the member knows do not. */
+  constructor(member: SchedulerMember, runtime: Runtime, otherAddresses: readonly string[] = []) {
+    this.#otherAddresses = otherAddresses;
     this.#member = member;
     this.#runtime = runtime;
     this.clusterId = member.clusterId;
@@ -38,6 +40,11 @@ export class MemberSchedulerClient implements SchedulerClient {
       next: (core) => this.#follow(core),
       error: () => this.#follow(undefined),
     });
+  }
+
+  get endpoints(): readonly string[] {
+    const learned = this.#remote?.endpoints ?? [];
+    return [...new Set([...learned, ...memberAddresses(this.#member.members), ...this.#otherAddresses])];
   }
 
   get regionHeartbeatResponses(): Observable<schedulerpb.RegionHeartbeatResponse> {
@@ -156,7 +163,7 @@ export class MemberSchedulerClient implements SchedulerClient {
 
   #reachRemote(): GrpcSchedulerClient {
     if (this.#remote !== undefined) return this.#remote;
-    const endpoints = memberAddresses(this.#member.members);
+    const { endpoints } = this;
     this.#remote = GrpcSchedulerClient.resume({ endpoints, runtime: this.#runtime }, this.clusterId);
     this.#remote.regionHeartbeatResponses.subscribe((response) => this.#responses.next(response));
     return this.#remote;

@@ -26,5 +26,5 @@ export function spawnThreadRenewer(
 ): Renewer {
   const here = { ...runtime, clock: processClock };
   const spawnInline = (onInlineEvent: typeof onEvent): Renewer => spawnInlineRenewer(backend, here, onInlineEvent);
-  return new ThreadRenewer(backend.location, runtime, onEvent, spawnInline);
+  return new ThreadRenewer(() => backend.location, runtime, onEvent, spawnInline);
 }

@@ -17,7 +17,8 @@ const restartMs = 100;
  */
 export class ThreadRenewer implements Renewer {
   readonly clock = processClock;
-  readonly #location: BackendLocation;
+  /** Asked for each new thread, since a cluster's addresses change. */
+  readonly #location: () => BackendLocation;
   readonly #runtime: Runtime;
   readonly #onEvent: (event: RenewerEvent) => void;
   readonly #spawnInline: () => Renewer;
@@ -33,7 +34,7 @@ export class ThreadRenewer implements Renewer {
 
   /** @param spawnInline Creates the renewer that is used while there is no thread. */
   constructor(
-    location: BackendLocation,
+    location: () => BackendLocation,
     runtime: Runtime,
     onEvent: (event: RenewerEvent) => void,
     spawnInline: (onEvent: (event: RenewerEvent) => void) => Renewer,
@@ -82,7 +83,7 @@ export class ThreadRenewer implements Renewer {
     // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
     const thread = new Worker(entryUrl(), {
       name: 'lease-renewer',
-      workerData: { location: this.#location, ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
+      workerData: { location: this.#location(), ownerMs: this.clock.monotonicMs() } satisfies ThreadStart,
       execArgv: [],
     });
     this.#thread = thread;
