@@ -1,5 +1,6 @@
 import type { Mutant } from './mutant.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
+import { clientMutants } from './mutants/client-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
@@ -22,6 +23,7 @@ export const mutants: readonly Mutant[] = [
   ...schedulingMutants,
   ...transactionMutants,
   ...memberMutants,
+  ...clientMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

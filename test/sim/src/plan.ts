@@ -56,6 +56,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   balancing: [],
   /** The members that replicate a scheduler, with faults of their own. */
   schedulers: [],
+  /** Clients that outlive every node that they first met. The profile draws a plan of its own. */
+  turnover: [],
   reads: ['leaseReads', 'hibernation', 'clockJumps', 'clockDrift', 'pauses', 'partitions', 'transfers', 'rivals'],
 };
 

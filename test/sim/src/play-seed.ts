@@ -4,6 +4,7 @@ import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { simulateScheduling } from './scheduling-simulation.ts';
 import { type SimulationOutcome, simulate } from './simulation.ts';
+import { describeTurnover, simulateTurnover } from './turnover/turnover-simulation.ts';
 
 /** The profile whose seeds play the scheduler, over stores that are only as real as it sees them. */
 export const schedulingProfile = 'scheduling';
@@ -14,14 +15,19 @@ const membersProfile = 'schedulers';
 /** The profile whose seeds play real stores under the real scheduler. */
 const balancingProfile = 'balancing';
 
+/** The profile whose seeds replace every node under long-lived clients. */
+const turnoverProfile = 'turnover';
+
 /** The plan of a seed in one line, for people. */
 export function describeSeed(seed: number, profile: string): string {
+  if (profile === turnoverProfile) return describeTurnover(seed);
   return describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
 }
 
 /** Plays one seed of a profile to its end. Whatever goes wrong in it is its outcome; it does not reject. */
 export function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
+  if (profile === turnoverProfile) return simulateTurnover(seed);
   if (profile === membersProfile) return simulateMembers(seed);
   return profile === schedulingProfile ? simulateScheduling(seed) : simulate(drawPlan(seed, profile), { keepsHistory });
 }

@@ -1,0 +1,51 @@
+import type { Mutant } from '../mutant.ts';
+
+const profile = 'turnover';
+
+/** Bugs in how a client keeps its cached regions up to date. */
+export const clientMutants: readonly Mutant[] = [
+  {
+    id: 'regions-are-never-reloaded',
+    description: 'a client only rotates among the replicas that it first saw',
+    profile,
+    edits: [{ module: 'client/region-reloader', find: 'this.#due.add(region);', replace: '' }],
+  },
+  {
+    id: 'only-refused-connections-count',
+    description: 'a client keeps sending its calls to a store that takes them and never answers',
+    profile,
+    edits: [
+      {
+        module: 'client/region-call',
+        find: 'request.onDoubt?.();\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
+        replace: 'request.onDoubt?.(); return later(brokenError(request, peer.storeId, deadline, outcome.cause)); {',
+      },
+    ],
+  },
+  {
+    id: 'refusing-replica-is-trusted',
+    description: 'a client keeps asking a replica that was removed and knows no leader',
+    profile,
+    edits: [{ module: 'client/region-refusal', find: 'cache.avoid(region.id, peer);', replace: ';' }],
+  },
+  {
+    id: 'lost-stream-keeps-its-store',
+    description: 'a watch subscribes again and again at the store that it has lost',
+    profile,
+    edits: [
+      { module: 'client/region-stream', find: 'this.#options.directory.cache.avoid(region.id, peer);', replace: '' },
+    ],
+  },
+  {
+    id: 'failing-region-is-forgotten',
+    description: 'a client drops a region at the first failure, although the scheduler cannot name it again',
+    profile,
+    edits: [
+      {
+        module: 'client/region-reloader',
+        find: 'this.#due.add(region);',
+        replace: 'this.#options.cache.delete(region.id);',
+      },
+    ],
+  },
+];
