@@ -18,16 +18,25 @@ const balancingProfile = 'balancing';
 /** The profile whose seeds replace every node under long-lived clients. */
 const turnoverProfile = 'turnover';
 
+/** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
+function addsTurnover(seed: number, profile: string): boolean {
+  return profile === 'swarm' && seed % 10 === 0;
+}
+
 /** The plan of a seed in one line, for people. */
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
-  return describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
+  const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
+  return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
 
 /** Plays one seed of a profile to its end. Whatever goes wrong in it is its outcome; it does not reject. */
-export function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
+export async function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === turnoverProfile) return simulateTurnover(seed);
   if (profile === membersProfile) return simulateMembers(seed);
-  return profile === schedulingProfile ? simulateScheduling(seed) : simulate(drawPlan(seed, profile), { keepsHistory });
+  if (profile === schedulingProfile) return simulateScheduling(seed);
+  const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });
+  if (outcome.failure !== undefined || !addsTurnover(seed, profile)) return outcome;
+  return { ...outcome, failure: (await simulateTurnover(seed)).failure };
 }
