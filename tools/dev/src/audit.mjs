@@ -1,11 +1,11 @@
 // `node tools/dev/src/audit.mjs`: fails when a package that users get has a known flaw of a high or critical kind. A registry that does not
 // answer such questions, as many mirrors do not, is passed over with a notice.
 import { spawnSync } from 'node:child_process';
+import { withoutShell } from './setup.mjs';
 
-const { stdout } = spawnSync('npm', ['audit', '--omit=dev', '--json'], {
+const { stdout } = spawnSync(...withoutShell('npm', ['audit', '--omit=dev', '--json']), {
   encoding: 'utf8',
   timeout: 60_000,
-  shell: process.platform === 'win32',
 });
 
 let report;

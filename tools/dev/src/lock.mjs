@@ -5,6 +5,7 @@
 // packages out, and `npm ci` refuses the lock. Their names say which system they are for, so they are added back.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { withoutShell } from './setup.mjs';
 
 // First, because dependencies are among what it writes.
 await import('../../../packages/flotilla/write-manifests.mjs');
@@ -16,7 +17,7 @@ const arguments_ = [
   '--omit-lockfile-registry-resolved=false',
   ...process.argv.slice(2),
 ];
-const { status } = spawnSync('npm', arguments_, { stdio: 'inherit', shell: process.platform === 'win32' });
+const { status } = spawnSync(...withoutShell('npm', arguments_), { stdio: 'inherit' });
 if (status !== 0) process.exit(status ?? 1);
 
 const lock = JSON.parse(readFileSync('package-lock.json', 'utf8'));

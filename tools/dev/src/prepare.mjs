@@ -1,14 +1,13 @@
 // npm runs this after `npm install` in the checkout, before it packs the package `flotilla` out of a repository, and when another project
 // installs the checkout's folder.
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { bin, root, run, setUp } from './setup.mjs';
+import { bin, isInstalled, root, run, setUp } from './setup.mjs';
 
 if (process.env.FLOTILLA_IS_SETTING_UP === undefined) {
   const project = process.env.npm_config_local_prefix;
   // npm puts nothing into a folder that it only links; into its own project it is putting things at this moment.
-  if (!existsSync(bin('nx')) && project !== undefined && resolve(project) !== root) setUp();
-  if (!existsSync(bin('nx'))) {
+  if (!isInstalled('nx') && project !== undefined && resolve(project) !== root) setUp();
+  if (!isInstalled('nx')) {
     process.stderr.write(
       'flotilla cannot be built without its development packages; run `npm install` without --omit\n',
     );

@@ -2,13 +2,16 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** The root of the checkout, without a trailing separator. */
 export const root = fileURLToPath(new URL('../../..', import.meta.url)).replace(/[\\/]$/, '');
 
+const modules = join(root, 'node_modules');
 const minimumNode = [20, 19];
+/** The packages of the programs that are not named after their package. */
+const packageOf = { biome: '@biomejs/biome', tsc: 'typescript' };
 
 function requireNode() {
   const [major, minor] = process.versions.node.split('.').map(Number);
@@ -22,7 +25,7 @@ function installWhenNeeded() {
   const lock = createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
-  const stamp = join(root, 'node_modules', '.flotilla-lock');
+  const stamp = join(modules, '.flotilla-lock');
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === lock) return;
   process.stderr.write('Installing packages from the lockfile ...\n');
   // Whoever sets up builds next, so that `prepare.mjs` need not.
@@ -38,19 +41,18 @@ export function run(command, args, { quiet = false } = {}) {
   const result = runToEnd(command, args, { quiet });
   if (result.status === 0) return;
   if (quiet) process.stderr.write(`${result.stdout ?? ''}${result.stderr ?? ''}`);
-  process.stderr.write(`${command} ${args.join(' ')} failed\n`);
+  process.stderr.write(`${command} ${args.join(' ')} failed${result.error ? `: ${result.error.message}` : ''}\n`);
   process.exit(result.status ?? 1);
 }
 
 /** Runs a command from the root and returns how it ended. */
 export function runToEnd(command, args, { quiet = false } = {}) {
-  return spawnSync(command, args, {
+  return spawnSync(...withoutShell(command, args), {
     cwd: root,
     env: quietNx(process.env),
     stdio: quiet ? ['ignore', 'pipe', 'pipe'] : ['ignore', 'inherit', 'inherit'],
     encoding: 'utf8',
     maxBuffer: 256 * 1024 * 1024,
-    shell: process.platform === 'win32',
   });
 }
 
@@ -60,11 +62,24 @@ export function runBeside(command, args) {
     cwd: root,
     env: quietNx(process.env),
     stdio: ['ignore', 'inherit', 'inherit'],
-    shell: process.platform === 'win32',
   };
   return new Promise((resolve, reject) => {
-    spawn(command, args, options).once('error', reject).once('close', resolve);
+    spawn(...withoutShell(command, args), options)
+      .once('error', reject)
+      .once('close', resolve);
   });
+}
+
+/**
+ * The program and the arguments that run a command without a shell. On Windows `npm` and the programs in `node_modules/.bin` are batch
+ * files, which only a shell can start, and a shell splits paths at their spaces. So Node runs the scripts behind them.
+ */
+export function withoutShell(command, args) {
+  if (command.startsWith(modules)) return [process.execPath, [command, ...args]];
+  if (command !== 'npm' || process.platform !== 'win32') return [command, args];
+  const running = process.env.npm_execpath;
+  const bundled = join(dirname(process.execPath), 'node_modules', 'npm', 'bin', 'npm-cli.js');
+  return [process.execPath, [running?.endsWith('npm-cli.js') ? running : bundled, ...args]];
 }
 
 /** nx without a daemon, a terminal interface, questions or a network. */
@@ -79,9 +94,19 @@ function quietNx(environment) {
   };
 }
 
-/** The program of an installed package. */
+/** Whether the package of a program is installed. */
+export function isInstalled(name) {
+  return existsSync(manifestOf(name));
+}
+
+/** The script behind a program of an installed package, which the functions above run with Node. */
 export function bin(name) {
-  return join(root, 'node_modules', '.bin', name);
+  const manifest = manifestOf(name);
+  return join(dirname(manifest), JSON.parse(readFileSync(manifest, 'utf8')).bin[name]);
+}
+
+function manifestOf(name) {
+  return join(modules, packageOf[name] ?? name, 'package.json');
 }
 
 /** Node and packages in place. */
