@@ -8,7 +8,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import type { ILeaseKeepAliveRequest, ILeaseKeepAliveResponse } from 'etcd3';
-import type { EtcdService } from './etcd-endpoint.ts';
+import type { EtcdService } from './etcd-clients.ts';
 
 /** The calls that are under way on one connection. */
 export interface PendingCall<Response> {

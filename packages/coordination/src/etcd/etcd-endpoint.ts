@@ -1,11 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
-import { type Client, connectivityState, type MethodDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
-import { Host } from 'etcd3/lib/connection-pool.js';
+import { type Client, connectivityState, type MethodDefinition } from '@grpc/grpc-js';
 import { onAbort } from './call-scope.ts';
+import { EtcdClients, type EtcdService, etcdServices } from './etcd-clients.ts';
 import type { EtcdSettings } from './etcd-options.ts';
-
-/** The services that are called here. */
-export type EtcdService = 'KV' | 'Lease' | 'Watch' | 'Auth';
 
 /** An endpoint that could not be reached; nothing was sent. */
 export class EndpointError extends Error {
@@ -15,20 +12,12 @@ export class EndpointError extends Error {
 /** The first whole number that a double cannot hold. */
 const wideInteger = '9007199254740993';
 
-let hosts = 0;
-
-/** Channels with equal options share connections in the whole process; an option of its own has each host keep its own. */
-function hostOf(address: string, { channelOptions, credentials }: EtcdSettings): Host {
-  hosts += 1;
-  return new Host(address, credentials, { ...channelOptions, 'flotilla.host': hosts });
-}
-
-/** One member's address, and the gRPC clients that etcd3 generates for it. */
+/** One member's address, and the connection to it. */
 export class EtcdEndpoint {
   readonly address: string;
   /** When it last failed, by the monotonic clock; 0 when it did not, or has worked since. */
   failedAtMs = 0;
-  #host: Host;
+  #clients: EtcdClients;
   readonly #runtime: Runtime;
   readonly #settings: EtcdSettings;
   /** When the server last answered, or was last connected to anew. */
@@ -39,7 +28,7 @@ export class EtcdEndpoint {
   constructor(address: string, settings: EtcdSettings, runtime: Runtime) {
     this.address = address;
     this.#settings = settings;
-    this.#host = hostOf(address, settings);
+    this.#clients = new EtcdClients(address, settings);
     this.#runtime = runtime;
     this.#heardAtMs = runtime.clock.monotonicMs();
   }
@@ -49,8 +38,7 @@ export class EtcdEndpoint {
    * protobufjs expects it, and then lease ids are silently rounded.
    */
   get keepsWideIntegers(): boolean {
-    const { service } = this.#host.getServiceClient('Lease').constructor as ServiceClientConstructor;
-    const revoke = service['LeaseRevoke'] as MethodDefinition<object, object>;
+    const revoke = etcdServices.Lease.service['LeaseRevoke'] as MethodDefinition<object, object>;
     const back = revoke.requestDeserialize(revoke.requestSerialize({ ID: wideInteger })) as { readonly ID: unknown };
     return back.ID === wideInteger;
   }
@@ -75,8 +63,8 @@ export class EtcdEndpoint {
     if (this.#isClosed || nowMs - this.#heardAtMs < this.#settings.dialTimeoutMs) return;
     this.#heardAtMs = nowMs;
     this.#changes.clear();
-    this.#host.close();
-    this.#host = hostOf(this.address, this.#settings);
+    this.#clients.close();
+    this.#clients = new EtcdClients(this.address, this.#settings);
   }
 
   /**
@@ -88,7 +76,8 @@ export class EtcdEndpoint {
     const untilMs = this.#runtime.clock.monotonicMs() + timeoutMs;
     for (;;) {
       signal.throwIfAborted();
-      const client = this.#host.getServiceClient(service);
+      if (this.#isClosed) throw new EndpointError(`the connection to ${this.address} is closed`);
+      const client = this.#clients.clientOf(service);
       const state = client.getChannel().getConnectivityState(true);
       if (state === connectivityState.READY) return client;
       if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) {
@@ -105,7 +94,7 @@ export class EtcdEndpoint {
 
   close(): void {
     this.#isClosed = true;
-    this.#host.close();
+    this.#clients.close();
   }
 
   /** Resolves when the channel's state changes; all waiters share one listener. */
