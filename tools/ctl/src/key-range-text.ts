@@ -1,6 +1,7 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
 import { transactionalKeyPrefix } from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
+import { shortened } from './text-width.ts';
 import { escapeTsvField } from './tsv-field.ts';
 
 /** Formats a region's range as shortened user keys, or names the other data that the range holds. */
@@ -11,6 +12,11 @@ export function keyRangeText(range: { readonly startKey: Uint8Array; readonly en
   const { startKey, endKey } = users;
   const text = startKey.length === 0 && endKey.length === 0 ? 'all' : `${keyText(startKey)} – ${keyText(endKey)}`;
   return transactional === undefined || transactional === 'txn all' ? text : `${text}, ${transactional}`;
+}
+
+/** The scheduler's description of an operator, with the keys of a split as users wrote them: without the letter `r`, in text or in hex. */
+export function withUserKeys(description: string): string {
+  return description.replace(/(?<=\bsplit at (?:\S+, )*)(?:r|(0x)72)(?=\S)/g, '$1');
 }
 
 /** The keys of transactions in a range; `undefined` when it holds none. */
@@ -41,5 +47,5 @@ function keyText(key: Uint8Array): string {
   const text = Buffer.from(escapeTsvField(key))
     .toString('utf8')
     .replace(/\p{Cc}/gu, '\u{fffd}');
-  return text.length > 20 ? `${text.slice(0, 19)}…` : text;
+  return shortened(text, 20);
 }

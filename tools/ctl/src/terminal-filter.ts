@@ -4,6 +4,14 @@ import { StringDecoder } from 'node:string_decoder';
 /** The character shown in place of a control character. */
 const replacement = '\u{fffd}';
 
+/** The characters that a terminal would interpret, apart from tab and line feed. */
+const control = /(?![\t\n])[\p{Cc}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
+
+/** Text without styles as the filter will show it, for whatever has to measure it first. */
+export function shownText(text: string): string {
+  return text.replace(control, replacement);
+}
+
 /** The filter's state. It is created when a terminal gets its first text, since pipes and files need none of it. */
 interface Marking {
   /** Tells this process's own control sequences from all others: one more parameter, which no stored text can know. */
@@ -17,10 +25,7 @@ let made: Marking | undefined;
 function marking(): Marking {
   if (made !== undefined) return made;
   const mark = String(randomInt(100_000_000, 1_000_000_000));
-  const obeyed = new RegExp(
-    `\\x1b\\[([\\d;]*);${mark}([A-Za-z])|\\r(?=\\n)|(?![\\t\\n])[\\p{Cc}\\u061c\\u200e\\u200f\\u202a-\\u202e\\u2066-\\u2069]`,
-    'gu',
-  );
+  const obeyed = new RegExp(`\\x1b\\[([\\d;]*);${mark}([A-Za-z])|\\r(?=\\n)|${control.source}`, 'gu');
   made = { mark, obeyed };
   return made;
 }

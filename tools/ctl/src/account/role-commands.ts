@@ -63,7 +63,7 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
     names.map(async (role) => ({ role, rights: rightsOf(await accounts.call(Auth.roleGet, { role })) })),
   );
   if (context.options.json) return tell(context, { roles }, '');
-  const table = new TextTable(context.terminal, ['role', 'may', 'of', 'keys']);
+  const table = new TextTable(context.terminal, ['role', 'may', 'of', 'keys'], { freeText: ['keys'] });
   for (const { rights: granted, role } of roles) {
     if (granted.length === 0) table.push(role, 'do nothing');
     for (const [position, { area = '', keys = '', right }] of granted.entries()) {

@@ -1,20 +1,19 @@
 import { keyRangeText } from '../key-range-text.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
-import { TextTable } from '../text-table.ts';
+import { type Cell, TextTable } from '../text-table.ts';
 import type { ClusterOverview, PeerStatus, RegionOverview, StoreOverview } from './cluster-overview.ts';
 import { renderStoreLoad } from './store-load.ts';
 
 /** Renders the overview as tables, page after page: a cluster may have many thousand regions. */
 export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Generator<string> {
-  const style: Style = (format, text) => terminal.style('output', format, text);
   const stores = new TextTable(terminal, ['store', 'address', 'state', 'regions', 'leaders']);
-  for (const store of overview.stores) stores.push(...storeRow(store, style));
+  for (const store of overview.stores) stores.push(...storeRow(store));
   const names = ['region', 'keys', 'peer', 'store', 'role', 'term', 'applied', 'commit', 'log'];
-  const regions = new TextTable(terminal, names);
+  const regions = new TextTable(terminal, names, { freeText: ['keys'] });
   for (const region of overview.regions) {
     for (const [position, peer] of region.peers.entries()) {
-      regions.push(...peerRow(region, peer, position === 0, style));
+      regions.push(...peerRow(region, peer, position === 0));
     }
   }
   const counts = [count(overview.stores.length, 'store'), count(overview.regions.length, 'region')];
@@ -24,17 +23,16 @@ export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Ge
   yield renderStoreLoad(overview.stores, terminal);
 }
 
-type Style = (format: Parameters<Terminal['style']>[1], text: string) => string;
-
-function storeRow({ report, regions, leaders }: StoreOverview, style: Style): string[] {
-  const state = report.type === 'answered' ? style('green', 'up') : style('red', 'no answer');
+function storeRow({ report, regions, leaders }: StoreOverview): Cell[] {
+  const state: Cell = report.type === 'answered' ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' };
   return [String(report.store.id), report.store.address, state, grouped(regions), grouped(leaders)];
 }
 
-function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolean, style: Style): string[] {
+function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolean): Cell[] {
   const { peer, report, isLeader } = status;
   const about = isFirst ? [String(region.id), keyRangeText(region)] : ['', ''];
-  const role = isLeader ? style('green', 'leader') : report === undefined ? style('red', 'unknown') : 'follower';
+  const otherRole: Cell = report === undefined ? { text: 'unknown', style: 'red' } : 'follower';
+  const role: Cell = isLeader ? { text: 'leader', style: 'green' } : otherRole;
   const figures =
     report === undefined
       ? ['-', '-', '-', '-']

@@ -130,21 +130,18 @@ function changeLines(change: ConfigChange, asJson: boolean): string {
 }
 
 async function historyTable({ terminal }: CommandContext, versions: readonly ConfigVersion[]): Promise<string> {
-  const { TextTable } = await import('../text-table.ts');
-  const table = new TextTable(terminal, ['version', 'type', 'time', 'author', 'comment', 'value']);
+  const [{ TextTable }, { shortened }] = await Promise.all([import('../text-table.ts'), import('../text-width.ts')]);
+  const names = ['version', 'type', 'time', 'author', 'comment', 'value'];
+  const table = new TextTable(terminal, names, { freeText: ['author', 'comment', 'value'] });
   for (const { version, type, createTime, author, comment, value } of versions) {
-    table.push(String(version), type, createTime.toISOString(), author ?? '', comment ?? '', shorten(value ?? ''));
+    const shown = shortened((value ?? '').replaceAll(/\s+/g, ' '), shownColumns);
+    table.push(String(version), type, createTime.toISOString(), author ?? '', comment ?? '', shown);
   }
   return table.toString();
 }
 
-const shownCharacters = 60;
-
-/** Enough of a value to know it by, on one line. */
-function shorten(value: string): string {
-  const line = value.replaceAll(/\s+/g, ' ');
-  return line.length > shownCharacters ? `${line.slice(0, shownCharacters - 1)}…` : line;
-}
+/** Enough of a value to know it by. */
+const shownColumns = 60;
 
 async function tellVersion({ terminal, options }: CommandContext, written: ConfigValue): Promise<number> {
   await terminal.write(options.json ? `${json(written)}\n` : `${written.version}\n`);

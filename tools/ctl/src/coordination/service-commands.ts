@@ -63,13 +63,15 @@ export const serviceWatch: Command<ServiceListArguments> = (context, { name, all
 async function rendered({ terminal, options }: CommandContext, list: ServiceList): Promise<string> {
   if (options.json) return `${json(list)}\n`;
   const { TextTable } = await import('../text-table.ts');
-  const table = new TextTable(terminal, ['instance', 'address', 'health', 'since', 'metadata']);
+  const table = new TextTable(terminal, ['instance', 'address', 'health', 'since', 'metadata'], {
+    freeText: ['metadata'],
+  });
   for (const info of list.instances) {
     const style = info.health === healthy ? 'green' : 'red';
     table.push(
       info.instanceId,
       info.address,
-      terminal.style('output', style, healthText(info)),
+      { text: healthText(info), style },
       info.registerTime.toISOString(),
       Object.entries(info.metadata)
         .map(([key, value]) => `${key}=${value}`)

@@ -183,7 +183,7 @@ async function print<Row extends object>(
     for (const row of rows) await terminal.write(`${JSON.stringify(row)}\n`);
     return;
   }
-  const table = new TextTable(terminal, names);
+  const table = new TextTable(terminal, names, { freeText: ['metadata'] });
   for (const row of rows) table.push(...names.map((name) => cellOf(row[name])));
   await terminal.write(table.toString());
 }

@@ -2,6 +2,7 @@ import { type flotillapb, schedulerpb } from '@flotilla/protocol';
 import type { ClusterOperators } from '../cluster-connection.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { withUserKeys } from '../key-range-text.ts';
 import { operatorState } from './region-table.ts';
 
 const pollIntervalMs = 200;
@@ -24,7 +25,7 @@ export async function waitForOperator(
       for (const step of current.steps.slice(told)) {
         if (!step.isFinished) break;
         told += 1;
-        terminal.writeError(`${terminal.style('error', 'green', '✓')} ${step.description}\n`);
+        terminal.writeError(`${terminal.style('error', 'green', '✓')} ${withUserKeys(step.description)}\n`);
       }
       if (current.status !== schedulerpb.OperatorStatus.RUNNING) return checkDone(current);
       await runtime.timers.sleep(pollIntervalMs, interrupt);

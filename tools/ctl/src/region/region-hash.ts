@@ -75,7 +75,7 @@ function renderHashes(results: readonly RegionHashes[], terminal: Terminal): str
     for (const [hash, storeIds] of byHash) {
       const shown = /^[0-9a-f]{64}$/.test(hash) ? hash.slice(0, 16) : hash;
       const stores = `stores ${storeIds.join(' ')}`;
-      table.push(String(regionId), grouped(index), stores, shown, terminal.style('output', colour, verdict));
+      table.push(String(regionId), grouped(index), stores, shown, { text: verdict, style: colour });
     }
   }
   return table.toString();

@@ -1,14 +1,14 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
-import { keyRangeText } from '../key-range-text.ts';
+import { keyRangeText, withUserKeys } from '../key-range-text.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
-import { TextTable } from '../text-table.ts';
+import { type Cell, TextTable } from '../text-table.ts';
 
 /** Renders regions as a table, page by page. */
 export function* renderRegions(regions: readonly flotillapb.RegionInfo[], terminal: Terminal): Generator<string> {
   const names = ['region', 'keys', 'epoch', 'leader', 'replicas on', 'size', 'keys ~', 'operator'];
-  const table = new TextTable(terminal, names);
-  for (const info of regions) table.push(...regionRow(info, terminal));
+  const table = new TextTable(terminal, names, { freeText: ['keys'] });
+  for (const info of regions) table.push(...regionRow(info));
   yield `${grouped(regions.length)} region${regions.length === 1 ? '' : 's'}\n`;
   yield* table.pages();
 }
@@ -24,7 +24,7 @@ export function renderRegion(info: flotillapb.RegionInfo, terminal: Terminal): s
   if (info.flow !== undefined) lines.push(`flow: ${flowText(info.flow)}`);
   const table = new TextTable(terminal, ['peer', 'store', 'role', 'state']);
   for (const peer of region?.peers ?? []) {
-    const role = peer.id === leader?.id ? terminal.style('output', 'green', 'leader') : roleText(peer.role);
+    const role: Cell = peer.id === leader?.id ? { text: 'leader', style: 'green' } : roleText(peer.role);
     table.push(String(peer.id), String(peer.storeId), role, peerState(info, peer));
   }
   lines.push(table.toString().trimEnd());
@@ -37,7 +37,7 @@ export function renderRegion(info: flotillapb.RegionInfo, terminal: Terminal): s
 export function operatorLine(operator: flotillapb.OperatorInfo): string {
   const why = operator.reason === '' ? '' : ` (${operator.reason})`;
   const steps = operator.steps.map((step) => `${step.isFinished ? '✓ ' : ''}${step.description}`).join(' → ');
-  return `${operator.id}: ${operatorState(operator)}${why}: ${steps}`;
+  return `${operator.id}: ${operatorState(operator)}${why}: ${withUserKeys(steps)}`;
 }
 
 /** How an operator stands, in words. */
@@ -88,7 +88,7 @@ export function operatorJson(operator: flotillapb.OperatorInfo): unknown {
   return { id, regionId, kind, state: operatorState(operator), description, steps, reason, ageMs };
 }
 
-function regionRow(info: flotillapb.RegionInfo, terminal: Terminal): string[] {
+function regionRow(info: flotillapb.RegionInfo): Cell[] {
   const { region, leader, operator } = info;
   const epoch = region?.regionEpoch;
   const isRunning = operator?.status === schedulerpb.OperatorStatus.RUNNING;
@@ -96,11 +96,11 @@ function regionRow(info: flotillapb.RegionInfo, terminal: Terminal): string[] {
     String(region?.id ?? 0),
     region === undefined ? '' : keyRangeText(region),
     `${epoch?.version ?? 0}/${epoch?.confVer ?? 0}`,
-    leader === undefined ? terminal.style('output', 'red', '?') : String(leader.storeId),
+    leader === undefined ? { text: '?', style: 'red' } : String(leader.storeId),
     (region?.peers ?? []).map((peer) => replicaText(info, peer)).join(' '),
     sizeText(info.approximateSize),
     countText(info.approximateKeys),
-    isRunning ? `${operator.id}: ${operator.description}` : '',
+    isRunning ? `${operator.id}: ${withUserKeys(operator.description)}` : '',
   ];
 }
 

@@ -41,7 +41,7 @@ function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Te
     table.push(
       String(store?.id ?? 0),
       store?.address ?? '',
-      terminal.style('output', isUp ? 'green' : 'red', stateText(store, liveness)),
+      { text: stateText(store, liveness), style: isUp ? 'green' : 'red' },
       stats === undefined ? 'never' : `${grouped(Math.round(silentMs / 1000))} s ago`,
       grouped(info.leaderCount),
       // A scheduler of an earlier version tells only what the store says.

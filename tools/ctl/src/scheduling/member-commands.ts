@@ -3,7 +3,7 @@ import { memberAddress } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
-import { TextTable } from '../text-table.ts';
+import { type Cell, TextTable } from '../text-table.ts';
 
 /** `scheduler members`: the processes that replicate the scheduler. */
 export const memberList: Command<Readonly<Record<never, never>>> = (context) =>
@@ -34,7 +34,7 @@ function renderMembers(members: readonly flotillapb.MemberInfo[], { terminal }: 
   for (const info of members) {
     const { isAlive, member, missingChanges, silentMs } = info;
     const silence = `silent for ${grouped(Math.round(silentMs / 1000))} s`;
-    const state = isAlive ? terminal.style('output', 'green', 'alive') : terminal.style('output', 'red', silence);
+    const state: Cell = isAlive ? { text: 'alive', style: 'green' } : { text: silence, style: 'red' };
     table.push(
       String(member?.memberId ?? 0),
       (member && memberAddress(member)) ?? '',

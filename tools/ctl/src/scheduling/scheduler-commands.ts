@@ -1,10 +1,10 @@
 import { flotillapb } from '@flotilla/protocol';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { userKeys } from '../key-range-text.ts';
+import { userKeys, withUserKeys } from '../key-range-text.ts';
 import { grouped } from '../load/progress.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
-import { TextTable } from '../text-table.ts';
+import { type Cell, TextTable } from '../text-table.ts';
 
 /** Which scheduler a command is about. */
 export interface NamedScheduler {
@@ -73,7 +73,7 @@ function explain(context: CommandContext, about: { regionId: number } | { schedu
 function renderSchedulers(schedulers: readonly flotillapb.SchedulerInfo[], { terminal }: CommandContext): string {
   const table = new TextTable(terminal, ['scheduler', 'state', 'runs', 'last run', 'last change']);
   for (const { name, isPaused, runCount, idleMs, results } of schedulers) {
-    const state = isPaused ? terminal.style('output', 'red', 'paused') : terminal.style('output', 'green', 'active');
+    const state: Cell = isPaused ? { text: 'paused', style: 'red' } : { text: 'active', style: 'green' };
     const lastRun = runCount === 0 ? 'never' : `${grouped(Math.round(idleMs / 1000))} s ago`;
     table.push(name, state, grouped(runCount), lastRun, results.at(-1) ?? '');
   }
@@ -94,5 +94,5 @@ function renderExplanation(
 }
 
 function indented(lines: readonly string[]): string[] {
-  return lines.map((line) => `  ${line}`);
+  return lines.map((line) => `  ${withUserKeys(line)}`);
 }

@@ -13,12 +13,7 @@ export const settingList: Command<Readonly<Record<never, never>>> = (context) =>
     }
     const table = new TextTable(terminal, ['setting', 'value', 'default', 'what it is for']);
     for (const { name, value, defaultValue, description } of settings) {
-      table.push(
-        name,
-        value === defaultValue ? value : terminal.style('output', 'green', value),
-        defaultValue,
-        description,
-      );
+      table.push(name, value === defaultValue ? value : { text: value, style: 'green' }, defaultValue, description);
     }
     await terminal.write(table.toString());
     return exitCode.ok;
