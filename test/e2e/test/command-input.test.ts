@@ -1,4 +1,4 @@
-import { execFile, spawn, spawnSync } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { promisify, stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
 import { programs } from '../src/programs.ts';
+import { TerminalProcess } from '../src/terminal-process.ts';
 
 // What people give to the command, and what it shows them: bytes of the command line, files, pipes, and a real terminal.
 
@@ -20,8 +21,6 @@ afterAll(async () => {
   await cluster?.close();
   await rm(directory, { recursive: true, force: true });
 });
-
-const hasTerminals = process.platform === 'linux' && spawnSync('script', ['--version']).status === 0;
 
 /** Runs a line of the shell, in which `$F` is the command. */
 async function shell(
@@ -84,14 +83,17 @@ test.skipIf(process.platform === 'win32')(
   60_000,
 );
 
-test.skipIf(!hasTerminals)(
+test.skipIf(process.platform === 'win32')(
   'a terminal shows stored text and does not obey it; a pipe gets every byte',
   async () => {
     const value = '\u001b[2J\u202eevil\u0007\ttab\nline';
     await writeFile(join(directory, 'value'), value);
     await shell('$F put evil - <"$D/value"; $F config set evil - <"$D/value"');
     for (const command of ['get evil', 'config get evil', 'scan --prefix evil', 'scan --prefix evil --json']) {
-      const { output } = await shell(`script -qec "$F ${command}" /dev/null </dev/null`);
+      const environment = { FLOTILLA_SCHEDULER: cluster.schedulerAddress };
+      const terminal = new TerminalProcess([programs.flotilla, ...command.split(' ')], { directory, environment });
+      expect(await terminal.ended).toBe(0);
+      const output = terminal.received;
       expect(output).toContain('evil');
       const shown = stripVTControlCharacters(output);
       for (const obeyed of ['\u0007', '\u001b', '\u202e']) expect(shown).not.toContain(obeyed);

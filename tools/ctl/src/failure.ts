@@ -57,7 +57,7 @@ export function describeFailure(error: unknown): FailureReport {
 /** Whether the cluster does not let this user do that, whatever the libraries between have made of it. */
 function isDenied(error: Error): boolean {
   const code = codeOf(error);
-  if (code === 'denied' || code === 'permissionDenied') return true;
+  if (code === 'denied' || code === 'permissionDenied' || code === 'unauthenticated') return true;
   return error.cause instanceof Error && isDenied(error.cause);
 }
 

@@ -8,7 +8,7 @@ import { connectCoordinator } from './coordination/connect-coordinator.ts';
 import { exitCode } from './exit-code.ts';
 import { describeFailure } from './failure.ts';
 import { runProgram } from './program.ts';
-import { OutputClosedError, processTerminal } from './terminal.ts';
+import { OutputClosedError, PromptAbandonedError, processTerminal } from './terminal.ts';
 import { createTerminalLogger } from './terminal-logger.ts';
 
 // The one module of this program that owns the process: its streams, its signals and its exit code.
@@ -92,7 +92,7 @@ async function run(): Promise<number> {
     return code;
   } catch (error) {
     if (error instanceof OutputClosedError) return exitCode.ok;
-    if (interrupt.signal.aborted) return exitCode.interrupted;
+    if (interrupt.signal.aborted || error instanceof PromptAbandonedError) return exitCode.interrupted;
     const failure = describeFailure(error);
     terminal.writeError(`${terminal.style('error', 'red', 'error:')} ${failure.message}\n`);
     if (failure.hint !== undefined) terminal.writeError(`${terminal.style('error', 'dim', failure.hint)}\n`);

@@ -106,6 +106,7 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
     .addOption(new Option('--json', 'print results as JSON').default(false))
     .showHelpAfterError('(flotilla --help lists the commands)')
     .exitOverride()
+    .configureHelp({ minWidthToWrap: 20 })
     .configureOutput({
       // A failure is told when the output is flushed at the end.
       writeOut: (text) => void terminal.write(text).catch(() => {}),
@@ -122,9 +123,11 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
 const dashHint = 'A key or value that begins with - must follow --: flotilla put -- mood -fine-\n';
 
 const exitCodesHelp = `
-Exit codes: 0 done · 1 key not found · 64 wrong usage · 65 malformed or oversized data · 69 cluster unavailable ·
-70 internal error · 72 playground: port in use · 73 order not done, version or lock in the way · 74 output not written ·
-75 outcome of a write unknown · 76 lock lost · 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
+Exit codes: 0 done · 1 key not found · 64 wrong usage ·
+65 malformed or oversized data · 69 cluster unavailable · 70 internal error ·
+72 playground: port in use · 73 order not done, version or lock in the way ·
+74 output not written · 75 outcome of a write unknown · 76 lock lost ·
+77 not permitted · 130 interrupted; lock: otherwise those of its command`;
 
 function withEncoding(command: Command): Command {
   return command

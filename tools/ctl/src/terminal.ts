@@ -22,9 +22,9 @@ export interface Terminal {
   flush(): Promise<void>;
   /** Writes messages, progress and errors: everything that is not a result. */
   writeError(text: string): void;
-  /** `text` in a style, where the stream shows colours and the user has not refused them. */
+  /** `text` in a style, where the stream shows colours and the user has not refused them. Measure, cut and pad text before this. */
   style(stream: 'output' | 'error', style: TextStyle, text: string): string;
-  /** Prompts for a secret without echoing it. Resolves with `undefined` if there is no terminal. */
+  /** Prompts for a secret without echoing it. Resolves with `undefined` if there is no terminal. @throws {PromptAbandonedError} */
   askSecret(question: string): Promise<string | undefined>;
   /** The escape sequence that erases the line or the screen. */
   erase(what: 'line' | 'screen'): string;
@@ -50,6 +50,16 @@ export class OutputClosedError extends Error {
   constructor(cause: unknown) {
     super('standard output was closed', { cause });
     this.name = 'OutputClosedError';
+  }
+}
+
+/** The user has pressed Ctrl-C or Ctrl-D instead of answering a prompt. The command ends as an interrupted one does. */
+export class PromptAbandonedError extends Error {
+  readonly code = 'promptAbandoned';
+
+  constructor() {
+    super('the prompt was not answered');
+    this.name = 'PromptAbandonedError';
   }
 }
 
@@ -102,7 +112,8 @@ export function processTerminal(process: NodeJS.Process): ProcessTerminal {
     },
     isErrorTty,
     get columns() {
-      return (stderr.isTTY ? stderr.columns : stdout.columns) ?? 80;
+      // A pseudo-terminal whose size was never set reports 0.
+      return (isOutputTty ? stdout.columns : stderr.columns) || 80;
     },
     async write(chunk) {
       if (failure !== undefined) throw failure;
@@ -128,11 +139,15 @@ export function processTerminal(process: NodeJS.Process): ProcessTerminal {
     askSecret: async (question) => {
       const stdin = openInput();
       if (stdin.isTTY !== true || !isErrorTty) return undefined;
-      stderr.write(question);
       const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+      // This turns the echo off, so it comes before the question.
       const reader = createInterface({ input: stdin, output: silent, terminal: true });
+      stderr.write(question);
       try {
-        return await reader.question('');
+        return await new Promise<string>((resolve, reject) => {
+          // Without the echo, Ctrl-C and Ctrl-D arrive as keys, at which the reader closes.
+          reader.once('line', resolve).once('close', () => reject(new PromptAbandonedError()));
+        });
       } finally {
         reader.close();
         stderr.write('\n');

@@ -4,8 +4,9 @@ import { areas, type RightArguments, rights } from './right-name.ts';
 import type { PasswordArguments, UserAddArguments } from './user-commands.ts';
 
 const roleHelp = `
-Rights: read or write keys, which are raw (put, get, scan), of transactions, or of coordination (locks, services, configuration, and all
-keys of etcd's clients); monitor: monitor the cluster; admin: do everything.
+Rights: read or write keys, which are raw (put, get, scan), of transactions, or
+of coordination (locks, services, configuration, and all keys of etcd's
+clients); monitor: monitor the cluster; admin: do everything.
 
 Examples:
   flotilla role add shop

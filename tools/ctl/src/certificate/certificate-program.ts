@@ -5,8 +5,10 @@ import type { Run } from '../region/region-program.ts';
 import type { ClientCertificateArguments, NodeCertificateArguments } from './certificate-commands.ts';
 
 const certificateHelp = `
-Certificates are kept in ./certs, or where --certs says. A node needs ca.crt, node.crt and node.key of them; this command needs
-ca.crt, root.crt and root.key, or those of the user that --user names. Programs take up new files while they run.
+Certificates are kept in ./certs, or where --certs says. A node needs ca.crt,
+node.crt and node.key of them; this command needs ca.crt, root.crt and root.key,
+or those of the user that --user names. Programs take up new files while they
+run.
 
 Examples:
   flotilla cert init

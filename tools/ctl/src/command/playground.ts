@@ -169,7 +169,7 @@ class PlaygroundSession {
     terminal.writeError(
       [
         '',
-        strong(`A cluster of ${nodes.length} nodes is ready:`),
+        strong(`A cluster of ${nodes.length} node${nodes.length === 1 ? '' : 's'} is ready:`),
         ...rows,
         '',
         ...(first === undefined

@@ -45,9 +45,11 @@ function addLock(program: Command, run: Run): void {
 }
 
 const lockHelp = `
-The command finds FLOTILLA_LOCK_KEY and FLOTILLA_FENCING_TOKEN in its environment: a number that rises with each holder,
-for stores that can refuse an older one. Signals are passed on to it. When the lock is lost, its processes get SIGTERM, and
-SIGKILL --kill-after-ms later. Exit code: the command's; 76 when the lock was lost; 73 when it was not free in --wait-ms.
+The command finds FLOTILLA_LOCK_KEY and FLOTILLA_FENCING_TOKEN in its
+environment: a number that rises with each holder, for stores that can refuse an
+older one. Signals are passed on to it. When the lock is lost, its processes get
+SIGTERM, and SIGKILL --kill-after-ms later. Exit code: the command's; 76 when
+the lock was lost; 73 when it was not free in --wait-ms.
 
 Example:
   flotilla lock nightly --wait-ms 0 -- ./backup.sh --full`;

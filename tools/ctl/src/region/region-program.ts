@@ -74,9 +74,11 @@ export function addStoreCommands(program: Command, run: Run): void {
 }
 
 const regionHelp = `
-An order goes to the scheduler, which makes an operator of it: steps that it asks the region's leader for until they are
-done. Without --wait the command ends when the order is taken; with --wait it tells each step and ends with the operator.
-Ctrl-C ends the waiting, not the operator. Exit code 73: the order is impossible, or ended without being done.
+An order goes to the scheduler, which makes an operator of it: steps that it
+asks the region's leader for until they are done. Without --wait the command
+ends when the order is taken; with --wait it tells each step and ends with the
+operator. Ctrl-C ends the waiting, not the operator. Exit code 73: the order is
+impossible, or ended without being done.
 
 Examples:
   flotilla region list --store 3

@@ -8,9 +8,10 @@ import type { StoreSetArguments } from './store-set.ts';
 const id = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
 const schedulerHelp = `
-Schedulers even out leaders and replicas over the stores. There are balance-leader, balance-region, hot-region, reject-leader and
-performance-leader from the start; evict-leader STORE, grant-leader STORE, scatter-range, shuffle-leader and shuffle-region are added when
-they are needed.
+Schedulers even out leaders and replicas over the stores. There are
+balance-leader, balance-region, hot-region, reject-leader and performance-leader
+from the start; evict-leader STORE, grant-leader STORE, scatter-range,
+shuffle-leader and shuffle-region are added when they are needed.
 
 Examples:
   flotilla scheduler explain balance-region

@@ -25,7 +25,7 @@ export const txn: Command<TxnArguments> = async (context, args) => {
   const encoding = encodingOf(args);
   if (args.file === '-' && terminal.isErrorTty && terminal.isInputTty) {
     terminal.writeError(
-      'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; Ctrl-D applies all of them, Ctrl-C none\n',
+      'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]\nCtrl-D applies all of them, Ctrl-C none\n',
     );
   }
   const operations = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
@@ -39,7 +39,8 @@ export const txn: Command<TxnArguments> = async (context, args) => {
     const found = await transactions.transaction(apply, { signal: interrupt, timeoutMs: options.timeoutMs });
     for (const { key, value } of found) await terminal.write(`${resultLine(key, value, options.json, encoding)}\n`);
     const changes = operations.filter(({ type }) => type === 'put' || type === 'delete').length;
-    if (terminal.isErrorTty) terminal.writeError(`${terminal.style('error', 'green', 'ok')}: ${changes} changes\n`);
+    const count = `${changes} change${changes === 1 ? '' : 's'}`;
+    if (terminal.isErrorTty) terminal.writeError(`${terminal.style('error', 'green', 'ok')}: ${count}\n`);
     return exitCode.ok;
   });
 };

@@ -1,0 +1,86 @@
+import { existsSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { findFreeBase } from '@flotilla/test-harness';
+import { expect, onTestFinished } from 'vitest';
+import { CommandCluster } from '../../src/command-cluster.ts';
+import { type CommandCases, ctrlD } from './command-case.ts';
+
+/** The commands for keys and files, and those that need no cluster. `directory` is their working directory. */
+export const dataCases: CommandCases<{ readonly directory: string }> = {
+  async put(command) {
+    await command.run('ship Endurance', /^ok\n$/);
+    const typed = command.start('typed -');
+    typed.type(`by hand\r${ctrlD}`);
+    await command.expectEnd(typed, /^by hand\nok\n$/);
+    expect(await command.other('get typed')).toBe('by hand\n');
+  },
+  async get(command) {
+    await command.other('put boat Caird');
+    await command.run('boat', /^Caird\n$/);
+    await command.run('nothing', /^not found\n$/, 1);
+  },
+  async delete(command) {
+    await command.other('put gone 1');
+    await command.run('gone', /^ok\n$/);
+    expect(await command.other('scan --prefix gone')).toBe('');
+  },
+  async scan(command) {
+    await command.other('put crew/worsley captain');
+    await command.run('--prefix crew/', /^crew\/worsley\tcaptain\n1 record\n$/);
+  },
+  async txn(command) {
+    const typed = command.start('');
+    typed.type(`put alice 70\rget alice\r${ctrlD}`);
+    await command.expectEnd(typed, /^alice\t70\nok: 1 change\n$/m);
+  },
+  async load(command, { directory }) {
+    await writeFile(join(directory, 'fruit.csv'), 'key,value\nfruit/apple,red\nfruit/plum,blue\n');
+    await command.run('fruit.csv', /loaded 2 records/);
+    expect(await command.other('get fruit/plum')).toBe('blue');
+    // Input that has not ended keeps the load running, so that it draws its progress.
+    const typed = command.start('- --format tsv --no-header');
+    typed.type('fruit/fig\tgreen\rfruit/lime\tgreen\r');
+    await typed.shown(/records/);
+    typed.type(ctrlD);
+    await command.expectEnd(typed, /loaded 2 records/);
+  },
+  async export(command, { directory }) {
+    await command.other('put port/grytviken 54S');
+    await command.run('ports.csv --prefix port/', /^wrote 1 record to ports.csv\n$/);
+    expect(await readFile(join(directory, 'ports.csv'), 'utf8')).toContain('port/grytviken,54S');
+  },
+  async backup(command, { directory }) {
+    await command.run('monday.backup', / in \d+ records, in .*: monday.backup\n$/);
+    expect(existsSync(join(directory, 'monday.backup'))).toBe(true);
+  },
+  async restore(command, { directory }) {
+    await command.other('put saved yes');
+    await command.other(['backup', join(directory, 'tuesday.backup')]);
+    const empty = await CommandCluster.start(1);
+    onTestFinished(() => empty.close());
+    await command.run(`tuesday.backup --scheduler ${empty.schedulerAddress}`, /restored: .* records/);
+    expect(await command.other(`get saved --scheduler ${empty.schedulerAddress}`)).toBe('yes');
+  },
+  async 'cert init'(command) {
+    await command.run('', /certs\/ca\.crt\n.*ca\.key\n.*root\.crt\n.*root\.key\n/);
+  },
+  async 'cert node'(command, { directory }) {
+    await command.other(['cert', 'init', '--certs', join(directory, 'for-node')]);
+    await command.run('--certs for-node --host db1,10.0.0.1', /for-node\/node\.crt\n.*node\.key\nNext: flotilla-node/);
+  },
+  async 'cert client'(command, { directory }) {
+    await command.other(['cert', 'init', '--certs', join(directory, 'for-client')]);
+    await command.run('alice --certs for-client --to for-alice', /for-alice\/alice\.crt\n.*alice\.key\n/);
+  },
+  async completion(command) {
+    await command.run('bash', /^complete .* flotilla\n$/m);
+  },
+  async playground(command) {
+    const base = await findFreeBase([0, 1, 10, 11]);
+    const playground = command.start(`--nodes 1 --logs --base-port ${base}`);
+    const text = await command.interruptAt(playground, /A cluster of 1 node is ready[\s\S]*Ctrl-C stops it all/, 0);
+    expect(text).toMatch(/^node-1 │ /m);
+    expect(text).toMatch(/everything has stopped; the data stays\n$/);
+  },
+};
