@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { askToStop } from '@flotilla/program';
 
 /** A node of the playground. */
 interface PlaygroundNode {
@@ -76,7 +77,7 @@ function argumentsOf({ zone, hostname, address }: PlaygroundNode, all: readonly 
 function endOf(child: ChildProcess): Promise<void> {
   return new Promise((resolve) => {
     child.once('exit', () => resolve());
-    child.kill('SIGTERM');
+    askToStop(child);
   });
 }
 
@@ -89,7 +90,7 @@ function welcome(nodes: readonly PlaygroundNode[], pidOf: (hostname: string) => 
     'Try in another terminal:',
     '  npx flotilla discovery register shop.cart cart-1 127.0.0.1:9000',
     '  npx flotilla discovery --registry 127.0.0.1:7183 instances shop.cart   # known in the other zone, too',
-    `  kill -9 ${pidOf('zone01-1')}   # the others go on; it catches up when it is back`,
+    `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${pidOf('zone01-1')}   # the others go on; it catches up when it is back`,
     '',
     'Ctrl-C stops them all.',
     '',

@@ -41,6 +41,12 @@ describe('a scheduler process', () => {
     expect(ids).not.toContain(await again.allocId());
   });
 
+  test('starts in a directory into which a file manager has put its files', async () => {
+    const dataDir = await temporaryDirectory();
+    for (const name of ['.DS_Store', 'desktop.ini']) await writeFile(join(dataDir, name), '');
+    await expect(startScheduler(dataDir).serving).resolves.toHaveProperty('http');
+  });
+
   test('shows its health, metrics and status', async () => {
     const { http } = await startScheduler(await temporaryDirectory()).serving;
     expect(await (await fetch(`http://${http}/livez`)).text()).toBe('ok\n');

@@ -14,17 +14,20 @@ export function levelFilesIn(path: string, platform: NodeJS.Platform = process.p
     async syncOlderLogs() {
       const logs = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
       logs.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
-      for (const name of logs.slice(0, -1)) await syncUnlessGone(join(path, name));
+      for (const name of logs.slice(0, -1)) await syncUnlessGone(join(path, name), platform);
     },
     flushDiskCache: platform === 'darwin' ? () => syncFile(join(path, 'CURRENT')) : undefined,
   };
 }
 
 /** LevelDB removes a log file once its data are in a synced table. */
-async function syncUnlessGone(path: string): Promise<void> {
+async function syncUnlessGone(path: string, platform: NodeJS.Platform): Promise<void> {
   try {
     await syncFile(path);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    // Windows keeps the name of a removed file until its last handle is closed, and refuses to open it meanwhile.
+    const isGone = code === 'ENOENT' || (platform === 'win32' && code === 'EPERM' && syscall === 'open');
+    if (!isGone) throw error;
   }
 }

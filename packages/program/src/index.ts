@@ -25,6 +25,12 @@ export {
   protectionSchema,
   protectionViolations,
 } from './protection.ts';
-export { type StopHandlers, type StopRequest, type SupervisedProcess, stopOnRequest } from './stop-requests.ts';
+export {
+  askToStop,
+  type StopHandlers,
+  type StopRequest,
+  type SupervisedProcess,
+  stopOnRequest,
+} from './stop-requests.ts';
 export { undecodedArgument } from './undecoded-argument.ts';
 export { keepPrivate, makeWritable, type RefuseDirectory } from './writable-directory.ts';

@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process';
 import { fstatSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { createSystemTimers } from '@flotilla/runtime';
@@ -17,8 +18,14 @@ export interface SupervisedProcess {
   readonly connected?: boolean;
   readonly env?: Readonly<Record<string, string | undefined>>;
   once(event: 'disconnect', listener: () => void): unknown;
+  readonly platform?: string;
   addListener?(event: 'SIGHUP', listener: () => void): unknown;
+  on?(event: 'message' | 'SIGBREAK', listener: (message?: unknown) => void): unknown;
+  kill?(pid: number, signal: 0): unknown;
 }
+
+/** The message by which a supervisor asks for a stop over an IPC channel. PM2 sends the same with `--shutdown-with-message`. */
+const stopMessage = 'shutdown';
 
 /** The interval at which the parent process id is checked. */
 const parentPollMs = 300;
@@ -60,7 +67,7 @@ function isDetached(): boolean {
 }
 
 /**
- * Stops a program once, on the first signal, uncaught error or end of its supervisor's channel; for main modules only, as
+ * Stops a program once, on the first signal, uncaught error, {@link askToStop} or end of its supervisor's channel; for main modules only, as
  * it installs handlers for the whole process. The process ends when `stop` is done. The returned function asks for a stop.
  * A terminal that closes is a request too, unless all output goes to files.
  */
@@ -79,13 +86,33 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
     },
     ({ signal, err }) => handlers.stop({ signal, error: err }),
   );
+  let isAsked = false;
+  const ask = (): void => {
+    if (!isAsked) grace.close();
+    isAsked = true;
+  };
   // Whoever supervises the process over an IPC channel wants it to end when the supervisor does, however that ends.
-  process.once('disconnect', () => grace.close());
+  process.once('disconnect', ask);
+  process.on?.('message', (message) => {
+    if (message === stopMessage) ask();
+  });
+  // Ctrl-Break, which is also how service managers on Windows stop a console program.
+  if (process.platform === 'win32') process.on?.('SIGBREAK', ask);
   // It may have ended while this program was loaded. What the program starts next is there to be stopped then.
-  if (process.connected === false) createSystemTimers().after(0, () => grace.close());
+  if (process.connected === false) createSystemTimers().after(0, ask);
   const { env } = process;
-  if (env?.['npm_lifecycle_event'] !== undefined) onParentEnd(process, () => grace.close());
-  return () => grace.close();
+  if (env?.['npm_lifecycle_event'] !== undefined) onParentEnd(process, ask);
+  return ask;
+}
+
+/**
+ * Asks a child process that uses {@link stopOnRequest} to shut down. On Windows every signal ends a process at once, so there the request
+ * goes over the child's IPC channel, if it has one.
+ */
+export function askToStop(child: ChildProcess): void {
+  // Sending fails only when the child has ended already.
+  if (process.platform === 'win32' && child.connected) child.send(stopMessage, () => {});
+  else child.kill('SIGTERM');
 }
 
 /**
@@ -95,9 +122,21 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
  */
 function onParentEnd(process: SupervisedProcess, listener: () => void): void {
   const { ppid } = process;
+  // Windows gives an orphan no new parent, so there the parent itself is asked for.
+  const hasParent = (): boolean => (process.platform === 'win32' ? isRunning(process, ppid) : process.ppid === ppid);
+  if (!hasParent()) return;
   const looking = createSystemTimers({ unref: true }).every(parentPollMs, () => {
-    if (process.ppid === ppid) return;
+    if (hasParent()) return;
     looking.cancel();
     listener();
   });
+}
+
+function isRunning(process: SupervisedProcess, pid: number | undefined): boolean {
+  try {
+    if (pid !== undefined) process.kill?.(pid, 0);
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
 }

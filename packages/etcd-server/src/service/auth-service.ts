@@ -1,7 +1,6 @@
 import { randomFillSync } from 'node:crypto';
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { Audit } from '@flotilla/security';
-import { hash, verify } from '@node-rs/bcrypt';
 import { etcdError } from '../etcd-error.ts';
 import { nameOf } from '../front/guarded-method.ts';
 import { type Call, type ServedMethod, unary } from '../front/served-method.ts';
@@ -39,6 +38,7 @@ export function createAuthService(
     unary(Auth.authenticate, async ({ name, password }, call) => {
       const login = { login: { name } };
       const { header, hashedPassword, ...rest } = await ask(call, login);
+      const { verify } = await loadBcrypt();
       const isRight = await verify(passwordOf(password), hashedPassword);
       audit.note(isRight ? 'login' : 'refusal', `user ${name}`, isRight ? {} : { reason: 'the password is wrong' });
       if (!isRight) throw etcdError('loginFailed');
@@ -101,7 +101,13 @@ function describeChange(account: Partial<coordinationpb.AccountChange>): Readonl
   };
 }
 
-function hashOf(password: string): Promise<string> {
+/** Loaded at the first password, so that a node starts on a platform for which npm has not installed this library's binary. */
+function loadBcrypt(): Promise<typeof import('@node-rs/bcrypt')> {
+  return import('@node-rs/bcrypt');
+}
+
+async function hashOf(password: string): Promise<string> {
+  const { hash } = await loadBcrypt();
   return hash(passwordOf(password), { cost: bcryptCost, version: '2a' });
 }
 

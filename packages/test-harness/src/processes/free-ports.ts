@@ -60,7 +60,8 @@ async function tryListen(server: Server, port: number): Promise<boolean> {
     await listen(server, port);
     return true;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    // Windows answers EACCES for the ranges of ports that Hyper-V has reserved.
+    if (['EADDRINUSE', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return false;
     throw error;
   }
 }

@@ -1,8 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import type { Timers } from '@flotilla/runtime';
+import spawn from 'cross-spawn';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { type ProcessTree, processTreeOf } from './process-tree.ts';
 
 /** A command that may run only while something is held. */
 export interface GuardedCommand {
@@ -23,14 +25,12 @@ export interface GuardedCommand {
   readonly takeSignals: (handler: (signal: NodeJS.Signals) => void) => () => void;
 }
 
-/** How often it is looked whether processes that were asked to end have done so. */
-const endPollMs = 20;
-
 /**
  * Runs the command to its exit code: its own, 128 and the number of the signal that ended it, or `lockLost`.
  *
  * It runs in a process group of its own, so that all of its processes can be ended together; signals of this process are passed
- * on to all of them. A stop (Ctrl-Z) stops the command first: nothing of it may go on while nothing is renewed.
+ * on to all of them. A stop (Ctrl-Z) stops the command first: nothing of it may go on while nothing is renewed. Windows has
+ * neither groups nor such signals; see {@link processTreeOf}.
  *
  * @throws {CommandError} with exit code 126 or 127 when it cannot be started.
  */
@@ -40,27 +40,28 @@ export async function runGuarded(guarded: GuardedCommand): Promise<number> {
   const release = guarded.takeSignals((signal) => take(signal));
   try {
     const child = await start(guarded);
-    const group = -(child.pid as number);
-    take = (signal) => passOn(signal, group, guarded.isHeld);
+    const tree = processTreeOf(child, guarded);
+    take = tree.passOn;
     for (const signal of early) take(signal);
-    return await outcomeOf(child, group, guarded);
+    return await outcomeOf(child, tree, guarded);
   } finally {
     release();
   }
 }
 
-async function outcomeOf(child: ChildProcess, group: number, guarded: GuardedCommand): Promise<number> {
+async function outcomeOf(child: ChildProcess, tree: ProcessTree, guarded: GuardedCommand): Promise<number> {
   const { lost } = guarded;
   let ending: Promise<void> | undefined;
   const onLost = (): void => {
-    ending = endGroup(group, guarded);
+    ending = tree.end();
   };
   lost.addEventListener('abort', onLost, { once: true });
   if (lost.aborted) onLost();
-  const code = await new Promise<number>((resolve) => {
+  const code = await new Promise<number>((resolve, reject) => {
+    // On Windows a missing command shows only when cmd.exe has looked for it, and comes in the place of the exit.
+    child.on('error', (cause) => reject(startFailure(guarded.command, cause)));
     child.once('exit', (status, signal) => resolve(status ?? 128 + (signal === null ? 0 : constants.signals[signal])));
-  });
-  lost.removeEventListener('abort', onLost);
+  }).finally(() => lost.removeEventListener('abort', onLost));
   if (ending === undefined) return code;
   await ending;
   return exitCode.lockLost;
@@ -68,8 +69,10 @@ async function outcomeOf(child: ChildProcess, group: number, guarded: GuardedCom
 
 function start({ command, args, environment }: GuardedCommand): Promise<ChildProcess> {
   return new Promise((resolve, reject) => {
+    // Unlike Node's own spawn, this one starts the batch files of Windows, such as npm.
     const child = spawn(command, [...args], {
-      detached: true,
+      // On Windows a detached process would lose the console.
+      detached: process.platform !== 'win32',
       stdio: 'inherit',
       // Whoever this program is to etcd is nothing to the command, and no password is.
       env: {
@@ -80,40 +83,12 @@ function start({ command, args, environment }: GuardedCommand): Promise<ChildPro
       },
     });
     child.once('spawn', () => resolve(child));
-    child.once('error', (cause: NodeJS.ErrnoException) => {
-      const isMissing = cause.code === 'ENOENT';
-      const code = isMissing ? exitCode.commandNotFound : exitCode.commandNotRunnable;
-      reject(new CommandError(`cannot run ${command}: ${isMissing ? 'not found' : cause.message}`, code, { cause }));
-    });
+    child.once('error', (cause) => reject(startFailure(command, cause)));
   });
 }
 
-function passOn(signal: NodeJS.Signals, group: number, isHeld: () => boolean): void {
-  if (signal === 'SIGTSTP') {
-    // A group whose parent is in another session does not stop by SIGTSTP.
-    send(group, 'SIGSTOP');
-    process.kill(process.pid, 'SIGSTOP');
-  } else if (signal !== 'SIGCONT' || isHeld()) send(group, signal);
-}
-
-/** Asks all processes of the group to end, and ends those that have not in time. */
-async function endGroup(group: number, { timers, killAfterMs }: GuardedCommand): Promise<void> {
-  send(group, 'SIGTERM');
-  // One that was stopped hears it only when it goes on.
-  send(group, 'SIGCONT');
-  for (let waitedMs = 0; waitedMs < killAfterMs; waitedMs += endPollMs) {
-    if (!send(group, 0)) return;
-    await timers.sleep(Math.min(endPollMs, killAfterMs - waitedMs));
-  }
-  send(group, 'SIGKILL');
-}
-
-/** Whether there was anybody to send it to. */
-function send(group: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return process.kill(group, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
-    throw error;
-  }
+function startFailure(command: string, cause: NodeJS.ErrnoException): CommandError {
+  const isMissing = cause.code === 'ENOENT';
+  const code = isMissing ? exitCode.commandNotFound : exitCode.commandNotRunnable;
+  return new CommandError(`cannot run ${command}: ${isMissing ? 'not found' : cause.message}`, code, { cause });
 }

@@ -1,4 +1,4 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CommandError } from '../command-context.ts';
@@ -95,15 +95,18 @@ function processPlan(
 }
 
 /**
- * The program behind a command that npm has installed beside this one, found as npx finds it: in the nearest
- * `node_modules/.bin`. The playground starts other commands; it does not depend on their packages.
+ * The program behind a command that npm has installed beside this one, found in the packages themselves, because on
+ * Windows `node_modules/.bin` holds shell scripts and no links. The playground starts other commands; it does not depend on their packages.
  *
  * @throws {CommandError} when it is not there.
  */
 export function findCommand(command: string, from = fileURLToPath(import.meta.url)): string {
   for (let directory = dirname(from); ; directory = dirname(directory)) {
-    // The one package has all commands in a folder; elsewhere npm links them.
-    for (const path of [join(directory, 'bin', `${command}.js`), join(directory, 'node_modules', '.bin', command)]) {
+    // The package `flotilla` has all commands in one folder; in the checkout each app has its own.
+    const scope = join(directory, 'node_modules', '@flotilla');
+    const packages = existsSync(scope) ? readdirSync(scope).map((name) => join(scope, name)) : [];
+    for (const home of [directory, ...packages]) {
+      const path = join(home, 'bin', `${command}.js`);
       if (existsSync(path)) return realpathSync(path);
     }
     if (directory === dirname(directory)) {

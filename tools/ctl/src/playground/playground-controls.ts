@@ -69,6 +69,8 @@ export class PlaygroundControls {
   }
 
   #refusalOf(node: SupervisedProcess, action: PlaygroundOrder['action']): string {
+    if (action === 'pause' && process.platform === 'win32')
+      return 'Windows cannot pause a process; cut the node off instead';
     const state = this.#stateOf(node);
     const { from, to } = moves[action];
     if (!from.includes(state)) return `${node.plan.name} is ${state}`;

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { askToStop } from '@flotilla/program';
 import type { Clock, TimerHandle, Timers } from '@flotilla/runtime';
 import { LinePrefixer } from './line-prefixer.ts';
 import type { ProcessPlan } from './plan.ts';
@@ -37,6 +38,8 @@ const maxRefusals = 3;
 /** Exit codes from here on say, by sysexits.h, why a process does not start; 70 alone is a fault, and worth another try. */
 const firstRefusalCode = 64;
 const faultCode = 70;
+/** Windows has no signals: there a process that crashed or was killed has an exit code, which is 1 or greater than this. */
+const lastRefusalCode = 255;
 
 /**
  * One child process that is started again when it dies.
@@ -127,7 +130,7 @@ export class SupervisedProcess {
     });
   }
 
-  /** Stops the process where it is, as a machine does that hangs. */
+  /** Stops the process where it is, as a machine does that hangs. Windows has no signal for that. */
   pause(): void {
     this.#isPaused = true;
     this.#child?.kill('SIGSTOP');
@@ -142,8 +145,7 @@ export class SupervisedProcess {
   /** Ends the process as a person would, and starts it again. */
   restart(): void {
     this.#isHeld = true;
-    if (this.#isPaused) this.resume();
-    this.#child?.kill('SIGTERM');
+    this.#askToStop();
     this.release();
   }
 
@@ -151,8 +153,7 @@ export class SupervisedProcess {
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#restart?.cancel();
-    if (this.#isPaused) this.resume();
-    this.#child?.kill('SIGTERM');
+    this.#askToStop();
     await this.#exited;
   }
 
@@ -163,12 +164,18 @@ export class SupervisedProcess {
     this.#child?.kill('SIGKILL');
   }
 
+  #askToStop(): void {
+    if (this.#isPaused) this.resume();
+    if (this.#child !== undefined) askToStop(this.#child);
+  }
+
   #onExit(exit: ProcessExit, ranMs: number): void {
     if (this.#stopping || this.#isHeld) return;
     const how = exit.signal === null ? `exited with code ${exit.code}` : `was ended by ${exit.signal}`;
     if (!exit.wasReady) this.#refusals += 1;
     const isRefusal =
-      exit.code !== null && (!exit.wasReady || (exit.code >= firstRefusalCode && exit.code !== faultCode));
+      exit.code !== null &&
+      (!exit.wasReady || (exit.code >= firstRefusalCode && exit.code <= lastRefusalCode && exit.code !== faultCode));
     if (isRefusal || this.#refusals >= maxRefusals) {
       this.#options.note(`${this.plan.name} ${how}${exit.wasReady ? '' : ' before it was ready'}`);
       this.#options.onRefused(exit);

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { CommandError } from '../../src/command-context.ts';
 import { findCommand, planPlayground } from '../../src/playground/plan.ts';
@@ -30,7 +31,7 @@ test('finds the programs of commands that npm installed', () => {
   for (const command of ['flotilla-node', 'flotilla-scheduler']) {
     const program = findCommand(command);
     expect(existsSync(program)).toBe(true);
-    expect(program.endsWith(`/bin/${command}.js`)).toBe(true);
+    expect(program.endsWith(join('bin', `${command}.js`))).toBe(true);
   }
   expect(() => findCommand('flotilla-absent')).toThrow(CommandError);
 });
