@@ -19,8 +19,7 @@ export interface SupervisedProcess {
   readonly env?: Readonly<Record<string, string | undefined>>;
   once(event: 'disconnect', listener: () => void): unknown;
   readonly platform?: string;
-  addListener?(event: 'SIGHUP', listener: () => void): unknown;
-  on?(event: 'message' | 'SIGBREAK', listener: (message?: unknown) => void): unknown;
+  addListener?(event: 'SIGHUP' | 'SIGBREAK' | 'message', listener: (message?: unknown) => void): unknown;
   kill?(pid: number, signal: 0): unknown;
 }
 
@@ -93,11 +92,11 @@ export function stopOnRequest(process: SupervisedProcess, handlers: StopHandlers
   };
   // Whoever supervises the process over an IPC channel wants it to end when the supervisor does, however that ends.
   process.once('disconnect', ask);
-  process.on?.('message', (message) => {
+  process.addListener?.('message', (message) => {
     if (message === stopMessage) ask();
   });
   // Ctrl-Break, which is also how service managers on Windows stop a console program.
-  if (process.platform === 'win32') process.on?.('SIGBREAK', ask);
+  if (process.platform === 'win32') process.addListener?.('SIGBREAK', ask);
   // It may have ended while this program was loaded. What the program starts next is there to be stopped then.
   if (process.connected === false) createSystemTimers().after(0, ask);
   const { env } = process;
