@@ -1,7 +1,7 @@
 import { createRawClient } from '@flotilla/client';
 import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
+import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Database } from './database.ts';
@@ -38,7 +38,11 @@ export async function connect(
   const schedulerClient = await GrpcSchedulerClient.connect({
     endpoints,
     runtime,
-    config: { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs },
+    config: {
+      connectTimeoutMs: timeoutMs,
+      // One attempt at a member that hangs must leave the call time to ask another member.
+      requestTimeoutMs: Math.min(timeoutMs, defaultGrpcSchedulerClientConfig.requestTimeoutMs),
+    },
     ...(signal === undefined ? {} : { signal }),
   });
   const client = createRawClient({ schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } });
