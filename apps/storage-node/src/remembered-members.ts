@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { isDialable, type Runtime, replaceFileDurably, untilAborted } from '@flotilla/runtime';
 import { memberAddresses } from '@flotilla/scheduler-client';
 import type { SchedulerHost } from '@flotilla/server';
+import { repeatUntilClosed } from './background-task.ts';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
 
@@ -30,27 +31,18 @@ export async function readMembers({ membersPath }: DataDirectory): Promise<strin
  * was given is gone. A sole member at `givenAddress` needs no record.
  */
 export function rememberMembers({ cleanup, directory, host, runtime }: RememberOptions, givenAddress?: string): void {
-  const closing = new AbortController();
-  const { signal } = closing;
   let remembered = givenAddress;
-  const look = async (): Promise<void> => {
+  const run = async (signal: AbortSignal): Promise<void> => {
     if (host.member?.isRemoved === false) return;
     const addresses = memberAddresses((await untilAborted(host.askElsewhere(), signal))?.members ?? []);
     if (addresses.length === 0 || addresses.join() === remembered) return;
     await replaceFileDurably(directory.membersPath, `${addresses.join('\n')}\n`);
     remembered = addresses.join();
   };
-  const keepLooking = async (): Promise<void> => {
-    while (!signal.aborted) {
-      await look().catch((error: unknown) => {
-        if (!signal.aborted) runtime.logger.warn("the addresses of the scheduler's members cannot be saved", { error });
-      });
-      await runtime.timers.sleep(lookEveryMs, signal).catch(() => {});
-    }
-  };
-  const looking = keepLooking();
-  cleanup.push("saving the addresses of the scheduler's members", async () => {
-    closing.abort(new Error('the node is closing'));
-    await looking;
-  });
+  const warning = "the addresses of the scheduler's members cannot be saved";
+  repeatUntilClosed(
+    { name: "saving the addresses of the scheduler's members", warning, pauseMs: lookEveryMs, run },
+    cleanup,
+    runtime,
+  );
 }

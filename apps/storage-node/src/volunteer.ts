@@ -2,6 +2,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { type Invitation, wantedMembers } from '@flotilla/scheduler';
 import { memberAddresses } from '@flotilla/scheduler-client';
 import { SchedulerHost } from '@flotilla/server';
+import { repeatUntilClosed } from './background-task.ts';
 import type { CleanupStack } from './cleanup-stack.ts';
 
 /** How often a node without a member of the scheduler looks whether one is needed. */
@@ -24,9 +25,8 @@ export function volunteer(
   { address, cleanup, host, runtime }: VolunteerOptions,
   open: (invitation: Invitation) => Promise<unknown>,
 ): void {
-  const closing = new AbortController();
-  const { signal } = closing;
-  const look = async (): Promise<void> => {
+  const run = async (signal: AbortSignal): Promise<void> => {
+    if (host.member !== undefined) return;
     const endpoints = memberAddresses((await host.askElsewhere())?.members ?? []);
     if (endpoints.length === 0 || endpoints.length >= wantedMembers) return;
     const request = { name: 'node', address, ifNeeded: true };
@@ -35,17 +35,6 @@ export function volunteer(
     runtime.logger.info('this node runs a member of the scheduler from now on', { memberId: invitation.memberId });
     await open(invitation);
   };
-  const keepLooking = async (): Promise<void> => {
-    while (!signal.aborted && host.member === undefined) {
-      await look().catch((error: unknown) => {
-        if (!signal.aborted) runtime.logger.warn('the node cannot run a member of the scheduler', { error });
-      });
-      await runtime.timers.sleep(lookEveryMs, signal).catch(() => {});
-    }
-  };
-  const looking = keepLooking();
-  cleanup.push('looking after the scheduler', async () => {
-    closing.abort(new Error('the node is closing'));
-    await looking;
-  });
+  const warning = 'the node cannot run a member of the scheduler';
+  repeatUntilClosed({ name: 'looking after the scheduler', warning, pauseMs: lookEveryMs, run }, cleanup, runtime);
 }

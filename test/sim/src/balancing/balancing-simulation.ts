@@ -20,7 +20,7 @@ import type { FaultContext } from '../fault-context.ts';
 import { calmStores, disturb } from '../faults.ts';
 import { describePlan } from '../plan.ts';
 import type { SimulationOutcome } from '../simulation.ts';
-import { ViolationError } from '../violation-error.ts';
+import { describeFailure, ViolationError } from '../violation-error.ts';
 import type { BalancingPlan } from './balancing-plan.ts';
 import { FleetFaults } from './fleet-faults.ts';
 import { PlacementWatch } from './placement-watch.ts';
@@ -58,9 +58,7 @@ export async function simulateBalancing(
     await simulation.play();
     return simulation.outcome(undefined);
   } catch (error) {
-    return simulation.outcome(
-      error instanceof ViolationError ? error.message : String((error as Error)?.stack ?? error),
-    );
+    return simulation.outcome(describeFailure(error));
   }
 }
 

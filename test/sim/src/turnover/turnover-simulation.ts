@@ -7,7 +7,7 @@ import { createSeededRandom, type Random } from '@flotilla/runtime';
 import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { EventTrace } from '../event-trace.ts';
 import type { SimulationOutcome } from '../simulation.ts';
-import { ViolationError } from '../violation-error.ts';
+import { describeFailure, ViolationError } from '../violation-error.ts';
 import { LongLivedClient, type WorkKind, workKinds } from './long-lived-client.ts';
 
 const replicas = 3;
@@ -65,9 +65,7 @@ export async function simulateTurnover(seed: number): Promise<SimulationOutcome>
     await simulation.play();
     return simulation.outcome(undefined);
   } catch (error) {
-    return simulation.outcome(
-      error instanceof ViolationError ? error.message : String((error as Error)?.stack ?? error),
-    );
+    return simulation.outcome(describeFailure(error));
   }
 }
 
