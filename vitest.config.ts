@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
 const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
+const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 
 /** Test helpers that are borrowed from another package get that package as it is built, too: else each of its classes would exist twice. */
 const builtNeighbours: Plugin = {
@@ -26,6 +27,7 @@ export default defineConfig({
     server: { deps: { external: [/\/dist\//] } },
     include: ['test/**/*.test.ts'],
     exclude: process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : [],
+    setupFiles: process.platform === 'linux' ? [] : [platformSkips],
     reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }], failureReporter],
     // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,

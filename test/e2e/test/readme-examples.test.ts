@@ -43,12 +43,12 @@ let project: string;
 const examples = new Map<string, string>();
 beforeAll(async () => {
   project = await mkdtemp(join(tmpdir(), 'flotilla-examples-'));
-  await symlink(join(root, 'node_modules'), join(project, 'node_modules'));
+  await symlink(join(root, 'node_modules'), join(project, 'node_modules'), 'junction');
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*/*.ts'] }));
   const { stdout } = await run('git', ['ls-files', '*.md', ':!test/'], { cwd: root });
   for (const path of stdout.trim().split('\n')) {
-    const text = await readFile(join(root, path), 'utf8');
+    const text = (await readFile(join(root, path), 'utf8')).replaceAll('\r\n', '\n');
     for (const [index, [, code]] of [...text.matchAll(/^```(?:ts|js)\n([\s\S]*?)^```/gm)].entries()) {
       examples.set(`${path} ${index + 1}`, code as string);
     }
@@ -68,7 +68,11 @@ test(
       await mkdir(join(project, folderOf(name)));
       await writeFile(join(project, folderOf(name), 'program.ts'), code);
     }
-    const { stdout } = await run(join(root, 'node_modules/.bin/tsc'), ['-p', project]).catch((error) => error);
+    const { stdout } = await run(process.execPath, [
+      join(root, 'node_modules/typescript/bin/tsc'),
+      '-p',
+      project,
+    ]).catch((error) => error);
     expect(stdout).toBe('');
   },
   2 * minute,

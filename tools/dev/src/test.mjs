@@ -91,7 +91,8 @@ await Promise.all([
   step('end-to-end tests', () => tests('e2e')),
 ]);
 await step('npm start', () => tests('e2e-alone'));
-if (isThorough) await step('chaos', chaos);
+if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
+else if (isThorough) await step('chaos', chaos);
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);

@@ -4,6 +4,7 @@ import { indexFilesRule } from './index-files.ts';
 import { layersRule } from './layers.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
+import { platformsRule } from './platforms.ts';
 import { seamsRule } from './seams.ts';
 import type { Rule } from './tree.ts';
 
@@ -14,6 +15,7 @@ export const rules: readonly Rule[] = [
   indexFilesRule,
   docCommentsRule,
   seamsRule,
+  platformsRule,
   hygieneRule,
   mapRule,
 ];

@@ -139,3 +139,42 @@ describe('map', () => {
     expect(check('map', [file, map('\nraft: raft/src/entry-log.ts\n')])).toMatchObject([{ line: 2 }]);
   });
 });
+
+describe('platforms', () => {
+  const scripts = (command: string) => [source(JSON.stringify({ scripts: { a: command } }), 'test/e2e/package.json')];
+
+  it.each([
+    'await directory.sync();',
+    'fsyncSync(descriptor);',
+    'const flush = promisify(fdatasync);',
+    'await rename(temporary, path);',
+    "const path = new URL('a', import.meta.url).pathname;",
+    "spawn('npm', args, { shell: true });",
+  ])('refuses %s in what ships, and not in tests', (line) => {
+    expect(check('platforms', [source(`\n${line}`)])).toMatchObject([{ line: 2 }]);
+    expect(check('platforms', [source(line, 'packages/raft/test/log.test.ts')])).toEqual([]);
+  });
+
+  it('accepts the durable files, a simulated disk and comments', () => {
+    const text = 'await renameDurably(a, b);\nawait this.disk.sync();\n// fsync(2) is not enough';
+    expect(check('platforms', [source(text)])).toEqual([]);
+  });
+
+  it.each(['SIZE=1 vitest', 'tsc && rm -r dist', "vitest 'a b'", 'echo $HOME', 'tsc; vitest', './run'])(
+    'refuses the script %s',
+    (command) => expect(check('platforms', scripts(command))).toHaveLength(1),
+  );
+
+  it('refuses a list of skipped tests that names a title or a file which is gone', () => {
+    const tests = { 'a.test.ts': ['is there', 'was renamed'], 'gone.test.ts': ['is there'] };
+    const list = source(JSON.stringify([{ tests }]), 'tools/dev/src/platform-tests.json');
+    expect(check('platforms', [list, source("test('it is there')", 'a.test.ts')])).toMatchObject([
+      { message: 'a.test.ts has no test with "was renamed" in its title' },
+      { message: 'gone.test.ts has no test with "is there" in its title' },
+    ]);
+  });
+
+  it('accepts a script that both shells read alike', () => {
+    expect(check('platforms', scripts('tsc -p . && node ../a.mjs --size=1 "a b"'))).toEqual([]);
+  });
+});

@@ -27,7 +27,7 @@ test('cases are found in nested folders, once each, however an editor has saved 
   await writeFile(join(inner, 'marked.json'), `\uFEFF${text}`);
   await writeFile(join(folder, 'plain.json'), JSON.stringify(sound));
   await writeFile(join(folder, 'package.json'), '{ "name": "no-case" }');
-  await symlink(join(folder, 'some'), join(inner, 'round'));
+  await symlink(join(folder, 'some'), join(inner, 'round'), 'junction');
   const outcome = await play(folder, inner, `${folder}/`, join(folder, 'plain.json'));
   expect(outcome).toEqual({ exitCode: 0, lines: ['2 passed, 0 failed, 0 skipped\n'] });
 });
