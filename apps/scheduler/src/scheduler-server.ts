@@ -73,7 +73,7 @@ export async function startSchedulerServer(config: SchedulerAppConfig, world: Ru
   });
   const dataDir = await openDataDirectory(config.dataDir);
   const engine = await attempt(`cannot use the data directory ${dataDir}`, async () => {
-    const opening: Engine = await openClassicLevelEngine({ path: dataDir, writeBufferBytes });
+    const opening: Engine = await openClassicLevelEngine({ path: dataDir, exclusive: true, writeBufferBytes });
     opened.push(opening);
     return opening;
   });

@@ -1,4 +1,4 @@
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { keepPrivate, makeWritable } from '@flotilla/program';
 import { replaceFileDurably } from '@flotilla/runtime';
@@ -67,10 +67,12 @@ export interface DirectoryIdentity {
  */
 export async function openDataDirectory(dataDir: string): Promise<DataDirectory> {
   const path = resolve(dataDir);
-  const inside = (name: string): string => join(path, name);
   await makeWritable(path, (message, options) => new NodeError('directoryNotWritable', message, options));
   const { format, ...identity } = (await readMarker(path)) ?? (await writeFirstMarker(path));
   await keepPrivate(path);
+  // A symbolic link may be pointed elsewhere while the node runs.
+  const realPath = await realpath(path);
+  const inside = (name: string): string => join(realPath, name);
   return {
     path,
     kvPath: inside('kv'),

@@ -1,10 +1,16 @@
 import { rm } from 'node:fs/promises';
-import { checkDatabaseMark, type Engine, LogEngine, NodeLogDisk, openClassicLevelEngine } from '@flotilla/engine';
+import {
+  checkDatabaseMark,
+  copyLevelLog,
+  type Engine,
+  LogEngine,
+  NodeLogDisk,
+  openClassicLevelEngine,
+} from '@flotilla/engine';
 import type { Clock } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
-import type { DataDirectory } from './data-directory.ts';
+import { type DataDirectory, recordIdentity } from './data-directory.ts';
 import { NodeError, toNodeError } from './node-error.ts';
-import { takeOverLog } from './take-over-log.ts';
 
 /** Twice the engine's default. Transactions keep old versions, and LevelDB rewrites many of them after every fourth full buffer. */
 const writeBufferBytes = 64 * 1024 * 1024;
@@ -33,13 +39,18 @@ export async function openDatabases(directory: DataDirectory, cleanup: CleanupSt
     }
   };
   const kv = await open('kv', () =>
-    openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, writeBufferBytes }),
+    openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, exclusive: true, writeBufferBytes }),
   );
   const raft = await open('raft', async () => {
     const { formerLogPath, formerLogState, logPath } = directory;
-    if (formerLogState === 'counts') await takeOverLog(directory, formerLogPath, clock);
+    const logDisk = new NodeLogDisk(logPath, clock);
+    if (formerLogState === 'counts') {
+      await copyLevelLog(formerLogPath, logDisk, mayBeNew);
+      // This writes the present format into the marker. From then on the copy counts, and earlier versions refuse the directory.
+      await recordIdentity(directory, directory.identity);
+    }
     await rm(formerLogPath, { recursive: true, force: true });
-    return new LogEngine(new NodeLogDisk(logPath, clock));
+    return new LogEngine(logDisk);
   });
   return { kv, raft };
 }

@@ -1,5 +1,6 @@
-import { access } from 'node:fs/promises';
+import { access, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { makeDirectoryDurably } from '@flotilla/runtime';
 import type {
   Engine,
   EngineSnapshot,
@@ -14,7 +15,7 @@ import { EngineError } from './engine-error.ts';
 import { toEngineError } from './level-failure.ts';
 import { type OpenDatabase, openDatabase } from './open-database.ts';
 
-/** Directories that this thread has open, each by one owner. LevelDB's own lock tells processes apart, not these. */
+/** The real paths of the directories that this thread has open, each by one owner. */
 const ownedPaths = new Set<string>();
 
 /** How to open a database. */
@@ -26,10 +27,12 @@ export interface ClassicLevelOptions {
   /** Refuses writes, and implies `createIfMissing: false`. LevelDB still locks the directory. */
   readonly readOnly?: boolean | undefined;
   /**
-   * Allows other handles of this thread on the same directory. Handles of other threads of this process are always
-   * allowed, those of other processes never.
+   * Allows other handles of this thread on the same directory. Handles of other threads of this process are allowed unless
+   * `exclusive` is set, those of other processes never.
    */
   readonly shared?: boolean | undefined;
+  /** Refuses a database that another thread of this process has open. The threads that the caller starts may still join it. */
+  readonly exclusive?: boolean | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
   /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. A larger one means fewer compactions and slower inserts. */
@@ -42,22 +45,35 @@ export interface ClassicLevelOptions {
  * @throws {EngineError} `engineLocked`, `engineNotFound`, `engineCorrupted`, `engineIo` or `diskFull`.
  */
 export async function openClassicLevelEngine(options: ClassicLevelOptions): Promise<ClassicLevelEngine> {
-  const path = resolve(options.path);
   const readOnly = options.readOnly === true;
   const createIfMissing = !readOnly && options.createIfMissing !== false;
+  const path = await findDirectory(resolve(options.path), createIfMissing);
   const isOwner = options.shared !== true;
   if (isOwner && ownedPaths.has(path)) throw new EngineError('engineLocked', 'the database is already open', path);
   if (isOwner) ownedPaths.add(path);
   try {
-    if (!createIfMissing) await requireDatabase(path);
     const database = await openDatabase(path, {
       createIfMissing,
       cacheSize: options.cacheBytes ?? 64 * 1024 * 1024,
       writeBufferSize: options.writeBufferBytes ?? 32 * 1024 * 1024,
     });
+    if (options.exclusive === true && database.isGuest) {
+      await database.leave();
+      throw new EngineError('engineLocked', 'the database is already open in another thread', path);
+    }
     return new ClassicLevelEngine(database, { readOnly, release: () => isOwner && ownedPaths.delete(path) });
   } catch (error) {
     if (isOwner) ownedPaths.delete(path);
+    throw toEngineError(error, 'opening the database', path);
+  }
+}
+
+/** The directory's real path, so that all its names mean one database, and so that LevelDB does not follow a link that changes. */
+async function findDirectory(path: string, createIfMissing: boolean): Promise<string> {
+  try {
+    await (createIfMissing ? makeDirectoryDurably(path) : requireDatabase(path));
+    return await realpath(path);
+  } catch (error) {
     throw toEngineError(error, 'opening the database', path);
   }
 }

@@ -38,6 +38,7 @@ export {
   storeIdentKey,
   userKey,
 } from './key-layout.ts';
+export { copyLevelLog } from './log/copy-level-log.ts';
 export { LogEngine } from './log/log-engine.ts';
 export type { LogSizes } from './log/log-tail.ts';
 export { MemoryLogDisk } from './log/memory-log-disk.ts';

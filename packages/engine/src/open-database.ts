@@ -1,6 +1,7 @@
 import { threadId } from 'node:worker_threads';
 import { ClassicLevel } from 'classic-level';
 import { DatabaseHost } from './database-host.ts';
+import { lockDirectory, type Unlock } from './directory-lock.ts';
 import type { Engine } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { GuestEngine } from './guest-engine.ts';
@@ -22,20 +23,32 @@ type ByteLevel = ClassicLevel<Uint8Array, Uint8Array>;
 /** The databases that this thread has open. */
 const databases = new Map<string, Promise<OpenDatabase>>();
 
+/** What the thread has that opened a database first. */
+interface Hosting {
+  /** Serves other threads that have the database open. */
+  readonly host: DatabaseHost;
+  readonly unlock: Unlock;
+}
+
 /** A database that is open in this thread, for one or more users of it. */
 export class OpenDatabase {
   readonly path: string;
   readonly engine: Engine;
-  readonly #host: DatabaseHost | undefined;
+  readonly #hosting: Hosting | undefined;
   #users = 0;
   #closing: Promise<void> | undefined;
 
-  /** `host` serves other threads that have the database open; `undefined` where another thread does. */
-  constructor(path: string, engine: Engine, host: DatabaseHost | undefined) {
+  /** `hosting` is `undefined` where another thread is the host. */
+  constructor(path: string, engine: Engine, hosting: Hosting | undefined) {
     this.path = path;
     this.engine = engine;
-    this.#host = host;
-    if (host !== undefined) host.onEmpty = () => void this.#closeIfUnused();
+    this.#hosting = hosting;
+    if (hosting !== undefined) hosting.host.onEmpty = () => void this.#closeIfUnused();
+  }
+
+  /** Whether another thread opened the database first. */
+  get isGuest(): boolean {
+    return this.#hosting === undefined;
   }
 
   /** Adds a user. Returns false if the database is already being closed; `closed` tells when that is done. */
@@ -57,16 +70,17 @@ export class OpenDatabase {
 
   /** Other threads may need the host after its own thread has closed the database. */
   #closeIfUnused(): Promise<void> | undefined {
-    if (this.#users === 0 && this.#host?.hasGuests !== true) this.#closing ??= this.#close();
+    if (this.#users === 0 && this.#hosting?.host.hasGuests !== true) this.#closing ??= this.#close();
     return this.#closing;
   }
 
   async #close(): Promise<void> {
     try {
-      this.#host?.close();
+      this.#hosting?.host.close();
       await this.engine.close();
     } finally {
-      if (this.#host !== undefined) releaseHost(this.path);
+      this.#hosting?.unlock();
+      if (!this.isGuest) releaseHost(this.path);
       databases.delete(this.path);
     }
   }
@@ -104,7 +118,9 @@ async function open(path: string, options: LevelOptions): Promise<OpenDatabase> 
 }
 
 async function openAsHost(path: string, options: LevelOptions): Promise<OpenDatabase> {
+  let unlock: Unlock | undefined;
   try {
+    unlock = await lockDirectory(path);
     await forgetUnfinishedCreation(path);
     const before = await currentManifest(path);
     const level = await openLevel(path, options);
@@ -119,8 +135,9 @@ async function openAsHost(path: string, options: LevelOptions): Promise<OpenData
       throw error;
     }
     const engine = new LevelEngine(level, levelFilesIn(path));
-    return new OpenDatabase(path, engine, new DatabaseHost(path, engine));
+    return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), unlock });
   } catch (error) {
+    unlock?.();
     releaseHost(path);
     throw error;
   }

@@ -1,6 +1,4 @@
-import { mkdir, open, readdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { checkDatabaseMark, type Engine, MemoryEngine, openClassicLevelEngine } from '@flotilla/engine';
+import { MemoryEngine } from '@flotilla/engine';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -13,6 +11,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
+import { openLocalDirectory } from './local-directory.ts';
 
 /** The options of a node inside this process. */
 export interface LocalNodeOptions {
@@ -30,9 +29,6 @@ export interface LocalNode {
   readonly localStore: LocalStoreCalls;
   close(): Promise<void>;
 }
-
-/** Written once all databases are there: from then on none of them may be new. */
-const markerName = 'COORDINATION';
 
 /**
  * Opens a cluster of one: the real store and the real scheduler over databases in a directory, or in memory.
@@ -57,27 +53,25 @@ async function openParts(
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
-  const isNew = dataDirectory === undefined || !(await hasMarker(dataDirectory));
-  const [kvEngine, raftEngine, schedulerEngine] = await openEngines(dataDirectory, isNew, closing);
+  const { schedulerEngine, ...storage } =
+    dataDirectory === undefined
+      ? memoryStorage(runtime)
+      : await openLocalDirectory(dataDirectory, runtime.clock, (engine) => closing.push(() => engine.close()));
   const core = await SchedulerCore.open({ engine: schedulerEngine, runtime, config: { maxPeerCount: 1 } });
   closing.push(() => core.close());
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
   closing.push(() => schedulerClient.close());
   const store = await openRaftStore({
     runtime,
-    kvEngine,
-    raftEngine,
+    ...storage,
     transport: alone,
     schedulerClient,
     storeAddress: '127.0.0.1:1',
-    snapshotDirectory:
-      dataDirectory === undefined ? new MemorySnapshotDirectory(runtime.clock) : join(dataDirectory, 'snapshots'),
     config: storeConfig,
     taskWorkers: 'inline',
     machines,
   });
   closing.push(() => store.close());
-  if (dataDirectory !== undefined && isNew) await writeMarker(dataDirectory);
   let isClosing: Promise<void> | undefined;
   return {
     store,
@@ -90,36 +84,13 @@ async function openParts(
   };
 }
 
-async function openEngines(
-  directory: string | undefined,
-  mayBeNew: boolean,
-  closing: (() => Promise<void>)[],
-): Promise<readonly [Engine, Engine, Engine]> {
-  const openOne = async (name: 'kv' | 'raft' | 'scheduler'): Promise<Engine> => {
-    if (directory === undefined) return new MemoryEngine();
-    const engine = await openClassicLevelEngine({ path: join(directory, name), createIfMissing: mayBeNew });
-    closing.push(() => engine.close());
-    // The scheduler's has records of its own that tell a database that was lost.
-    if (name !== 'scheduler') await checkDatabaseMark(engine, name, mayBeNew);
-    return engine;
+function memoryStorage({ clock }: Runtime) {
+  return {
+    kvEngine: new MemoryEngine(),
+    raftEngine: new MemoryEngine(),
+    schedulerEngine: new MemoryEngine(),
+    snapshotDirectory: new MemorySnapshotDirectory(clock),
   };
-  return [await openOne('kv'), await openOne('raft'), await openOne('scheduler')];
-}
-
-/** Whether the directory, which is made if need be, has held a node before. */
-async function hasMarker(directory: string): Promise<boolean> {
-  await mkdir(directory, { recursive: true, mode: 0o700 });
-  return (await readdir(directory)).includes(markerName);
-}
-
-async function writeMarker(directory: string): Promise<void> {
-  const file = await open(join(directory, markerName), 'w');
-  try {
-    await file.writeFile(`${JSON.stringify({ format: 1 })}\n`);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
 
 /** The transport of a cluster that has no other stores. */

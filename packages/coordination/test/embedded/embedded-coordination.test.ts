@@ -36,7 +36,7 @@ it('keeps what it has in a directory, which one process has at a time', async ()
   expect(await second.put({ key, value: Buffer.from('2') })).toEqual({ revision: revision + 1n });
 });
 
-it.each(['scheduler', 'raft', 'kv'])('refuses a directory of which the %s database is gone', async (name) => {
+it.each(['scheduler', 'log', 'kv'])('refuses a directory of which the %s database is gone', async (name) => {
   const dataDirectory = await mkdtemp(join(tmpdir(), 'flotilla-coordination-'));
   onTestFinished(() => rm(dataDirectory, { recursive: true }));
   await (await openEmbeddedCoordination({ dataDirectory })).close();
