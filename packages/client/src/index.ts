@@ -37,12 +37,11 @@ export {
   type MachineStreamOptions,
 } from './machine-client.ts';
 export {
-  type BatchOptions,
   createRawClient,
-  type RawCallOptions,
   type RawClient,
   type RawClientOptions,
 } from './raw-client.ts';
+export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';
 export type { RegionHashReport } from './region-hash.ts';
 export type { Pair, ScanRange } from './scan-range.ts';

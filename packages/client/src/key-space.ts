@@ -29,9 +29,9 @@ export class KeySpace {
   }
 
   /** A user's range as the cluster has it: without bounds it is this space, and no other keys. */
-  innerRange({ start, end, limit }: ScanRange): ScanRange {
+  innerRange({ start, end, ...rest }: ScanRange): ScanRange {
     const isOpen = end === undefined || end.length === 0;
-    return { start: this.inner(start ?? noKey), end: isOpen ? this.#end : this.inner(end), limit };
+    return { start: this.inner(start ?? noKey), end: isOpen ? this.#end : this.inner(end), ...rest };
   }
 
   outerPairs(pairs: readonly Pair[]): Pair[] {

@@ -11,6 +11,7 @@ import { DirectCalls, type DirectCallsOptions } from './direct-calls.ts';
 import { GrpcStoreChannels } from './grpc-store-channels.ts';
 import { KeySpace } from './key-space.ts';
 import type { LocalStore } from './local-store.ts';
+import { type BatchOptions, checkOptionsOf, type RawCallOptions } from './raw-options.ts';
 import { type ScanOptions, scanPages } from './raw-scan.ts';
 import { RegionBatcher, type Write } from './region-batch.ts';
 import { RegionCaller } from './region-call.ts';
@@ -35,22 +36,6 @@ export interface RawClientOptions {
   readonly channels?: StoreChannels | undefined;
 }
 
-/** The options of a raw call. */
-export interface RawCallOptions extends CallOptions {
-  /** `default` unless given. */
-  readonly columnFamily?: string | undefined;
-}
-
-/** The options of a batch. */
-export interface BatchOptions extends RawCallOptions {
-  /** Calls under way at once; unless given, `batchConcurrency` of the configuration, or `writeBatchConcurrency` for writes. */
-  readonly concurrency?: number | undefined;
-  /** Whether pairs are records of a backup, with keys as the cluster has them: those of transactions can be written so. */
-  readonly areRecords?: boolean | undefined;
-  /** Hears how many items have succeeded, after each. */
-  readonly onProgress?: ((succeeded: number) => void) | undefined;
-}
-
 /**
  * Reads and writes single keys of a cluster, and scans them. Every call rejects with a `ClientError` of a stable `code`;
  * a write that rejects with any code but `outcomeUnknown` certainly took no effect.
@@ -66,8 +51,8 @@ export interface RawClient {
   /** Resolves once the key is gone, whether or not it was there. */
   delete(key: Uint8Array, options?: RawCallOptions): Promise<void>;
   /**
-   * Pairs in key order over all regions, read as they are asked for. Each answer of a region is consistent in itself; pairs of
-   * different answers may be of different times.
+   * Pairs in key order over all regions, descending with `reverse`, read as they are asked for. Each answer of a region is consistent
+   * in itself; pairs of different answers may be of different times.
    */
   scan(range?: ScanRange, options?: ScanOptions): AsyncIterable<Pair>;
   /** The same pairs in arrays as the regions answer, which is faster for many. */
@@ -165,6 +150,7 @@ class RoutingRawClient implements RawClient {
     options: RawCallOptions | undefined,
   ): Promise<Uint8Array | undefined> {
     try {
+      if (options !== undefined) checkOptionsOf[name](options);
       const key = this.#inner(userKey);
       return this.#send(
         { name, key, value: name === 'put' ? this.#ownValue(value as Uint8Array) : undefined },
@@ -205,8 +191,10 @@ class RoutingRawClient implements RawClient {
 
   /** Not a generator, which would look at the bounds only when its first page is asked for. */
   scanPages(range?: ScanRange, options: ScanOptions = {}): AsyncGenerator<Pair[]> {
-    const { start, end, limit } = range ?? {};
-    return this.#pages(withOwnBytes({ start, end, limit }), options);
+    checkOptionsOf.scanRange(range);
+    checkOptionsOf.scan(options);
+    const { start, end, limit, reverse } = range ?? {};
+    return this.#pages(withOwnBytes({ start, end, limit, reverse }), options);
   }
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {
@@ -216,6 +204,7 @@ class RoutingRawClient implements RawClient {
   }
 
   async getMany(keys: readonly Uint8Array[], options: BatchOptions = {}): Promise<(Uint8Array | undefined)[]> {
+    checkOptionsOf.getMany(options);
     const innerKeys = [...keys].map((key) => this.#inner(key));
     const values = new Array<Uint8Array | undefined>(innerKeys.length).fill(undefined);
     await runBounded(innerKeys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
@@ -226,18 +215,21 @@ class RoutingRawClient implements RawClient {
   }
 
   async putMany(pairs: Items<Pair>, options: BatchOptions = {}): Promise<number> {
+    checkOptionsOf.putMany(options);
     return this.#writeMany(pairs, options, ({ key, value }) => {
       return { key: this.#inner(key), value: this.#ownValue(value) };
     });
   }
 
   async deleteMany(keys: Items<Uint8Array>, options: BatchOptions = {}): Promise<number> {
+    checkOptionsOf.deleteMany(options);
     return this.#writeMany(keys, options, (key) => {
       return { key: this.#inner(key), value: undefined };
     });
   }
 
   storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {
+    checkOptionsOf.storeReports(options);
     const schedulerClient = this.#schedulerClient;
     const parts = { schedulerClient, channels: this.#channels, config: this.#config, runtime: this.#runtime };
     return fetchStoreReports(parts, options);
@@ -248,11 +240,13 @@ class RoutingRawClient implements RawClient {
     request: flotillapb.RegionHashRequest,
     options: CallOptions = {},
   ): Promise<RegionHashReport> {
+    checkOptionsOf.regionHash(options);
     const parts = { channels: this.#channels, config: this.#config, runtime: this.#runtime };
     return fetchRegionHash(parts, storeId, request, options);
   }
 
   takeCut(options: CallOptions = {}): Promise<ClusterCut> {
+    checkOptionsOf.takeCut(options);
     const schedulerClient = this.#schedulerClient;
     const parts = { schedulerClient, channels: this.#channels, config: this.#config, runtime: this.#runtime };
     return takeClusterCut(parts, options);

@@ -1,6 +1,8 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
-import { successorOf } from '@flotilla/region';
+import { keyBefore, successorOf } from '@flotilla/region';
+import { copyBytes } from '@flotilla/runtime';
 import type { CallOptions } from './call-deadline.ts';
+import { RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 import type { RegionCaller } from './region-call.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
@@ -10,53 +12,89 @@ export interface ScanOptions extends CallOptions {
   readonly columnFamily?: string | undefined;
 }
 
-/** Pairs in key order, over all regions, one array for each answer of a region; read on demand. */
+/** The keys that a scan has yet to pass; an empty `end` is the end of all keys. */
+interface Bounds {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+/** One answer of a region. A page may be short because of its bytes; only an empty one shows that the region has no more. */
+interface Page {
+  readonly pairs: Pair[];
+  /** What is left of the range, in bytes that the reader of the pairs cannot change; `undefined` at the end. */
+  readonly rest: Bounds | undefined;
+}
+
+/** Asks the region that holds `key` for pairs within the bounds that `boundsIn` gives for that region. */
+type AskRegion = (
+  key: Uint8Array,
+  boundsIn: (region: metapb.Region) => Bounds,
+) => Promise<{ readonly response: kvrpcpb.RawScanResponse; readonly region: metapb.Region }>;
+
+/** Pairs in ascending or descending key order, over all regions, one array for each answer of a region; read on demand. */
 export async function* scanPages(
   caller: RegionCaller,
   config: RawClientConfig,
   range: ScanRange,
   options: ScanOptions,
 ): AsyncGenerator<Pair[]> {
-  const end = range.end ?? new Uint8Array();
-  let start = range.start ?? new Uint8Array();
+  const reverse = Boolean(range.reverse);
+  let bounds: Bounds | undefined = { start: range.start ?? new Uint8Array(), end: range.end ?? new Uint8Array() };
   let left = range.limit ?? Number.POSITIVE_INFINITY;
-  while (left > 0 && isBefore(start, end)) {
+  const ask: AskRegion = (key, boundsIn) => {
     const limit = Math.min(left, config.scanPagePairs);
-    const { kvs, region } = await scanPage(caller, { start, end }, limit, options);
-    const page: Pair[] = [];
-    for (const { key, value } of kvs) if (isBefore(key, end)) page.push({ key, value });
-    left -= page.length;
-    const lastKey = kvs.at(-1)?.key;
-    // Before the reader has the page, and may change its keys.
-    const next = lastKey && successorOf(lastKey);
-    if (page.length > 0) yield page;
-    if (page.length < kvs.length) return;
-    // A page may be short because of its bytes; only an empty one shows that the region has no more.
-    if (next !== undefined) start = next;
-    else if (region.endKey.length === 0) return;
-    else start = region.endKey;
+    const build = (context: kvrpcpb.Context, region: metapb.Region) => {
+      const { start: startKey, end: endKey } = boundsIn(region);
+      return kvrpcpb.RawScanRequest.create({
+        context,
+        startKey,
+        endKey,
+        limit,
+        cf: options.columnFamily ?? '',
+        reverse,
+      });
+    };
+    return caller.call({ name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build }, options);
+  };
+  while (left > 0 && bounds !== undefined && isBefore(bounds.start, bounds.end)) {
+    const { pairs, rest }: Page = await (reverse ? lastPage : firstPage)(ask, bounds);
+    bounds = rest;
+    left -= pairs.length;
+    if (pairs.length > 0) yield pairs;
   }
 }
 
-async function scanPage(
-  caller: RegionCaller,
-  { start: startKey, end: endKey }: { readonly start: Uint8Array; readonly end: Uint8Array },
-  limit: number,
-  options: ScanOptions,
-): Promise<{ readonly kvs: readonly kvrpcpb.KvPair[]; readonly region: metapb.Region }> {
-  const { response, region } = await caller.call(
-    {
-      name: 'scan',
-      key: startKey,
-      isWrite: false,
-      method: tinykvpb.TinyKv.rawScan,
-      build: (context) => {
-        return kvrpcpb.RawScanRequest.create({ context, startKey, endKey, limit, cf: options.columnFamily ?? '' });
-      },
-    },
-    options,
-  );
-  return { kvs: response.kvs, region };
+async function firstPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
+  const { response, region } = await ask(start, () => ({ start, end }));
+  const pairs = response.kvs.filter(({ key }) => isBefore(key, end));
+  if (pairs.length < response.kvs.length) return { pairs, rest: undefined };
+  const last = pairs.at(-1);
+  const next = last === undefined ? region.endKey : successorOf(last.key);
+  return { pairs, rest: next.length === 0 ? undefined : { start: next, end } };
+}
+
+/** @throws {RejectedError} when the store is too old to scan in reverse. */
+async function lastPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
+  for (let key = greaterOf(keyBefore(end), start); ; ) {
+    const { response, region } = await ask(key, ({ startKey }) => ({ start: greaterOf(startKey, start), end }));
+    if (response.isReversed !== true) {
+      throw new RejectedError(
+        `scan: the node that serves region ${region.id} runs a version without reverse scans; upgrade all nodes first`,
+      );
+    }
+    if (region.endKey.length > 0 && isBefore(region.endKey, end)) {
+      // Another region begins between the guessed key and the end.
+      key = region.endKey;
+      continue;
+    }
+    const pairs = [...response.kvs];
+    const next = pairs.at(-1)?.key ?? region.startKey;
+    return { pairs, rest: next.length === 0 ? undefined : { start, end: copyBytes(next) } };
+  }
+}
+
+function greaterOf(one: Uint8Array, other: Uint8Array): Uint8Array {
+  return Buffer.compare(one, other) > 0 ? one : other;
 }
 
 /** Whether `key` is before an exclusive end, of which empty is the end of all keys. */

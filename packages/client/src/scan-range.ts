@@ -12,4 +12,6 @@ export interface ScanRange {
   readonly end?: Uint8Array | undefined;
   /** The most pairs; a whole number of at least 0. Without it, all. */
   readonly limit?: number | undefined;
+  /** Reads the same range in descending order: `start` stays the low bound, and `limit` counts from `end`. */
+  readonly reverse?: boolean | undefined;
 }

@@ -1,6 +1,6 @@
 import { createRawClient } from '@flotilla/client';
 import { coordinatorOver } from '@flotilla/coordination';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { createTransactionClient } from '@flotilla/transaction';
@@ -18,6 +18,8 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+const checkOptions = optionCheck<ConnectOptions>('connect', { certs: true, user: true, timeoutMs: true, signal: true });
+
 /**
  * Connects to a cluster by the address of its scheduler, `host:port`, or by several of them.
  *
@@ -26,8 +28,10 @@ export interface ConnectOptions {
  */
 export async function connect(
   address: string | readonly string[] = '127.0.0.1:7400',
-  { certs, timeoutMs = 10_000, signal, user }: ConnectOptions = {},
+  options: ConnectOptions = {},
 ): Promise<Database> {
+  checkOptions(options);
+  const { certs, timeoutMs = 10_000, signal, user } = options;
   const endpoints = typeof address === 'string' ? address.split(',').map((each) => each.trim()) : [...address];
   const world = createSystemRuntime({ logger: silentLogger });
   const certificates =

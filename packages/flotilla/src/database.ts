@@ -8,6 +8,7 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
+import { optionCheck } from '@flotilla/runtime';
 import type {
   BeginOptions,
   DataOf,
@@ -48,7 +49,18 @@ export interface ScanRange<Content> {
   readonly end?: Content | undefined;
   /** The most pairs. */
   readonly limit?: number | undefined;
+  /** Reads the same range in descending order: `start` stays the low bound, and `limit` counts from `end`. */
+  readonly reverse?: boolean | undefined;
 }
+
+const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
+  prefix: true,
+  start: true,
+  end: true,
+  limit: true,
+  reverse: true,
+});
+const checkElectionOptions = optionCheck<object>('election', {});
 
 /** Keys and values as they are stored, whatever the keys are given as. */
 export interface ByteView extends Pick<TransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
@@ -168,7 +180,9 @@ export class Database implements AsyncDisposable {
   }
 
   /** An election of one leader by name. */
-  election(name: string): Election {
+  election(name: string): Election;
+  election(name: string, options?: unknown): Election {
+    checkElectionOptions(options);
     return this.coordinator.election(name);
   }
 
@@ -220,13 +234,14 @@ export class Database implements AsyncDisposable {
   }
 
   #scan(range: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>> {
-    const { prefix, limit } = range;
+    checkRange(range);
+    const { prefix, limit, reverse } = range;
     if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
       throw new TypeError('prefix cannot be combined with start or end');
     }
     const start = bytesOf(prefix ?? range.start ?? '');
     const end = prefix === undefined ? bytesOf(range.end ?? '') : prefixEnd(start);
-    return this.#parts.client.scan({ start, end, limit }, options);
+    return this.#parts.client.scan({ start, end, limit, reverse }, options);
   }
 }
 

@@ -1,6 +1,6 @@
 import { createRawClient } from '@flotilla/client';
 import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
@@ -13,13 +13,17 @@ export interface OpenOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true });
+
 /**
  * Opens a database inside this process, without a socket: the same engine as a cluster's, alone. Its directory is made if need be, and is
  * this process's alone until the database is closed. Without one it lives in memory.
  *
  * @throws {EngineError} when the directory is in use, cannot be written to or is damaged.
  */
-export async function open(directory?: string, { timeoutMs = 10_000 }: OpenOptions = {}): Promise<Database> {
+export async function open(directory?: string, options: OpenOptions = {}): Promise<Database> {
+  checkOptions(options);
+  const { timeoutMs = 10_000 } = options;
   const runtime = createSystemRuntime({ logger: silentLogger });
   const node = await openLocalNode({
     runtime,

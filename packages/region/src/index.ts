@@ -4,6 +4,7 @@ export {
   isKeyInRegion,
   isStrictlyWithin,
   type KeyRange,
+  keyBefore,
   keyText,
   prefixEnd,
   successorOf,

@@ -29,6 +29,17 @@ export function successorOf(key: Uint8Array): Uint8Array {
   return next;
 }
 
+/**
+ * A key so shortly before `end` that a region hardly ever begins between the two: by it a reverse scan finds its first region. An
+ * empty `end` is the end of all keys.
+ */
+export function keyBefore(end: Uint8Array): Uint8Array {
+  const last = end.at(-1);
+  const head = end.subarray(0, -1);
+  if (last === 0) return head;
+  return Buffer.concat([head, Buffer.of(last === undefined ? 0xff : last - 1), Buffer.alloc(32, 0xff)]);
+}
+
 /** The first key after all keys that begin with `prefix`; empty when there is none, that is, for all-0xff prefixes. */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;

@@ -89,7 +89,7 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
     put: async (request) => single.put.responseOf(await store.execute(single.put.commandOf(request))),
     delete: async (request) => single.delete.responseOf(await store.execute(single.delete.commandOf(request))),
 
-    async scan({ context, startKey, endKey, limit, cf }) {
+    async scan({ context, startKey, endKey, limit, cf, reverse }) {
       const required = requireContext(context);
       checkScan(startKey, limit, config);
       const family = resolveColumnFamily(cf);
@@ -98,9 +98,10 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
         async read(snapshot) {
           const outside = keyOutside(snapshot, startKey);
           if (outside !== undefined) return kvrpcpb.RawScanResponse.create({ regionError: outside });
-          const pairs = await scanRaw(snapshot, family, { startKey, endKey }, limit, config.maxScanBytes);
+          const scan = reverse === true ? scanRawInReverse : scanRaw;
+          const pairs = await scan(snapshot, family, { startKey, endKey }, limit, config.maxScanBytes);
           const kvs = pairs.map(({ key, value }) => kvrpcpb.KvPair.create({ key, value }));
-          return kvrpcpb.RawScanResponse.create({ kvs });
+          return kvrpcpb.RawScanResponse.create({ kvs, isReversed: reverse });
         },
       });
     },
@@ -153,6 +154,18 @@ async function scanRaw(
     start = successorOf(last);
   }
 }
+
+/** The same from the end of the range backwards. */
+const scanRawInReverse: typeof scanRaw = async (snapshot, family, { startKey, endKey = noBytes }, limit, maxBytes) => {
+  let end = endKey.length === 0 ? undefined : endKey;
+  while (end === undefined || Buffer.compare(startKey, end) < 0) {
+    const found = await snapshot.scan(family, startKey, limit, maxBytes, { end, isReverse: true });
+    const pairs = found.filter(({ key }) => isForRawCalls(key, family));
+    if (pairs.length > 0 || found.length === 0) return pairs;
+    end = found.at(-1)?.key;
+  }
+  return [];
+};
 
 function regionErrorOf(result: CommandResult): errorpb.Error | undefined {
   return result.response.header?.error;

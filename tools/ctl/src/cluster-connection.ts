@@ -9,6 +9,8 @@ import type { RecordLimits } from './load/record-line.ts';
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
+  /** Whether a scan reads the range in descending order. */
+  readonly reverse?: boolean | undefined;
 }
 
 /** The scheduler's administration calls that commands use. */

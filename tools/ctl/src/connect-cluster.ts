@@ -47,7 +47,7 @@ export async function connectCluster(
     put: (key, value, signal) => client.put(key, value, { signal }),
     putMany: (pairs, signal) => bulkClient().putMany(pairs, { signal }),
     delete: (key, signal) => client.delete(key, { signal }),
-    scanPages: ({ start, end }, limit, signal) => client.scanPages({ start, end, limit }, { signal }),
+    scanPages: ({ start, end, reverse }, limit, signal) => client.scanPages({ start, end, limit, reverse }, { signal }),
     storeReports: (signal) => client.storeReports({ signal }),
     regions: (signal) => allRegions(schedulerClient, signal),
     operators: (signal) => operators.get(signal),

@@ -161,6 +161,7 @@ function addDataCommands(program: Command, run: Run): void {
     .argument('[end]', 'last key (excluded)')
     .option('--prefix <text>', 'only keys that begin with it')
     .addOption(new Option('--limit <pairs>', 'the most pairs').argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER)))
+    .option('--reverse', 'in descending key order; START stays the low bound')
     .option('--keys-only', 'print no values')
     .action((start: string | undefined, end: string | undefined, options: ScanArguments, command: Command) =>
       run(command, async () => (await import('./command/scan.ts')).scan, { ...options, start, end }),

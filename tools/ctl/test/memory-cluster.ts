@@ -64,12 +64,12 @@ export class MemoryCluster implements ClusterConnection {
     this.pairs.delete(latin1(key));
   }
 
-  async *scanPages({ start, end }: KeyRange, limit?: number): AsyncGenerator<readonly Pair[]> {
+  async *scanPages({ start, end, reverse }: KeyRange, limit?: number): AsyncGenerator<readonly Pair[]> {
     const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
     const pairs = [...this.pairs]
       .map(([key, value]) => ({ key: bytes(key), value: bytes(value) }))
       .filter(({ key }) => Buffer.compare(key, start) >= 0 && (end.length === 0 || Buffer.compare(key, end) < 0))
-      .sort((a, b) => Buffer.compare(a.key, b.key))
+      .sort((a, b) => Buffer.compare(a.key, b.key) * (reverse === true ? -1 : 1))
       .slice(0, limit);
     for (let from = 0; from < pairs.length; from += 1_000) yield pairs.slice(from, from + 1_000);
   }

@@ -1,4 +1,4 @@
-import type { Clock } from '@flotilla/runtime';
+import { type Clock, optionCheck } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
@@ -46,6 +46,26 @@ interface Parts extends WriteContext {
   readonly clock: Clock;
   readonly schemas: ConfigSchemas;
 }
+
+const call = { signal: true, timeoutMs: true } as const;
+const noted = { ...call, author: true, comment: true } as const;
+const setting = { ...noted, version: true, metadata: true } as const;
+const watching = { fromVersion: true, initial: true, signal: true } as const;
+const watchAdvice = 'A watch calls no function: read its changes with for await.';
+const checkOptionsOf = {
+  get: optionCheck<ConfigCallOptions>('config.get', call),
+  list: optionCheck<ConfigCallOptions>('config.list', call),
+  getVersion: optionCheck<ConfigCallOptions>('config.getVersion', call),
+  getHistory: optionCheck<ConfigCallOptions>('config.getHistory', call),
+  getHistoryVersion: optionCheck<ConfigCallOptions>('config.getHistoryVersion', call),
+  diff: optionCheck<ConfigCallOptions>('config.diff', call),
+  set: optionCheck<ConfigSetOptions>('config.set', setting),
+  rollback: optionCheck<ConfigSetOptions>('config.rollback', setting),
+  delete: optionCheck<ConfigWriteOptions>('config.delete', { ...noted, version: true }),
+  transact: optionCheck<ConfigCallOptions & WriteNote>('config.transact', noted),
+  watch: optionCheck<ConfigWatchOptions>('config.watch', watching, watchAdvice),
+  watchPrefix: optionCheck<ConfigWatchOptions>('config.watchPrefix', watching, watchAdvice),
+};
 
 /**
  * Values by key, with versions, history and streams of changes, over any backend.
@@ -96,9 +116,10 @@ export class ConfigCenter {
 
   /** The value as it stands; `undefined` when there is none. */
   async get(key: string, options: ConfigCallOptions = {}): Promise<ConfigValue | undefined> {
+    checkOptionsOf.get(options);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading ${shown(key)}`, () =>
-      backend.range({ key: layout.valueKey(this.#full(key)) }, options),
+      backend.range({ key: layout.valueKey(this.#full(key)) }, callOptionsIn(options)),
     );
     return kvs[0] === undefined ? undefined : this.#decode(kvs[0]);
   }
@@ -108,18 +129,20 @@ export class ConfigCenter {
     prefix = '',
     options: ConfigCallOptions = {},
   ): Promise<{ readonly values: readonly ConfigValue[]; readonly version: bigint }> {
+    checkOptionsOf.list(options);
     const { backend, layout } = this.#parts;
     const { kvs, revision } = await withCoordinationErrors('listing configuration', () =>
-      backend.range(layout.valueRange(this.#namespace + prefix), options),
+      backend.range(layout.valueRange(this.#namespace + prefix), callOptionsIn(options)),
     );
     return { values: kvs.map((kv) => this.#decode(kv)), version: revision };
   }
 
   /** The version of the value; 0 when there is none. */
   async getVersion(key: string, options: ConfigCallOptions = {}): Promise<bigint> {
+    checkOptionsOf.getVersion(options);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading the version of ${shown(key)}`, () =>
-      backend.range({ key: layout.valueKey(this.#full(key)), keysOnly: true }, options),
+      backend.range({ key: layout.valueKey(this.#full(key)), keysOnly: true }, callOptionsIn(options)),
     );
     return kvs[0]?.modRevision ?? 0n;
   }
@@ -130,8 +153,10 @@ export class ConfigCenter {
    * @throws {VersionConflictError} with code `conflict`; {ValidationError} when a schema refuses the value.
    */
   async set(key: string, value: string, options: ConfigSetOptions = {}): Promise<ConfigValue> {
-    const { version, metadata } = options;
-    const [written] = await this.transact([{ type: 'set', key, value, version, metadata }], options);
+    checkOptionsOf.set(options);
+    const { version, metadata, author, comment } = options;
+    const rest = { ...callOptionsIn(options), author, comment };
+    const [written] = await this.transact([{ type: 'set', key, value, version, metadata }], rest);
     return written as ConfigValue;
   }
 
@@ -141,6 +166,7 @@ export class ConfigCenter {
    * @throws {VersionConflictError} with code `conflict`.
    */
   async delete(key: string, options: ConfigWriteOptions = {}): Promise<boolean> {
+    checkOptionsOf.delete(options);
     const { written } = await this.#write([{ type: 'delete', key, version: options.version }], options);
     return written[0]?.existed ?? false;
   }
@@ -155,6 +181,7 @@ export class ConfigCenter {
     operations: readonly ConfigOperation[],
     options: ConfigCallOptions & WriteNote = {},
   ): Promise<readonly ConfigValue[]> {
+    checkOptionsOf.transact(options);
     const { version, written } = await this.#write(operations, options);
     const { author, comment } = options;
     return operations.flatMap((operation, index) => {
@@ -167,6 +194,7 @@ export class ConfigCenter {
 
   /** The latest `limit` versions, by rising version; of a deleted key too. Empty without `enableVersioning`. */
   async getHistory(key: string, limit?: number, options: ConfigCallOptions = {}): Promise<readonly ConfigVersion[]> {
+    checkOptionsOf.getHistory(options);
     if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1)) {
       throw new ValidationError(`limit: must be a whole number from 1, got ${limit}`);
     }
@@ -175,6 +203,7 @@ export class ConfigCenter {
 
   /** One version of the history. @throws {ValidationError} when it is not kept, or never was. */
   async getHistoryVersion(key: string, version: bigint, options: ConfigCallOptions = {}): Promise<ConfigVersion> {
+    checkOptionsOf.getHistoryVersion(options);
     const range = { minModRevision: version, maxModRevision: version };
     const [found] = await this.#versions(key, range, options);
     if (found !== undefined) return found;
@@ -183,9 +212,10 @@ export class ConfigCenter {
 
   /** The difference between two versions, in either order. @throws {ValidationError} when one is not kept. */
   async diff(key: string, from: bigint, to: bigint, options: ConfigCallOptions = {}): Promise<ConfigDiff> {
+    checkOptionsOf.diff(options);
     return diffVersions(
-      await this.getHistoryVersion(key, from, options),
-      await this.getHistoryVersion(key, to, options),
+      await this.getHistoryVersion(key, from, callOptionsIn(options)),
+      await this.getHistoryVersion(key, to, callOptionsIn(options)),
     );
   }
 
@@ -195,22 +225,26 @@ export class ConfigCenter {
    * @throws {ValidationError} when the version is not kept, is a deletion, or its value fits the schema no more.
    */
   async rollback(key: string, toVersion: bigint, options: ConfigSetOptions = {}): Promise<ConfigValue> {
-    const { value } = await this.getHistoryVersion(key, toVersion, options);
+    checkOptionsOf.rollback(options);
+    const { value } = await this.getHistoryVersion(key, toVersion, callOptionsIn(options));
     if (value === undefined) {
       throw new ValidationError(`version: version ${toVersion} of ${shown(key)} is a deletion; delete the key instead`);
     }
     const back = `rollback to version ${toVersion}`;
     const comment = options.comment === undefined ? back : `${back}: ${options.comment}`;
-    return this.set(key, value, { ...options, comment });
+    const { version, metadata, author } = options;
+    return this.set(key, value, { ...callOptionsIn(options), version, metadata, author, comment });
   }
 
   /** The changes of one key. */
   watch(key: string, options: ConfigWatchOptions = {}): ConfigWatch {
+    checkOptionsOf.watch(options);
     return this.#watch({ key: this.#parts.layout.valueKey(this.#full(key)) }, options);
   }
 
   /** The changes of all keys that begin with `prefix`; of all there are for an empty one. */
   watchPrefix(prefix: string, options: ConfigWatchOptions = {}): ConfigWatch {
+    checkOptionsOf.watchPrefix(options);
     return this.#watch(this.#parts.layout.valueRange(this.#namespace + prefix), options);
   }
 
@@ -242,7 +276,7 @@ export class ConfigCenter {
     const full = this.#full(key);
     const sort = { by: 'key', order: 'descending' } as const;
     const { kvs } = await withCoordinationErrors(`reading the history of ${shown(key)}`, () =>
-      backend.range({ ...layout.versionRange(full), ...filter, sort }, options),
+      backend.range({ ...layout.versionRange(full), ...filter, sort }, callOptionsIn(options)),
     );
     return kvs.map((kv) => ({ ...records.decodeVersion(full, kv), key })).reverse();
   }
@@ -288,6 +322,11 @@ export class ConfigCenter {
     if (key === '') throw new ValidationError('key: must not be empty');
     return this.#namespace + key;
   }
+}
+
+/** The options that every call knows, for a call that is made on behalf of another and must not warn of that one's options. */
+function callOptionsIn({ signal, timeoutMs }: ConfigCallOptions): CallOptions {
+  return { signal, timeoutMs };
 }
 
 /** Explains a backend's refusal of writes by the size of their values; `undefined` when no value is too large. */

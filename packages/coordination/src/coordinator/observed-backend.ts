@@ -19,6 +19,7 @@ import type {
   TransactionResult,
 } from '../backend/transaction.ts';
 import type { Watch, WatchRequest, WatchUpdate } from '../backend/watch.ts';
+import { checkOptionsOf, checkRequestOf } from './backend-options.ts';
 import type { CallObserver } from './call-observer.ts';
 import type { RetryPolicy } from './retry-policy.ts';
 
@@ -53,21 +54,25 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResult> {
+    checkRequestOf.range(request);
     const own = withOwnBytes(request);
     return this.#call('range', options, (each) => this.#backend.range(own, each));
   }
 
   put(request: PutRequest, options?: CallOptions): Promise<PutResult> {
+    checkRequestOf.put(request);
     const own = withOwnBytes(request);
     return this.#call('put', options, (each) => this.#backend.put(own, each));
   }
 
   delete(request: DeleteRequest, options?: CallOptions): Promise<DeleteResult> {
+    checkRequestOf.delete(request);
     const own = withOwnBytes(request);
     return this.#call('delete', options, (each) => this.#backend.delete(own, each));
   }
 
   transact(request: TransactionRequest, options?: CallOptions): Promise<TransactionResult> {
+    checkRequestOf.transact(request);
     const own = withOwnBytes(request);
     return this.#call('transact', options, (each) => this.#backend.transact(own, each));
   }
@@ -77,6 +82,7 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   grantLease(request: LeaseRequest, options?: CallOptions): Promise<LeaseGrant> {
+    checkRequestOf.grantLease(request);
     return this.#call('grantLease', options, (each) => this.#backend.grantLease(request, each));
   }
 
@@ -99,6 +105,8 @@ export class ObservedBackend implements CoordinationBackend {
   }
 
   watch(request: WatchRequest, options?: { readonly signal?: AbortSignal | undefined }): Watch {
+    checkRequestOf.watch(request);
+    checkOptionsOf.watch(options);
     const watch = this.#backend.watch(request, options);
     const { metrics } = this.#around.observer;
     return metrics === undefined ? watch : new CountedWatch(watch, metrics);
@@ -116,7 +124,12 @@ export class ObservedBackend implements CoordinationBackend {
     return this.close();
   }
 
-  #call<T>(name: string, options: CallOptions | undefined, call: (options: CallOptions) => Promise<T>): Promise<T> {
+  #call<T>(
+    name: keyof typeof checkOptionsOf,
+    options: CallOptions | undefined,
+    call: (options: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    checkOptionsOf[name](options);
     const { clock, observer, retry } = this.#around;
     const { signal, timeoutMs } = options ?? {};
     const operation = `backend.${name}`;

@@ -1,4 +1,4 @@
-import { assert, onceAborted } from '@flotilla/runtime';
+import { assert, onceAborted, optionCheck } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
 import { unlessAborted } from '../cancellation.ts';
 import { ValidationError } from '../coordination-error.ts';
@@ -7,6 +7,7 @@ import { HoldKeeper } from './hold-keeper.ts';
 import type { PlaceKind } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import type { Lock, ReentrantLock } from './lock.ts';
+import { NotHeldError } from './lock-error.ts';
 import { MultiLock } from './multi-lock.ts';
 import { OwnedLock } from './owned-lock.ts';
 
@@ -23,6 +24,18 @@ export interface AcquireOptions extends ScopeOptions {
   /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`. */
   readonly owner?: string | undefined;
 }
+
+const known = { ttlMs: true, owner: true, signal: true, timeoutMs: true } as const;
+const advice = 'To run a function under a lock, call locks.withLock(name, fn).';
+const checkOptionsOf = {
+  acquire: optionCheck<AcquireOptions>('locks.acquire', known, advice),
+  tryAcquire: optionCheck<AcquireOptions>('locks.tryAcquire', known, advice),
+  acquireReadLock: optionCheck<AcquireOptions>('locks.acquireReadLock', known, advice),
+  acquireWriteLock: optionCheck<AcquireOptions>('locks.acquireWriteLock', known, advice),
+  acquireReentrant: optionCheck<AcquireOptions>('locks.acquireReentrant', known, advice),
+  acquireAll: optionCheck<AcquireOptions>('locks.acquireAll', known, advice),
+  withLock: optionCheck<AcquireOptions>('locks.withLock', known),
+};
 
 /**
  * Locks that exclude each other across processes. Acquisitions are served in the order of their arrival, whoever makes them: two of
@@ -46,21 +59,50 @@ export class DistributedLock implements AsyncDisposable {
    * @throws {TimeoutError} when its time was over, {CancelledError} when the signal aborted; nothing is left behind.
    */
   acquire(key: string, options: AcquireOptions = {}): Promise<Lock> {
+    checkOptionsOf.acquire(options);
     return this.#acquire(key, 'exclusive', options);
+  }
+
+  /**
+   * Runs `body` under an exclusive lock, and releases the lock however `body` ends. The options bound the wait for the lock, not `body`.
+   * Nothing interrupts `body` when the lock is lost: long work follows `lock.signal`.
+   *
+   * @throws what `acquire` or `body` throws; {NotHeldError} when `body` has succeeded but the lock was lost meanwhile.
+   */
+  async withLock<Result>(
+    key: string,
+    body: (lock: Lock) => Result | Promise<Result>,
+    options: AcquireOptions = {},
+  ): Promise<Result> {
+    checkOptionsOf.withLock(options);
+    if (typeof body !== 'function') throw new ValidationError(`body must be a function, not ${typeof body}`);
+    const lock = await this.#acquire(key, 'exclusive', options);
+    try {
+      const result = await body(lock);
+      // A lock that was released on purpose aborts with a `DOMException`.
+      if (lock.isHeld || lock.signal.reason instanceof DOMException) return result;
+      throw new NotHeldError(`the lock ${JSON.stringify(key)}`, { cause: lock.signal.reason });
+    } finally {
+      // A release that fails must not hide the outcome of `body`; the lock then ends with its ttl.
+      await lock.release().catch(() => {});
+    }
   }
 
   /** Acquires a lock if it is free and nobody waits for it; otherwise `undefined`, at once. */
   tryAcquire(key: string, options: AcquireOptions = {}): Promise<Lock | undefined> {
+    checkOptionsOf.tryAcquire(options);
     return this.#stand(key, 'exclusive', options, true);
   }
 
   /** Acquires a lock together with other readers; waits for writers that came before, so that none of them starves. */
   acquireReadLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
+    checkOptionsOf.acquireReadLock(options);
     return this.#acquire(key, 'shared', options);
   }
 
   /** Acquires an exclusive lock, waiting for readers and writers that came before: the same as `acquire`. */
   acquireWriteLock(key: string, options: AcquireOptions = {}): Promise<Lock> {
+    checkOptionsOf.acquireWriteLock(options);
     return this.#acquire(key, 'exclusive', options);
   }
 
@@ -71,6 +113,7 @@ export class DistributedLock implements AsyncDisposable {
    * @throws {ValidationError} without an owner, or where re-entrant locks are switched off.
    */
   async acquireReentrant(key: string, options: AcquireOptions & { readonly owner: string }): Promise<ReentrantLock> {
+    checkOptionsOf.acquireReentrant(options);
     const { owner } = options;
     if (this.#options.enableReentrant === false) throw new ValidationError('re-entrant locks are switched off');
     if (owner === undefined || owner === '') throw new ValidationError('owner must be given, and not empty');
@@ -97,13 +140,14 @@ export class DistributedLock implements AsyncDisposable {
    * deadlock.
    */
   async acquireAll(keys: readonly string[], options: AcquireOptions = {}): Promise<MultiLock> {
+    checkOptionsOf.acquireAll(options);
     const sorted = [...new Set(keys)].sort();
     if (sorted.length === 0) throw new ValidationError('keys must not be empty');
     using scope = this.#keeper.scope('acquiring locks', options);
     const locks: Lock[] = [];
     try {
       for (const key of sorted) {
-        locks.push(await this.acquire(key, { ...options, signal: scope.signal, timeoutMs: undefined }));
+        locks.push(await this.#acquire(key, 'exclusive', { ...options, signal: scope.signal, timeoutMs: undefined }));
       }
       return new MultiLock(locks);
     } catch (error) {

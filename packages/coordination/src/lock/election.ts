@@ -1,4 +1,4 @@
-import { assert } from '@flotilla/runtime';
+import { assert, optionCheck } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
@@ -28,6 +28,14 @@ export interface CampaignOptions extends ScopeOptions {
   readonly ttlMs?: number | undefined;
 }
 
+const bounds = { signal: true, timeoutMs: true } as const;
+const checkOptionsOf = {
+  proclaim: optionCheck<LockCallOptions>('leadership.proclaim', { signal: true }),
+  campaign: optionCheck<CampaignOptions>('election.campaign', { ...bounds, ttlMs: true }),
+  leader: optionCheck<ScopeOptions>('election.leader', bounds),
+  observe: optionCheck<NonNullable<Parameters<Election['observe']>[0]>>('election.observe', { signal: true }),
+};
+
 /** A leadership that was won; it is kept until it is resigned or lost. */
 export class Leadership extends SessionHold {
   /** The name of the election. */
@@ -45,6 +53,7 @@ export class Leadership extends SessionHold {
 
   /** Publishes a new value to observers. @throws {NotHeldError} when another candidate may lead. */
   async proclaim(value: string | Uint8Array, options: LockCallOptions = {}): Promise<void> {
+    checkOptionsOf.proclaim(options);
     await this.replaceValue(typeof value === 'string' ? Buffer.from(value) : value, options);
   }
 
@@ -76,6 +85,7 @@ export class Election implements AsyncDisposable {
 
   /** Campaigns with a value for observers; resolves when this candidate leads. @throws as `DistributedLock.acquire`. */
   async campaign(value: string | Uint8Array, options: CampaignOptions = {}): Promise<Leadership> {
+    checkOptionsOf.campaign(options);
     const what = `the leadership of ${JSON.stringify(this.election)}`;
     const place = { name: this.#name, kind: 'exclusive', value: Buffer.from(value) } as const;
     const leadership = await this.#keeper.acquire({ ...options, what, place }, (hold) => {
@@ -87,6 +97,7 @@ export class Election implements AsyncDisposable {
 
   /** The current leader; `undefined` when there is none. */
   async leader(options: ScopeOptions = {}): Promise<Leader | undefined> {
+    checkOptionsOf.leader(options);
     using scope = this.#keeper.scope('reading a leader', options);
     const { first } = await this.#look(scope.signal);
     return first === undefined ? undefined : leaderOf(first);
@@ -99,6 +110,7 @@ export class Election implements AsyncDisposable {
   async *observe(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<Leader | undefined, void> {
+    checkOptionsOf.observe(options);
     using scope = this.#keeper.scope('observing an election', options);
     const { signal } = scope;
     for (let isVacant = false; ; ) {

@@ -1,4 +1,4 @@
-import { assert, onceAborted, type Runtime } from '@flotilla/runtime';
+import { assert, onceAborted, optionCheck, type Runtime } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
 import { CallScope } from '../call-scope.ts';
@@ -24,6 +24,13 @@ export interface SessionHoldOptions {
   /** For messages: `the lock "a"`. */
   readonly what: string;
 }
+
+const checkOptionsOf = {
+  renew: optionCheck<LockCallOptions>('renew', { signal: true }),
+  release: optionCheck<LockCallOptions>('release', { signal: true }),
+  guardedTransact: optionCheck<LockCallOptions>('guardedTransact', { signal: true }),
+  guardedPut: optionCheck<GuardedPutOptions>('guardedPut', { signal: true, leaseId: true }),
+};
 
 /** Something held by a key on a lease: a lock, a permit of a semaphore, the leadership of an election. */
 export class SessionHold implements AsyncDisposable {
@@ -64,7 +71,9 @@ export class SessionHold implements AsyncDisposable {
     return this.#controller.signal.aborted ? 0 : leftMs;
   }
 
-  async renew(ttlMs: number = this.#ttlMs, { signal }: LockCallOptions = {}): Promise<void> {
+  async renew(ttlMs: number = this.#ttlMs, options: LockCallOptions = {}): Promise<void> {
+    checkOptionsOf.renew(options);
+    const { signal } = options;
     if (!(Number.isFinite(ttlMs) && ttlMs >= 1)) {
       throw new ValidationError(`ttlMs must be a number of milliseconds of at least 1, not ${ttlMs}`);
     }
@@ -73,7 +82,9 @@ export class SessionHold implements AsyncDisposable {
     await move;
   }
 
-  async release({ signal }: LockCallOptions = {}): Promise<void> {
+  async release(options: LockCallOptions = {}): Promise<void> {
+    checkOptionsOf.release(options);
+    const { signal } = options;
     this.#releasing ??= this.#release();
     const { what } = this.#options;
     await unlessAborted(this.#releasing, signal, () => cancelledBy(signal as AbortSignal, `releasing ${what}`));
@@ -84,12 +95,14 @@ export class SessionHold implements AsyncDisposable {
     value: string | Uint8Array,
     options: GuardedPutOptions = {},
   ): Promise<bigint> {
+    checkOptionsOf.guardedPut(options);
     const { leaseId, ...callOptions } = options;
     const put = { type: 'put', key: bytesOf(key), value: bytesOf(value), leaseId } as const;
     return (await this.#transactIfHeld([put], callOptions)).revision;
   }
 
   async guardedTransact(request: TransactionRequest, options: LockCallOptions = {}): Promise<TransactionResult> {
+    checkOptionsOf.guardedTransact(options);
     const { results } = await this.#transactIfHeld([{ type: 'transaction', ...request }], options);
     const [result] = results;
     assert(result?.type === 'transaction', 'a transaction is answered as one');

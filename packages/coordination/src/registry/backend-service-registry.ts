@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { optionCheck, type Runtime } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
@@ -55,6 +55,41 @@ export function createServiceRegistry(options: ServiceRegistryOptions): ServiceR
   return new BackendServiceRegistry(options);
 }
 
+const call = { signal: true } as const;
+const query = { ...call, metadata: true, where: true, includeUnhealthy: true } as const;
+const checkOptionsOf = {
+  register: optionCheck<RegisterOptions>('services.register', { ...call, onConflict: true, check: true }),
+  registration: optionCheck<ServiceRegistration>('services.register', {
+    name: true,
+    instanceId: true,
+    address: true,
+    metadata: true,
+    health: true,
+  }),
+  deregister: optionCheck<RegistryCallOptions>('services.deregister', call),
+  updateHealth: optionCheck<RegistryCallOptions>('services.updateHealth', call),
+  setDraining: optionCheck<RegistryCallOptions>('services.setDraining', call),
+  get: optionCheck<RegistryCallOptions>('services.get', call),
+  lastHeartbeatOf: optionCheck<RegistryCallOptions>('services.lastHeartbeatOf', call),
+  names: optionCheck<RegistryCallOptions>('services.names', call),
+  discover: optionCheck<DiscoverOptions>('services.discover', { ...query, maxAgeMs: true }),
+  watch: optionCheck<ServiceWatchOptions>(
+    'services.watch',
+    query,
+    'A watch calls no function: read its lists with for await.',
+  ),
+  monitor: optionCheck<MonitorOptions>('services.monitor', { check: true, report: true }),
+  getConnection: optionCheck<ConnectionOptions>('services.getConnection', {
+    ...call,
+    credentials: true,
+    channelOptions: true,
+    query: true,
+    zone: true,
+    stickyHeader: true,
+    outliers: true,
+  }),
+};
+
 class BackendServiceRegistry implements ServiceRegistry {
   readonly #backend: CoordinationBackend;
   readonly #runtime: Runtime;
@@ -82,9 +117,11 @@ class BackendServiceRegistry implements ServiceRegistry {
   }
 
   async register(registration: ServiceRegistration, options: RegisterOptions = {}): Promise<Registration> {
+    checkOptionsOf.register(options);
     const { signal, onConflict = 'takeOver', check = { type: 'tcp' } } = options;
     this.#checkOpen();
     checkRegistration(registration);
+    checkOptionsOf.registration(registration);
     throwIfCancelled(signal, 'registering an instance');
     const isChecked = this.#config.enableHealthCheck && check !== 'none';
     const kept: KeptRegistration = new KeptRegistration({
@@ -108,7 +145,9 @@ class BackendServiceRegistry implements ServiceRegistry {
     return kept;
   }
 
-  async deregister(name: string, instanceId: string, { signal }: RegistryCallOptions = {}): Promise<boolean> {
+  async deregister(name: string, instanceId: string, options: RegistryCallOptions = {}): Promise<boolean> {
+    checkOptionsOf.deregister(options);
+    const { signal } = options;
     this.#checkOpen();
     checkNames('deregistering an instance', name, instanceId);
     throwIfCancelled(signal, 'deregistering an instance');
@@ -122,6 +161,7 @@ class BackendServiceRegistry implements ServiceRegistry {
     health: HealthStatus,
     options: RegistryCallOptions = {},
   ): Promise<void> {
+    checkOptionsOf.updateHealth(options);
     checkHealth(health);
     await this.#modify(name, instanceId, (info) => ({ ...info, health }), options);
   }
@@ -132,10 +172,12 @@ class BackendServiceRegistry implements ServiceRegistry {
     isDraining: boolean,
     options: RegistryCallOptions = {},
   ): Promise<void> {
+    checkOptionsOf.setDraining(options);
     await this.#modify(name, instanceId, (info) => ({ ...info, isDraining }), options);
   }
 
   async discover(name: string, options: DiscoverOptions = {}): Promise<ServiceList> {
+    checkOptionsOf.discover(options);
     const { signal, maxAgeMs } = options;
     this.#checkOpen();
     checkNames('discovering a service', name);
@@ -151,7 +193,9 @@ class BackendServiceRegistry implements ServiceRegistry {
     }
   }
 
-  async get(name: string, instanceId: string, { signal }: RegistryCallOptions = {}): Promise<ServiceInfo | undefined> {
+  async get(name: string, instanceId: string, options: RegistryCallOptions = {}): Promise<ServiceInfo | undefined> {
+    checkOptionsOf.get(options);
+    const { signal } = options;
     this.#checkOpen();
     checkNames('reading an instance', name, instanceId);
     const target = { name, instanceId, signal };
@@ -162,8 +206,10 @@ class BackendServiceRegistry implements ServiceRegistry {
   async lastHeartbeatOf(
     name: string,
     instanceId: string,
-    { signal }: RegistryCallOptions = {},
+    options: RegistryCallOptions = {},
   ): Promise<Date | undefined> {
+    checkOptionsOf.lastHeartbeatOf(options);
+    const { signal } = options;
     this.#checkOpen();
     checkNames('reading a heartbeat', name, instanceId);
     return await withCoordinationErrors('reading a heartbeat', async () => {
@@ -180,6 +226,7 @@ class BackendServiceRegistry implements ServiceRegistry {
   }
 
   watch(name: string, options: ServiceWatchOptions = {}): ServiceWatch {
+    checkOptionsOf.watch(options);
     this.#checkOpen();
     checkNames('watching a service', name);
     const { feed, release } = this.#feeds.use(name);
@@ -193,7 +240,9 @@ class BackendServiceRegistry implements ServiceRegistry {
     return watch;
   }
 
-  async names({ signal }: RegistryCallOptions = {}): Promise<readonly string[]> {
+  async names(options: RegistryCallOptions = {}): Promise<readonly string[]> {
+    checkOptionsOf.names(options);
+    const { signal } = options;
     this.#checkOpen();
     return await withCoordinationErrors('listing services', async () => {
       const { kvs } = await readPagedRange(this.#backend, this.#layout.range, { signal, keysOnly: true });
@@ -202,6 +251,7 @@ class BackendServiceRegistry implements ServiceRegistry {
   }
 
   monitor(name: string, options: MonitorOptions): HealthMonitor {
+    checkOptionsOf.monitor(options);
     this.#checkOpen();
     checkNames('monitoring a service', name);
     const write = ({ instanceId }: ServiceInfo, health: HealthStatus, signal: AbortSignal): Promise<void> =>
@@ -214,6 +264,7 @@ class BackendServiceRegistry implements ServiceRegistry {
     strategy: LoadBalanceStrategy,
     options: ConnectionOptions = {},
   ): Promise<ServiceChannel> {
+    checkOptionsOf.getConnection(options);
     this.#checkOpen();
     checkNames('connecting to a service', name);
     this.#channels ??= this.#openChannels();

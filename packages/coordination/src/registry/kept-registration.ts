@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { optionCheck, type Runtime } from '@flotilla/runtime';
 import { backoffMs } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
 import { BackendError } from '../backend/backend-error.ts';
@@ -40,6 +40,12 @@ export interface KeptRegistrationOptions {
 
 /** Leases that a registration remembers as its own; older ones have long expired. */
 const ownLeases = 16;
+
+const checkOptionsOf = {
+  updateHealth: optionCheck<RegistrationCallOptions>('registration.updateHealth', { signal: true }),
+  setDraining: optionCheck<RegistrationCallOptions>('registration.setDraining', { signal: true }),
+  setMetadata: optionCheck<RegistrationCallOptions>('registration.setMetadata', { signal: true }),
+};
 
 /** A registration: one session at a time, a watch of its own key, and a loop that registers again. */
 export class KeptRegistration implements Registration {
@@ -109,6 +115,7 @@ export class KeptRegistration implements Registration {
   }
 
   async updateHealth(health: HealthStatus, options: RegistrationCallOptions = {}): Promise<void> {
+    checkOptionsOf.updateHealth(options);
     checkHealth(health);
     await this.#modify('changing health', (info) => ({ ...info, health }), options);
   }
@@ -120,10 +127,12 @@ export class KeptRegistration implements Registration {
   }
 
   async setDraining(isDraining: boolean, options: RegistrationCallOptions = {}): Promise<void> {
+    checkOptionsOf.setDraining(options);
     await this.#modify('draining an instance', (info) => ({ ...info, isDraining }), options);
   }
 
   async setMetadata(metadata: Readonly<Record<string, string>>, options: RegistrationCallOptions = {}): Promise<void> {
+    checkOptionsOf.setMetadata(options);
     checkMetadata(metadata);
     await this.#modify('changing metadata', (info) => ({ ...info, metadata: { ...metadata } }), options);
   }

@@ -1,5 +1,5 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
-import { withOwnBytes } from '@flotilla/runtime';
+import { optionCheck, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
 import type { Patience } from './patience.ts';
@@ -57,6 +57,12 @@ interface Lookup {
   readonly own: BufferedWrite | undefined;
 }
 
+const checkOptionsOf = {
+  get: optionCheck<object>('tx.get', {}),
+  getMany: optionCheck<object>('tx.getMany', {}),
+  scan: optionCheck<ScanOptions>('tx.scan', { prefix: true, start: true, end: true, limit: true, reverse: true }),
+};
+
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
 
@@ -74,11 +80,13 @@ export class ViewReader<Data> implements ReadView<Data> {
     this.#options = options;
   }
 
-  async get(data: DataInput): Promise<Data | undefined> {
+  async get(data: DataInput, options?: unknown): Promise<Data | undefined> {
+    checkOptionsOf.get(options);
     return this.#read(this.#lookUp(data));
   }
 
-  async getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]> {
+  async getMany(keys: readonly DataInput[], options?: unknown): Promise<(Data | undefined)[]> {
+    checkOptionsOf.getMany(options);
     if (!Array.isArray(keys))
       throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
     const lookups = Array.from(keys, (key) => this.#lookUp(key));
@@ -157,6 +165,7 @@ export class ViewReader<Data> implements ReadView<Data> {
 
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
 export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
+  checkOptionsOf.scan(options);
   const { end, limit, prefix, reverse, start } = options ?? {};
   return withOwnBytes({ end, limit, prefix, reverse, start });
 }

@@ -1,5 +1,5 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys, successorOf } from '@flotilla/region';
+import { compareKeys, keyBefore, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
@@ -144,13 +144,6 @@ export class SnapshotReader {
       await this.settle(errors, patience);
     }
   }
-}
-
-/** A key so shortly before `end` that a region hardly ever begins between the two. */
-function keyBefore(end: Uint8Array): Uint8Array {
-  const last = end.at(-1) as number;
-  const head = end.subarray(0, -1);
-  return last === 0 ? head : Buffer.concat([head, Buffer.of(last - 1), Buffer.alloc(32, 0xff)]);
 }
 
 const noKey = new Uint8Array(0);

@@ -1,6 +1,6 @@
 import type { LocalStore, RawClientConfig, StoreChannels } from '@flotilla/client';
 import { createRouting } from '@flotilla/client/routing';
-import { type Runtime, TransientMap } from '@flotilla/runtime';
+import { optionCheck, type Runtime, TransientMap } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
@@ -82,6 +82,13 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
+const begin = { isolation: true, timeoutMs: true, signal: true } as const;
+const checkOptionsOf = {
+  transaction: optionCheck<TransactionOptions>('transaction', { ...begin, attempts: true }),
+  begin: optionCheck<BeginOptions>('begin', begin),
+  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, signal: true }),
+};
+
 /** The longest that one retry keeps others of the client waiting. */
 const maxTurnMs = 1_000;
 
@@ -134,6 +141,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     body: (tx: TransactionBody<Data>) => Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
+    checkOptionsOf.transaction(options);
     this.#checkOpen();
     checkBeginOptions(options);
     if (typeof body !== 'function') {
@@ -172,12 +180,15 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
   }
 
   async begin(options: BeginOptions = {}): Promise<Transaction<Data>> {
+    checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
     return this.#begin(options, 1, false);
   }
 
-  async snapshot({ agoMs = 0, signal }: SnapshotOptions = {}): Promise<ReadView<Data>> {
+  async snapshot(options: SnapshotOptions = {}): Promise<ReadView<Data>> {
+    checkOptionsOf.snapshot(options);
+    const { agoMs = 0, signal } = options;
     this.#checkOpen();
     if (!Number.isFinite(agoMs) || agoMs < 0) {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);

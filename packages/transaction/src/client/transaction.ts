@@ -1,6 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
+import { assert, optionCheck } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
@@ -59,6 +59,12 @@ export interface Beginning {
   readonly isOneCall: boolean;
 }
 
+const checkOptionsOf = {
+  put: optionCheck<object>('tx.put', {}),
+  delete: optionCheck<object>('tx.delete', {}),
+  getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
+};
+
 const { Op } = kvrpcpb;
 const noBytes = new Uint8Array(0);
 
@@ -108,14 +114,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     return this.#state.type === 'active' || this.#state.type === 'committing' ? this.#start : undefined;
   }
 
-  async get(key: DataInput): Promise<Data | undefined> {
+  async get(key: DataInput, options?: unknown): Promise<Data | undefined> {
     this.#use();
-    return this.#view.get(key);
+    return this.#view.get(key, options);
   }
 
-  async getMany(keys: readonly DataInput[]): Promise<(Data | undefined)[]> {
+  async getMany(keys: readonly DataInput[], options?: unknown): Promise<(Data | undefined)[]> {
     this.#use();
-    return this.#view.getMany(keys);
+    return this.#view.getMany(keys, options);
   }
 
   scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {
@@ -130,15 +136,19 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
   }
 
-  put(key: DataInput, value: DataInput): void {
+  put(key: DataInput, value: DataInput, options?: unknown): void {
+    checkOptionsOf.put(options);
     this.#write(key, toBytes('value', value));
   }
 
-  delete(key: DataInput): void {
+  delete(key: DataInput, options?: unknown): void {
+    checkOptionsOf.delete(options);
     this.#write(key, undefined);
   }
 
-  async getForUpdate(data: DataInput, { waitMs }: LockOptions = {}): Promise<Data | undefined> {
+  async getForUpdate(data: DataInput, options: LockOptions = {}): Promise<Data | undefined> {
+    checkOptionsOf.getForUpdate(options);
+    const { waitMs } = options;
     const isFirst = this.#calls === 0;
     this.#use();
     this.#refuseFixed();

@@ -17,6 +17,7 @@ export interface ScanArguments extends EncodingOptions {
   readonly prefix?: string | undefined;
   /** The most pairs; no limit when absent. */
   readonly limit?: number | undefined;
+  readonly reverse?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
 }
 
@@ -26,7 +27,7 @@ export interface ScanArguments extends EncodingOptions {
  */
 export const scan: Command<ScanArguments> = async (context, args) => {
   const encoding = encodingOf(args);
-  const range = rangeOf(args, encoding);
+  const range = { ...rangeOf(args, encoding), reverse: args.reverse };
   return withConnection(context, async (connection) => {
     let printed = 0;
     for await (const page of connection.scanPages(range, args.limit, context.interrupt)) {

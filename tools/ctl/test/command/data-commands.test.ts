@@ -128,6 +128,11 @@ describe('scan', () => {
     );
   });
 
+  test('prints the same range from its end with --reverse', async () => {
+    await bench.run('scan', 'a', 'c', '--reverse', '--limit', '2', '--keys-only');
+    expect(bench.terminal.output).toBe('b\nab\n');
+  });
+
   test('stays within start and end, prefix and limit', async () => {
     await bench.run('scan', 'ab', 'c', '--keys-only');
     await bench.run('scan', '--prefix', 'a', '--keys-only');
