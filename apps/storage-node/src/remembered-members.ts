@@ -27,14 +27,13 @@ export async function readMembers({ membersPath }: DataDirectory): Promise<strin
 }
 
 /**
- * Keeps the members' addresses on disk while this node runs no member, so that its next start finds the cluster when the address that it
- * was given is gone. A sole member at `givenAddress` needs no record.
+ * Keeps the members' addresses on disk while this node has no member that follows a leader, so that its next start finds the cluster when
+ * the address that it was given is gone. A sole member at `givenAddress` needs no record.
  */
 export function rememberMembers({ cleanup, directory, host, runtime }: RememberOptions, givenAddress?: string): void {
   let remembered = givenAddress;
   const run = async (signal: AbortSignal): Promise<void> => {
-    if (host.member?.isRemoved === false) return;
-    const addresses = memberAddresses((await untilAborted(host.askElsewhere(), signal))?.members ?? []);
+    const addresses = memberAddresses((await untilAborted(host.checkMembers(), signal))?.members ?? []);
     if (addresses.length === 0 || addresses.join() === remembered) return;
     await replaceFileDurably(directory.membersPath, `${addresses.join('\n')}\n`);
     remembered = addresses.join();

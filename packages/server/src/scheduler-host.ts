@@ -25,6 +25,8 @@ export class SchedulerHost {
   readonly #closing = new AbortController();
   #member: SchedulerMember | undefined;
   #network: GrpcMemberNetwork | undefined;
+  /** Whether the latest list from elsewhere had a leader, and lacked this process's member. */
+  #isUnlisted = false;
 
   constructor(context: CallContext) {
     this.services = createMemberServices({
@@ -32,11 +34,25 @@ export class SchedulerHost {
       cores: this.#cores,
       context,
       askElsewhere: () => this.askElsewhere(),
+      isLeftOut: () => this.#isUnlisted && this.#member?.leader === undefined,
     });
   }
 
   get member(): SchedulerMember | undefined {
     return this.#member;
+  }
+
+  /**
+   * The member list as other processes know it; `undefined` while this process's member follows a leader, and so knows the list itself.
+   * A member may never hear of its own removal. Once a list shows the removal, callers are led to the other members.
+   */
+  async checkMembers(): Promise<KnownMembers | undefined> {
+    const member = this.#member;
+    if (member?.isRemoved === false && member.leader !== undefined) return undefined;
+    const known = await this.askElsewhere();
+    const isListed = known?.members.some(({ memberId }) => memberId === member?.memberId);
+    this.#isUnlisted = member !== undefined && known?.leader !== undefined && isListed === false;
+    return known;
   }
 
   /**

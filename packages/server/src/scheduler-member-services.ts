@@ -38,6 +38,8 @@ export interface MemberServicesOptions {
   readonly context: CallContext;
   /** Fetches the member list from another process. Used while this process runs no member. */
   readonly askElsewhere?: () => Promise<KnownMembers | undefined>;
+  /** Whether the other members have removed this process's member without telling it. */
+  readonly isLeftOut?: () => boolean;
 }
 
 /** The scheduler's member list, as any process can report it. */
@@ -56,11 +58,11 @@ const maxDeliveryBytes = 1024 * 1024 * 1024;
  * with `UNAVAILABLE` and names the one that leads, so that every address of the cluster leads to its scheduler.
  */
 export function createMemberServices(options: MemberServicesOptions): GrpcService[] {
-  const { askElsewhere = async () => undefined, context, cores, member } = options;
+  const { askElsewhere = async () => undefined, context, cores, isLeftOut = () => false, member } = options;
   const known = async (): Promise<KnownMembers | undefined> => {
     const own = member();
     // The list of a removed member is never updated again.
-    return own === undefined || own.isRemoved ? ((await askElsewhere()) ?? own) : own;
+    return own === undefined || own.isRemoved || isLeftOut() ? ((await askElsewhere()) ?? own) : own;
   };
   const named = (core: SchedulerCore) => ({ core, context, member: { name: '', clientUrls: [] } });
   return [

@@ -19,6 +19,7 @@ const context = {
 /** A process with a member, as it would run alone. */
 interface Process {
   readonly address: string;
+  readonly host: SchedulerHost;
   readonly member: SchedulerMember;
   close(): Promise<unknown>;
 }
@@ -38,7 +39,7 @@ async function start(invite?: (address: string) => Promise<Invitation>): Promise
   const member = await host.open({ engine, runtime, name: address, address, invitation: await invite?.(address) });
   const close = () => Promise.all([server.close(), host.close()]);
   closing.push({ close });
-  return { address, member, close };
+  return { address, host, member, close };
 }
 
 async function startThree(): Promise<{ readonly processes: Process[]; readonly people: OperatorClient }> {
@@ -83,6 +84,18 @@ describe('members of a scheduler', { timeout: 60_000 }, () => {
     }, 10_000);
     await people.removeMember(lost.member.memberId);
     expect(await people.listMembers()).toHaveLength(2);
+  });
+
+  test('are found through a process whose member was removed', async () => {
+    const { processes, people } = await startThree();
+    const removed = processes.find(({ member }) => member.core === undefined) as Process;
+    const staying = processes.filter((process) => process !== removed);
+    removed.host.askElsewhere = async () => leaderOf(staying).member;
+    await people.removeMember(removed.member.memberId);
+    await vi.waitFor(async () => expect(await removed.host.checkMembers()).toBeDefined(), 20_000);
+    const client = await GrpcSchedulerClient.connect({ endpoints: [removed.address], runtime });
+    closing.push(client);
+    expect(client.endpoints[0]).toBe(leaderOf(staying).address);
   });
 
   test('are found through a process that runs none', async () => {
