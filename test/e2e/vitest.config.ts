@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { mergeConfig, type Plugin } from 'vitest/config';
 import shared from '../../vitest.config.ts';
+import { installedName } from './src/installed-name.ts';
 
 /**
  * Resolves the tests' imports of the product in the installed project, through the `exports` of the packed manifest: `@flotilla/client`
@@ -12,7 +13,7 @@ const installedImports: Plugin = {
   enforce: 'pre',
   resolveId(specifier) {
     const project = process.env['FLOTILLA_INSTALLED_PROJECT'];
-    const name = specifier.replace(/^@flotilla\/test-harness$/, 'flotilla/test').replace(/^@flotilla\//, 'flotilla/');
+    const name = installedName(specifier);
     if (project === undefined || !/^(flotilla($|\/)|@grpc\/grpc-js$)/.test(name)) return undefined;
     return createRequire(join(project, 'package.json')).resolve(name);
   },

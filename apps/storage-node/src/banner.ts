@@ -8,16 +8,18 @@ export function bannerOf(node: StorageNode, config: StorageNodeConfig, version: 
     showsColour ? styleText(format, text, { validateStream: false }) : text;
   const { addresses } = node;
   const where = node.hasScheduler ? 'inside this process' : 'another process';
+  const scheme = config.certs === undefined ? 'http' : 'https';
   const rows = [
     ['data', config.dataDir, `cluster ${node.clusterId}, store ${node.storeId}`],
     ['clients', addresses.grpc, config.coordination === 'on' ? 'gRPC, and etcd’s clients' : 'gRPC'],
-    ...(config.console === 'off' ? [] : [['console', `http://${addresses.http}/`, 'the cluster in a browser']]),
+    ...(config.console === 'off' ? [] : [['console', `${scheme}://${addresses.http}/`, 'the cluster in a browser']]),
     ['http', addresses.http, '/livez /readyz /metrics /status'],
     ['scheduler', addresses.scheduler, where],
   ];
   const width = Math.max(...rows.map((row) => row[1]!.length));
-  const flag =
-    addresses.scheduler === defaultStorageNodeConfig.schedulerListen ? '' : ` --scheduler ${addresses.scheduler}`;
+  const isDefault = addresses.scheduler === defaultStorageNodeConfig.schedulerListen;
+  const certs = config.certs === undefined ? '' : ` --certs ${config.certs}`;
+  const flag = `${certs}${isDefault ? '' : ` --scheduler ${addresses.scheduler}`}`;
   return [
     '',
     `${style('bold', `Flotilla storage node ${version}`)} ${style('green', 'is ready.')}`,

@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
+import { installedName } from '../src/installed-name.ts';
+import { installedPackage } from '../src/installed-package.ts';
 
 // Every example of code in a README is a whole program, or a module of one, that compiles as it is pasted into a project; those that do
 // something by themselves are run.
@@ -42,19 +43,25 @@ const outputs: Readonly<Record<string, string>> = {
 let project: string;
 const examples = new Map<string, string>();
 beforeAll(async () => {
-  project = await mkdtemp(join(tmpdir(), 'flotilla-examples-'));
-  await symlink(join(root, 'node_modules'), join(project, 'node_modules'), 'junction');
+  project = await mkdtemp(join(installedPackage().directory, 'examples-'));
+  await mkdir(join(project, 'node_modules'));
+  await symlink(join(root, 'node_modules', '@flotilla'), join(project, 'node_modules', '@flotilla'), 'junction');
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*/*.ts'] }));
   const { stdout } = await run('git', ['ls-files', '*.md', ':!test/'], { cwd: root });
   for (const path of stdout.trim().split('\n')) {
     const text = (await readFile(join(root, path), 'utf8')).replaceAll('\r\n', '\n');
     for (const [index, [, code]] of [...text.matchAll(/^```(?:ts|js)\n([\s\S]*?)^```/gm)].entries()) {
-      examples.set(`${path} ${index + 1}`, code as string);
+      examples.set(`${path} ${index + 1}`, asInstalled(code as string));
     }
   }
 });
 afterAll(() => rm(project, { recursive: true, force: true }));
+
+/** An example with the imports of the installed package. The package does not export the node, so its example keeps the checkout's. */
+function asInstalled(code: string): string {
+  return code.includes('@flotilla/storage-node') ? code : code.replace(/(?<=from ')@flotilla\/[^']+/g, installedName);
+}
 
 function folderOf(name: string): string {
   return name.replace(/\W+/g, '-');

@@ -74,7 +74,7 @@ async function runCommandLine(): Promise<number> {
           const { connectCluster } = await import('./connect-cluster.ts');
           return connectCluster(options, await secured(options), interrupt.signal);
         },
-        coordinate: async () => connectCoordinator(options, await secured(options), terminal),
+        coordinate: async () => connectCoordinator(options, await secured(options), terminal, interrupt.signal),
         takeSignals,
       }),
     });

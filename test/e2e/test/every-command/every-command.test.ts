@@ -108,6 +108,10 @@ describe.skipIf(process.platform === 'win32')('on a terminal', () => {
       () => ['--etcd', `${etcd?.endpoint}`],
     );
   });
+  test('an etcd that does not answer is named', async () => {
+    const shows = new RegExp(`^error: .*\\nis etcd running at ${unusedAddress}\\?\\n$`);
+    await commandOf('config get').run(`colour --etcd ${unusedAddress} --timeout-ms 300`, shows, 69);
+  });
   testEach(accountCases, () => world);
   testEach(clusterCases, () => world);
 });

@@ -14,6 +14,7 @@ export async function connectCoordinator(
   options: GlobalOptions,
   runtime: Runtime,
   terminal: Pick<Terminal, 'askSecret'>,
+  signal?: AbortSignal,
 ): Promise<Coordinator> {
   const { etcd, scheduler, timeoutMs } = options;
   const where: CoordinatorOptions =
@@ -22,7 +23,16 @@ export async function connectCoordinator(
       : { endpoints: etcd, ...(await userOf(options, terminal)) };
   // Loaded when asked for only: no command of raw data needs it.
   const { create } = await import('./create-coordinator.ts');
-  return create({ ...where, dialTimeoutMs: timeoutMs, runtime });
+  const coordinator = await create({ ...where, dialTimeoutMs: timeoutMs, runtime });
+  if (etcd === undefined) return coordinator;
+  try {
+    // The etcd backend connects at its first call, which would be retried for much longer than `--timeout-ms`.
+    await coordinator.ping({ timeoutMs, signal });
+    return coordinator;
+  } catch (error) {
+    await coordinator.close();
+    throw error;
+  }
 }
 
 /** The user of etcd with the password: from a file, from the person at the terminal, or behind a colon, where others may read it. */

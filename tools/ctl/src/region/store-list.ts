@@ -95,6 +95,7 @@ function storeJson(info: flotillapb.WholeStoreInfo): unknown {
 }
 
 function stateText(store: metapb.Store | undefined, liveness: string): string {
+  if (store?.state === metapb.StoreState.Tombstone) return stateName(store);
   return store?.state === metapb.StoreState.Up ? liveness : `${stateName(store)}, ${liveness}`;
 }
 
