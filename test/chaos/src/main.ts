@@ -1,12 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { pairEvents, parseHistory } from '@flotilla/test-harness';
 import { ChaosRun } from './chaos-run.ts';
 import { reportRun } from './judge/report.ts';
+import { writeSummary } from './judge/summary-file.ts';
 import { type ChaosOptions, parseOptions, usage } from './options.ts';
 import { parseSlowStoreOptions, slowStoreUsage } from './slow-store/slow-store-options.ts';
 import { runSlowStore } from './slow-store/slow-store-run.ts';
@@ -101,13 +102,13 @@ async function runHere(options: ChaosOptions, isolationProblem: string | undefin
     isKept = options.isKept || report.failed > 0;
     if (isKept) await world.keep();
     for (const line of report.lines) say(line);
-    summarize(options.summaryPath, report);
+    writeSummary(options.summaryPath, report);
     process.exitCode = report.failed === 0 ? 0 : 1;
   } catch (error) {
     isKept = options.isKept || !stopping.signal.aborted;
     say(`the run failed: ${error instanceof Error ? error.stack : String(error)}`);
     say('0 passed, 1 failed');
-    summarize(options.summaryPath, { passed: 0, failed: 1 });
+    writeSummary(options.summaryPath, { passed: 0, failed: 1 });
     process.exitCode = 70;
   } finally {
     world.close(isKept);
@@ -115,13 +116,4 @@ async function runHere(options: ChaosOptions, isolationProblem: string | undefin
     // The channel to the process outside would keep this one alive.
     process.exit();
   }
-}
-
-function summarize(
-  path: string | undefined,
-  { passed, failed }: { readonly passed: number; readonly failed: number },
-): void {
-  if (path === undefined) return;
-  mkdirSync(dirname(resolve(path)), { recursive: true });
-  writeFileSync(path, `${JSON.stringify({ passed, failed })}\n`);
 }

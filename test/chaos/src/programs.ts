@@ -1,4 +1,6 @@
-import { fileURLToPath } from 'node:url';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { installedPrograms } from '@flotilla/test-harness';
 
 const project = process.env['FLOTILLA_INSTALLED_PROJECT'];
@@ -12,6 +14,16 @@ export const programs =
         scheduler: pathOf('../../../apps/scheduler/bin/flotilla-scheduler.js'),
       }
     : installedPrograms(project);
+
+/** The environment with which a child process finds the same package. */
+export const packageEnvironment: Readonly<Record<string, string>> =
+  project === undefined ? {} : { FLOTILLA_INSTALLED_PROJECT: project };
+
+/** The package `flotilla` under test, from the same place as the programs. */
+export function importPackage(): Promise<typeof import('flotilla')> {
+  if (project === undefined) return import('flotilla');
+  return import(pathToFileURL(createRequire(join(project, 'package.json')).resolve('flotilla')).href);
+}
 
 function pathOf(relative: string): string {
   return fileURLToPath(new URL(relative, import.meta.url));

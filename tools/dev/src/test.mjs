@@ -1,7 +1,8 @@
 // `npm test`: installs when needed, builds, and runs every check that must hold. Ends with `N passed, M failed`, which
 // adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays six times
 // as many seeds of the simulation, gives some tests more data, runs the files named `*.long.test.ts` too,
-// and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
+// and does harm to a cluster of processes for two minutes, with one verdict more for each check of it. Where the machine
+// allows, it also cuts the power of some file systems.
 import { existsSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -69,14 +70,19 @@ function houseRules() {
   return JSON.parse(readFileSync(join(root, '.reports', 'house-rules.json'), 'utf8'));
 }
 
+/** Runs a program of `test/chaos` and returns the numbers of its last line. Its exit code 69 says that this machine lacks what it needs. */
+function harm(name, program, ...args) {
+  const summary = join(root, '.reports', `${name}.json`);
+  rmSync(summary, { force: true });
+  const main = join(root, 'test', 'chaos', 'dist', program);
+  const { status } = runToEnd(process.execPath, [main, ...args, '--summary-file', summary]);
+  if (status === 69) return { passed: 0, failed: 0, skipped: 1 };
+  return existsSync(summary) ? JSON.parse(readFileSync(summary, 'utf8')) : { passed: 0, failed: 1 };
+}
+
 /** Harm to real processes: every kind that the machine allows, in an order that is new each time and told with its seed. */
 function chaos() {
-  const program = join(root, 'test', 'chaos', 'dist', 'main.js');
-  const summary = join(root, '.reports', 'chaos.json');
-  const history = join(root, '.reports', 'chaos.ndjson');
-  rmSync(summary, { force: true });
-  runToEnd(process.execPath, [program, '--minutes', '2', '--summary-file', summary, '--history', history]);
-  return existsSync(summary) ? JSON.parse(readFileSync(summary, 'utf8')) : { passed: 0, failed: 1 };
+  return harm('chaos', 'main.js', '--minutes', '2', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
 setUp();
@@ -93,6 +99,7 @@ await Promise.all([
 await step('npm start', () => tests('e2e-alone'));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
 else if (isThorough) await step('chaos', chaos);
+if (isThorough) await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', '6'));
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);

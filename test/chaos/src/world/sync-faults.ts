@@ -1,10 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, readSync, writeFileSync, writeSync } from 'node:fs';
 import { endianness } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { compileNative } from './native-code.ts';
 
-const source = fileURLToPath(new URL('../../native/sync-faults.c', import.meta.url));
 const wordBytes = 4;
 const word = { fails: 0, delayMs: 1, failed: 2, called: 3 } as const;
 
@@ -68,10 +65,10 @@ export class SyncFaults {
 /** Compiles the library into a directory, or says why that cannot be. */
 export function compileSyncFaults(directory: string): { readonly library: string } | { readonly problem: string } {
   if (process.platform !== 'linux') return { problem: 'this is not Linux' };
-  const library = join(directory, 'sync-faults.so');
-  const args = ['-O2', '-Wall', '-shared', '-fPIC', '-o', library, source, '-ldl'];
-  const { status, error, stderr } = spawnSync('gcc', args, { encoding: 'utf8' });
-  if (status === 0) return { library };
-  const isMissing = (error as NodeJS.ErrnoException | undefined)?.code === 'ENOENT';
-  return { problem: isMissing ? 'there is no gcc' : (error?.message ?? stderr.trim()) };
+  try {
+    return { library: compileNative('sync-faults', 'library', directory) };
+  } catch (error) {
+    const { message } = error as Error;
+    return { problem: message.endsWith('ENOENT') ? 'there is no gcc' : message };
+  }
 }
