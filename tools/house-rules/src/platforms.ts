@@ -17,7 +17,6 @@ const restrictions: readonly Restriction[] = [
     // These flush only handles through which they have written.
     allowedIn: [
       durableFiles,
-      'packages/coordination/src/embedded/local-node.ts',
       'packages/engine/src/log/node-log-disk.ts',
       'packages/raftstore/src/snapshot/node-snapshot-directory.ts',
       'tools/ctl/src/whole-file.ts',

@@ -14,7 +14,7 @@ test('lays out ports and directories that do not clash', () => {
     ['node-2', '127.0.0.1:8020', 'http://127.0.0.1:8021/readyz'],
     ['node-3', '127.0.0.1:8030', 'http://127.0.0.1:8031/readyz'],
   ]);
-  expect(nodes[2]?.commandLine).toContain('--data-dir d/node-3 ');
+  expect(nodes[2]?.commandLine).toContain(`--data-dir ${join('d', 'node-3')} `);
   expect(nodes[0]?.commandLine).toContain('--scheduler-listen 127.0.0.1:8000 ');
   expect(nodes[2]?.commandLine).toContain('--join 127.0.0.1:8010 ');
 });
@@ -22,7 +22,7 @@ test('lays out ports and directories that do not clash', () => {
 test('goes on with the scheduler that an earlier version ran by itself', () => {
   const { scheduler, nodes } = planPlayground(options, true);
   expect(scheduler?.commandLine).toMatch(
-    /^npx flotilla-scheduler --data-dir d\/scheduler --listen 127\.0\.0\.1:8000 --http 127\.0\.0\.1:8001 /,
+    /^npx flotilla-scheduler --data-dir d[\\/]scheduler --listen 127\.0\.0\.1:8000 --http 127\.0\.0\.1:8001 /,
   );
   for (const { commandLine } of nodes) expect(commandLine).toContain('--scheduler 127.0.0.1:8000 ');
 });
