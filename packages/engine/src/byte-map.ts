@@ -3,22 +3,11 @@ import type { default as SortedBTree } from 'sorted-btree';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { IterateOptions } from './engine.ts';
 
-/**
- * A sorted map with byte-string keys: the part of the library's tree that is used here. The library's own type has two
- * names, depending on module resolution.
- */
-export interface ByteMap<Value> {
-  readonly size: number;
-  get(key: Uint8Array): Value | undefined;
-  has(key: Uint8Array): boolean;
-  set(key: Uint8Array, value: Value): boolean;
-  delete(key: Uint8Array): boolean;
-  /** A copy-on-write clone. */
-  clone(): ByteMap<Value>;
-  entries(first?: Uint8Array): IterableIterator<[Uint8Array, Value]>;
-  toArray(): [Uint8Array, Value][];
-  entriesReversed(last?: Uint8Array, reused?: undefined, skipsLast?: boolean): IterableIterator<[Uint8Array, Value]>;
-}
+/** A sorted map with byte-string keys. Only for `require` does the library's type have the same name under every module resolution. */
+export type ByteMap<Value> = import('sorted-btree', { with: { 'resolution-mode': 'require' }}).default<
+  Uint8Array,
+  Value
+>;
 
 // A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
 const BTree = (createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree).default;

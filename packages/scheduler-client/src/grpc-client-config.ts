@@ -9,7 +9,7 @@ export interface GrpcSchedulerClientConfig {
   /** Attempts of a call that may be repeated without harm, the first included. */
   readonly maxAttempts: number;
   /** How long a call is repeated where the scheduler has several members, which may have to elect one that leads. */
-  readonly electionTimeoutMs: number;
+  readonly electionTimeoutMs?: number;
   /** The pause before the second attempt; it doubles with each further one, and is shortened by up to half by chance. */
   readonly backoffInitialMs: number;
   readonly backoffMaxMs: number;
@@ -22,8 +22,13 @@ export interface GrpcSchedulerClientConfig {
   readonly memberRefreshMs?: number;
 }
 
+/** A configuration with the defaults filled in. */
+export interface ResolvedClientConfig extends GrpcSchedulerClientConfig {
+  readonly electionTimeoutMs: number;
+}
+
 /** Values for a scheduler on the same network. */
-export const defaultGrpcSchedulerClientConfig: GrpcSchedulerClientConfig = Object.freeze({
+export const defaultGrpcSchedulerClientConfig: ResolvedClientConfig = Object.freeze({
   requestTimeoutMs: 3000,
   connectTimeoutMs: 15_000,
   maxAttempts: 5,
@@ -36,7 +41,7 @@ export const defaultGrpcSchedulerClientConfig: GrpcSchedulerClientConfig = Objec
 });
 
 /** Short pauses and a small queue. */
-export const testGrpcSchedulerClientConfig: GrpcSchedulerClientConfig = Object.freeze({
+export const testGrpcSchedulerClientConfig: ResolvedClientConfig = Object.freeze({
   ...defaultGrpcSchedulerClientConfig,
   connectTimeoutMs: 5000,
   backoffInitialMs: 5,
@@ -59,13 +64,13 @@ export class GrpcSchedulerClientConfigError extends ConfigError {
  */
 export function resolveGrpcSchedulerClientConfig(
   partial: Partial<GrpcSchedulerClientConfig> = {},
-): GrpcSchedulerClientConfig {
+): ResolvedClientConfig {
   return checkConfig({ ...defaultGrpcSchedulerClientConfig, ...partial }, { violationsOf, refuse });
 }
 
 const refuse = (violations: readonly string[]) => new GrpcSchedulerClientConfigError(violations);
 
-function violationsOf(config: GrpcSchedulerClientConfig): string[] {
+function violationsOf(config: ResolvedClientConfig): string[] {
   const violations = wholeNumberViolations(config);
   if (config.backoffMaxMs < config.backoffInitialMs) {
     violations.push('backoffMaxMs: must be at least backoffInitialMs');

@@ -2,7 +2,11 @@ import { type MethodDefinition, type metapb, schedulerpb } from '@flotilla/proto
 import { compareKeys } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
-import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
+import {
+  type GrpcSchedulerClientConfig,
+  type ResolvedClientConfig,
+  resolveGrpcSchedulerClientConfig,
+} from './grpc-client-config.ts';
 import { type HeartbeatCounts, HeartbeatStream } from './heartbeat-stream.ts';
 import { learnClusterId } from './learn-cluster-id.ts';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient } from './scheduler-client.ts';
@@ -48,7 +52,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
   private constructor(
     connection: SchedulerConnection,
     runtime: Runtime,
-    config: GrpcSchedulerClientConfig,
+    config: ResolvedClientConfig,
     clusterId: number,
   ) {
     this.clusterId = clusterId;

@@ -1,7 +1,7 @@
 import { schedulerpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { explainFailure } from '@flotilla/security';
-import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
+import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
 import { isSchedulerError, SchedulerError } from './scheduler-error.ts';
 
@@ -14,7 +14,7 @@ import { isSchedulerError, SchedulerError } from './scheduler-error.ts';
 export async function learnClusterId(
   connection: SchedulerConnection,
   runtime: Runtime,
-  config: GrpcSchedulerClientConfig,
+  config: ResolvedClientConfig,
   signal: AbortSignal | undefined,
 ): Promise<number> {
   const startMs = runtime.clock.monotonicMs();

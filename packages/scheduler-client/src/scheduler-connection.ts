@@ -4,7 +4,7 @@ import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientDuplexStream, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
 import { backoffMs } from './backoff.ts';
 import { FramedCalls } from './framed-calls.ts';
-import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
+import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import { memberRefusal } from './leader-hint.ts';
 import { memberAddress } from './member-address.ts';
 import { followMembers } from './member-refresh.ts';
@@ -51,7 +51,7 @@ export class SchedulerConnection {
   readonly #clients = new Map<string, Client>();
   readonly #channelOptions: ClientOptions;
   readonly #runtime: Runtime;
-  readonly #config: GrpcSchedulerClientConfig;
+  readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<{ cancel(): void }>();
   /** By endpoint, while calls go over frames. */
@@ -65,7 +65,7 @@ export class SchedulerConnection {
   constructor(
     endpoints: readonly string[],
     runtime: Runtime,
-    config: GrpcSchedulerClientConfig,
+    config: ResolvedClientConfig,
     { prefersFrames = false }: { readonly prefersFrames?: boolean | undefined } = {},
   ) {
     this.#endpoints = new SchedulerEndpoints(endpoints);

@@ -21,7 +21,7 @@ export interface LocalStoreCalls {
    */
   call(path: string, request: unknown): Promise<unknown> | undefined;
   /** Runs a command of the store itself; `hear` is called once, perhaps at once. */
-  execute(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
+  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
   /**
    * The stream that answers a request of the method at `path`; `undefined` for a method that is not offered here.
    *
@@ -43,7 +43,7 @@ export function createLocalStore(
   config: ServerConfig = defaultServerConfig,
   transactions?: TransactionStore,
   runtime?: Runtime,
-): LocalStoreCalls {
+): Required<LocalStoreCalls> {
   const calls = createStoreCalls(store, config, transactions, runtime);
   return {
     storeId: calls.storeId,
@@ -72,7 +72,7 @@ export function createStoreCalls(
   config: ServerConfig = defaultServerConfig,
   transactions?: TransactionStore,
   runtime?: Runtime,
-): LocalStoreCalls {
+): Required<LocalStoreCalls> {
   const transactional = transactions === undefined ? undefined : createTransactionCalls(transactions, config);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const raw = createRawService(store, config);

@@ -1,4 +1,4 @@
-import type { SchedulerCore, SchedulerStatus } from '@flotilla/scheduler';
+import type { SchedulerStatus } from '@flotilla/scheduler';
 import { Counter, Gauge, Registry } from 'prom-client';
 import { registerCallMetrics } from './call-metrics.ts';
 import type { CallObserver } from './grpc-service.ts';
@@ -10,10 +10,13 @@ export interface SchedulerMetrics {
   readonly observe: CallObserver;
 }
 
+/** The status that metrics are read from. A figure that is left out counts as 0. */
+type MeasuredStatus = Omit<SchedulerStatus, 'refusedRegionCount'> & { readonly refusedRegionCount?: number };
+
 /** A registry with the gauges of `core`, which are read at each scrape, and the counters of its calls. */
-export function createSchedulerMetrics(core: Pick<SchedulerCore, 'status'>): SchedulerMetrics {
+export function createSchedulerMetrics(core: { status(): MeasuredStatus }): SchedulerMetrics {
   const registry = new Registry();
-  const gauge = (name: string, help: string, read: (status: SchedulerStatus) => number): void => {
+  const gauge = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
     const metric: Gauge = new Gauge({
       name: `flotilla_scheduler_${name}`,
       help,
@@ -22,7 +25,7 @@ export function createSchedulerMetrics(core: Pick<SchedulerCore, 'status'>): Sch
     });
   };
   // Their names are older than the custom of ending those of counters with `_total`.
-  const counter = (name: string, help: string, read: (status: SchedulerStatus) => number): void => {
+  const counter = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
     const metric: Counter = new Counter({
       name: `flotilla_scheduler_${name}`,
       help,
@@ -37,7 +40,11 @@ export function createSchedulerMetrics(core: Pick<SchedulerCore, 'status'>): Sch
   gauge('bootstrapped', '1 once the cluster has its first store.', (status) => Number(status.isBootstrapped));
   gauge('stores', 'Stores that were ever put.', (status) => status.storeCount);
   gauge('regions', 'Regions that are known.', (status) => status.regionCount);
-  gauge('refused_regions', 'Regions whose leaders are refused again and again.', (status) => status.refusedRegionCount);
+  gauge(
+    'refused_regions',
+    'Regions whose leaders are refused again and again.',
+    (status) => status.refusedRegionCount ?? 0,
+  );
   counter('region_heartbeats_accepted', 'Region heartbeats taken in since the start.', (status) => {
     return status.heartbeatsAccepted;
   });

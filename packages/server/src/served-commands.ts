@@ -33,7 +33,7 @@ const maxAnswerBytes = 30 * 1024 * 1024;
 
 /** The dependencies of a command stream. */
 export interface ServedCommandsParts {
-  readonly calls: LocalStoreCalls;
+  readonly calls: Required<LocalStoreCalls>;
   /** Calls that are commands of the store itself, which take no promise. */
   readonly singleKeyCalls: ReadonlyMap<flotillapb.CommandMethod, SingleKeyCall<unknown, unknown>>;
   readonly config: ServerConfig;

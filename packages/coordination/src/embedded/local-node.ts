@@ -26,7 +26,7 @@ export interface LocalNodeOptions {
 export interface LocalNode {
   readonly store: RaftStore;
   readonly schedulerClient: SchedulerClient;
-  readonly localStore: LocalStoreCalls;
+  readonly localStore: Required<LocalStoreCalls>;
   close(): Promise<void>;
 }
 

@@ -40,18 +40,21 @@ export class NodeRun {
   }
 
   /** The calls that clients make; after the end none of them is answered. */
+  calls(inner: Required<LocalStoreCalls>): Required<LocalStoreCalls>;
+  calls(inner: LocalStoreCalls): LocalStoreCalls;
   calls(inner: LocalStoreCalls): LocalStoreCalls {
+    const execute: LocalStoreCalls['execute'] = (command, hear) => {
+      inner.execute?.(command, (result) => {
+        if (this.step()) hear(result);
+      });
+    };
     return {
       storeId: inner.storeId,
       call: (path, request) => {
         const answer = inner.call(path, request);
         return answer === undefined ? undefined : this.answer(answer);
       },
-      execute: (command, hear) => {
-        inner.execute(command, (result) => {
-          if (this.step()) hear(result);
-        });
-      },
+      ...(inner.execute === undefined ? {} : { execute }),
       stream: (path, request) => {
         const stream = inner.stream(path, request);
         return stream === undefined ? undefined : this.#stream(stream);

@@ -3,6 +3,7 @@ import type { CommandResult } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
 import type { MockScheduler } from '@flotilla/scheduler-client';
 import { errorOf, headerOf, splitCommand } from './command.ts';
+import type { TestNode } from './test-node.ts';
 
 /** The cluster that a test gives orders to. */
 export interface OrderedCluster<Node> {
@@ -17,7 +18,7 @@ export interface OrderedCluster<Node> {
 }
 
 /** Orders changes of regions through the scheduler, as an operator would. Each call runs the world until it is done. */
-export class RegionOrders<Node extends { readonly name: string; readonly storeId: number }> {
+export class RegionOrders<Node extends { readonly name: string; readonly storeId: number } = TestNode> {
   readonly #cluster: OrderedCluster<Node>;
 
   constructor(cluster: OrderedCluster<Node>) {

@@ -1,7 +1,6 @@
 import { createMachineClient, type MachineClient, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import {
   checkDatabaseMark,
-  type Engine,
   LogEngine,
   type LogSizes,
   MemoryDisk,
@@ -15,19 +14,12 @@ import {
   openRaftStore,
   type RaftStore,
   type RaftStoreConfig,
-  type RaftStoreError,
   type RegionMachineKind,
   testRaftStoreConfig,
 } from '@flotilla/raftstore';
-import {
-  assert,
-  createMemoryLogger,
-  type MemoryLogger,
-  type SimulatedRuntime,
-  SimulatedWorld,
-} from '@flotilla/runtime';
+import { assert, createMemoryLogger, type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client';
-import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
+import { createLocalStore } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
   type TransactionClient,
@@ -44,7 +36,8 @@ import { NodeRun } from './node-run.ts';
 import { RegionOrders } from './region-orders.ts';
 import { SchedulerLink } from './scheduler-link.ts';
 import { SimulatedClient } from './simulated-client.ts';
-import { type TaskFate, TaskLife } from './task-life.ts';
+import { TaskLife } from './task-life.ts';
+import type { TestNode } from './test-node.ts';
 import { WorldDriver } from './world-driver.ts';
 
 /** A store that closes lets a task that hangs come to its deadline, by a clock that may have been ten times too slow. */
@@ -53,34 +46,7 @@ const closeLimitMs = 600_000;
 /** Small segments, so that logs begin new ones and use old ones again all the time. */
 const logSizes: LogSizes = { segmentBytes: 16 * 1024, extentBytes: 8 * 1024 };
 
-/** One store of a test cluster: the disks that outlive a crash, and the current run. */
-export interface TestNode {
-  readonly name: string;
-  readonly kvDisk: MemoryDisk;
-  readonly raftDisk: MemoryLogDisk;
-  snapshots: MemorySnapshotDirectory;
-  readonly logger: MemoryLogger;
-  runtime: SimulatedRuntime;
-  kvEngine: Engine;
-  raftEngine: Engine;
-  store: RaftStore | undefined;
-  /** How clients reach the store that runs. */
-  calls: LocalStoreCalls | undefined;
-  ledger: CallLedger;
-  /** The current run of the node's process, or the last one. */
-  run: NodeRun;
-  schedulerLink: SchedulerLink | undefined;
-  /** Chooses the fault for each attempt at a worker's task; no faults unless set. */
-  taskFate: ((worker: string) => TaskFate | undefined) | undefined;
-  storeId: number;
-  fatal: RaftStoreError | undefined;
-  /** The free disk space that is reported to the store. */
-  freeDiskBytes: number;
-  /** This node's overrides of the cluster's configuration. */
-  config: Partial<RaftStoreConfig>;
-  /** How fast its monotonic clock runs; 1 is the world's speed. */
-  clockRate: number;
-}
+export type { TestNode };
 
 /** How a test cluster is made. */
 export interface TestClusterOptions {

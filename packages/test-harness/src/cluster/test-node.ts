@@ -1,0 +1,37 @@
+import type { Engine, MemoryDisk, MemoryLogDisk } from '@flotilla/engine';
+import type { MemorySnapshotDirectory, RaftStore, RaftStoreConfig, RaftStoreError } from '@flotilla/raftstore';
+import type { MemoryLogger, SimulatedRuntime } from '@flotilla/runtime';
+import type { LocalStoreCalls } from '@flotilla/server/local-store';
+import type { CallLedger } from './call-ledger.ts';
+import type { NodeRun } from './node-run.ts';
+import type { SchedulerLink } from './scheduler-link.ts';
+import type { TaskFate } from './task-life.ts';
+
+/** One store of a test cluster: the disks that outlive a crash, and the current run. */
+export interface TestNode {
+  readonly name: string;
+  readonly kvDisk: MemoryDisk;
+  readonly raftDisk: MemoryLogDisk;
+  snapshots: MemorySnapshotDirectory;
+  readonly logger: MemoryLogger;
+  runtime: SimulatedRuntime;
+  kvEngine: Engine;
+  raftEngine: Engine;
+  store: RaftStore | undefined;
+  /** How clients reach the store that runs. */
+  calls: LocalStoreCalls | undefined;
+  ledger: CallLedger;
+  /** The current run of the node's process, or the last one. */
+  run: NodeRun;
+  schedulerLink: SchedulerLink | undefined;
+  /** Chooses the fault for each attempt at a worker's task; no faults unless set. */
+  taskFate: ((worker: string) => TaskFate | undefined) | undefined;
+  storeId: number;
+  fatal: RaftStoreError | undefined;
+  /** The free disk space that is reported to the store. */
+  freeDiskBytes: number;
+  /** This node's overrides of the cluster's configuration. */
+  config: Partial<RaftStoreConfig>;
+  /** How fast its monotonic clock runs; 1 is the world's speed. */
+  clockRate: number;
+}
