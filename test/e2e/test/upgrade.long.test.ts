@@ -3,23 +3,19 @@ import { join } from 'node:path';
 import { type Coordinator, create } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { ProcessCluster, type ProcessEnd, ProcessUnderTest } from '@flotilla/test-harness';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
+import { buildRelease, commandsOf, releasedCommits } from '../../compat/src/index.ts';
 import { programs } from '../src/programs.ts';
-import { buildRelease, type ReleasedPrograms } from '../src/released-build.ts';
 
-// A cluster of the released version is upgraded one node at a time, under load, and its scheduler last.
+// A cluster of each release is upgraded one node at a time, under load, and its scheduler last.
 
 const { timers } = createSystemRuntime({ logger: silentLogger });
 const minute = 60_000;
 const recordsPerLoad = 1_000;
 
-let released: ReleasedPrograms | undefined;
 const closers: (() => Promise<unknown>)[] = [];
-beforeAll(async () => {
-  released = await buildRelease();
-}, 10 * minute);
-afterAll(async () => {
-  for (const close of closers.reverse()) await close();
+afterEach(async () => {
+  for (const close of closers.splice(0).reverse()) await close();
 }, minute);
 
 /** Loads files and changes configuration under a lock until it is told to end. */
@@ -83,12 +79,15 @@ function flotilla({ schedulerAddress }: ProcessCluster, ...args: readonly string
     .ended;
 }
 
-test(
-  'nothing acknowledged is lost while a released cluster is upgraded node by node',
-  async (context) => {
-    if (released === undefined) return context.skip('the history of this checkout does not have the release');
+test.for(releasedCommits)(
+  'nothing acknowledged is lost while a cluster of %s is upgraded node by node',
+  { timeout: 10 * minute },
+  async (commit, context) => {
+    const release = await buildRelease(commit);
+    if (release === undefined) return context.skip(`the history of this checkout does not have ${commit}`);
+    const released = commandsOf(release.packages);
     // Each process is started from what stands here at that time.
-    const current = { ...released };
+    const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
     const nodeOptions = ['--region-heartbeat-interval-ms', '300', '--store-heartbeat-interval-ms', '300'];
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions });
     closers.push(() => cluster.close());
@@ -105,9 +104,10 @@ test(
       await cluster.awaitReady(member);
       await cluster.awaitReplicas();
       await load.goOn();
-      // Whoever is of the old version knows nothing of backups.
+      // Nodes of the first release know nothing of backups.
+      const hasOldNodes = commit === releasedCommits[0] && (member === 0 || member === 1);
       const { errors } = await flotilla(cluster, 'backup', backup);
-      expect(errors).toMatch(member === 0 || member === 1 ? /of a version that cannot be backed up/ : /records, in/);
+      expect(errors).toMatch(hasOldNodes ? /of a version that cannot be backed up/ : /records, in/);
     }
     await load.end();
 
@@ -116,5 +116,4 @@ test(
     const limits = await coordinator.configCenter().get('app/limits');
     expect(limits?.value).toBe(String(load.versions));
   },
-  5 * minute,
 );

@@ -1,0 +1,80 @@
+import { type Checker, type Signature, type Type, TypeFlags } from 'typescript/unstable/sync';
+import { alternativesOf, isStructured, namingSymbolOf, type TypeShapes } from './type-shape.ts';
+
+const unresolved = TypeFlags.TypeParameter | TypeFlags.Conditional | TypeFlags.IndexedAccess | TypeFlags.Index;
+
+/** Alternatives of a union and overloads have no names. This class finds the one in the other version that stands for a given one. */
+export class Counterparts {
+  readonly #checker: Checker;
+  readonly #shapes: TypeShapes;
+
+  constructor(checker: Checker, shapes: TypeShapes) {
+    this.#checker = checker;
+    this.#shapes = shapes;
+  }
+
+  /** The alternative among `targets` that stands for `source`, one of `sources`, in the other version. */
+  alternative(source: Type, targets: readonly Type[], sources: readonly Type[]): Type | undefined {
+    if (targets.includes(source)) return source;
+    const assignable = () => targets.find((target) => this.#checker.isTypeAssignableTo(source, target));
+    if ((source.flags & unresolved) !== 0) {
+      const standard = this.#shapes.defaultOf(source);
+      const alike = targets.find(({ flags }) => flags === source.flags);
+      return alike ?? (standard === undefined ? assignable() : this.alternative(standard, targets, [standard]));
+    }
+    const generic = targets.find((target) => this.#shapes.defaultOf(target) !== undefined);
+    if (generic !== undefined && isStructured(source) && !targets.some(isStructured)) return generic;
+    if (!isStructured(source)) return assignable();
+    const objects = targets.filter(isStructured);
+    if (objects.length === 1 && sources.filter(isStructured).length === 1) return objects[0];
+    const name = namingSymbolOf(source)?.name;
+    const namesakes = objects.filter((target) => name !== undefined && namingSymbolOf(target)?.name === name);
+    const candidates = (namesakes.length > 0 ? namesakes : objects).filter((target) => this.#tagsAgree(source, target));
+    const likeness = (target: Type) => this.#likeness(source, target);
+    return candidates.sort((one, other) => likeness(other) - likeness(one))[0] ?? assignable();
+  }
+
+  /** The share of members that two object types have in common. A member counts double if its type reads the same in both. */
+  #likeness(one: Type, other: Type): number {
+    const [members, others] = [this.#shapes.membersOf(one), this.#shapes.membersOf(other)];
+    let common = this.#shapes.describe(one) === this.#shapes.describe(other) ? 1 : 0;
+    for (const [name, { type }] of members) {
+      const counterpart = others.get(name)?.type;
+      if (counterpart !== undefined)
+        common += this.#shapes.describe(type) === this.#shapes.describe(counterpart) ? 2 : 1;
+    }
+    return common / (members.size + others.size + 1);
+  }
+
+  #tagsAgree(source: Type, target: Type): boolean {
+    const others = this.#shapes.membersOf(target);
+    return [...this.#shapes.membersOf(source)].every(([name, { type }]) => {
+      const other = others.get(name)?.type;
+      if (other === undefined) return !type.isLiteralType();
+      const values = alternativesOf(type);
+      if (values.length === 0 || !values.every((one) => one.isLiteralType())) return true;
+      return values.some((one) => this.#checker.isTypeAssignableTo(one, other));
+    });
+  }
+
+  /** The overload whose parameters and result are most like those of `signature`. */
+  overload(signature: Signature, overloads: readonly Signature[]): Signature {
+    const partsOf = (one: Signature) => [
+      this.#checker.getReturnTypeOfSignature(one)!,
+      ...this.#shapes.parametersOf(one).map(({ type }) => type),
+    ];
+    const wanted = partsOf(signature);
+    const likeness = (overload: Signature) => {
+      const parts = partsOf(overload);
+      const same = parts.filter((type, position) => {
+        const other = wanted[position];
+        if (other === undefined) return false;
+        return (
+          this.#checker.isTypeAssignableTo(other, type) || this.#shapes.describe(other) === this.#shapes.describe(type)
+        );
+      });
+      return same.length - Math.abs(parts.length - wanted.length) / 2;
+    };
+    return overloads.reduce((best, one) => (likeness(one) > likeness(best) ? one : best));
+  }
+}

@@ -1,0 +1,116 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
+
+/** The commits that count as released, oldest first. Programs written against them keep working, and their clusters can be upgraded. */
+export const releasedCommits = ['e486613', '3a98dc6'] as const;
+
+/** One of the released commits. */
+export type ReleasedCommit = (typeof releasedCommits)[number];
+
+/** A released commit, checked out and built. */
+export interface Release {
+  readonly root: string;
+  readonly packages: readonly Package[];
+}
+
+const run = promisify(execFile);
+const modules = join(checkoutRoot, 'node_modules');
+
+/** The main module of the compiler's command. */
+export const compiler = join(modules, 'typescript', 'bin', 'tsc');
+
+/**
+ * Builds a release from the repository's history into `node_modules/.cache`, where it stays until the next `npm ci`. The release uses
+ * the libraries that are installed in the checkout. Resolves to `undefined`, with a notice, if the history lacks the commit.
+ */
+export async function buildRelease(commit: ReleasedCommit): Promise<Release | undefined> {
+  const root = join(modules, '.cache', 'flotilla-releases', commit);
+  if (!existsSync(root)) {
+    try {
+      await git(['cat-file', '-e', `${commit}^{commit}`]);
+    } catch {
+      process.stderr.write(`skipped: the history of this checkout does not have the release ${commit}\n`);
+      return undefined;
+    }
+    await buildInto(root, commit);
+  }
+  return { root, packages: publicPackages(root) };
+}
+
+function git(args: readonly string[], env = {}): Promise<unknown> {
+  return run('git', args, { cwd: checkoutRoot, env: { ...process.env, ...env } });
+}
+
+/** Builds in a draft folder and renames it, so that no other process sees half a build. */
+async function buildInto(root: string, commit: ReleasedCommit): Promise<void> {
+  await mkdir(dirname(root), { recursive: true });
+  const draft = await mkdtemp(`${root}-`);
+  try {
+    // A separate index leaves the checkout's index as it is.
+    const index = { GIT_INDEX_FILE: join(draft, 'index') };
+    await git(['read-tree', commit], index);
+    await git(['checkout-index', '--all', `--prefix=${draft}/`], index);
+    const packages = publicPackages(draft);
+    await linkLibraries(draft, packages);
+    await linkPackages(draft, packages, draft);
+    await build(draft, packages);
+    for (const { directory, manifest } of packages) {
+      // The compiler takes two packages of the same name and version for one, and would compare a type with itself.
+      const version = `${manifest.version}+${commit}`;
+      await writeFile(join(directory, 'package.json'), JSON.stringify({ ...manifest, version }));
+    }
+    await linkPackages(draft, packages, root);
+    await rename(draft, root).catch((error: unknown) => {
+      // Another process has finished the same build first.
+      if (!existsSync(root)) throw error;
+    });
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/** Runs the release's own `gen` and `build` scripts, with one run of the compiler for all packages. */
+async function build(draft: string, packages: readonly Package[]): Promise<void> {
+  const runScripts = async (name: string) => {
+    for (const { directory, manifest } of packages) {
+      for (const step of manifest.scripts?.[name]?.split(' && ') ?? []) {
+        const [program, ...args] = step.split(' ');
+        if (program === 'node') await run(process.execPath, args, { cwd: directory });
+        else if (program !== 'tsc') throw new Error(`cannot run "${step}" of the released ${manifest.name}`);
+      }
+    }
+  };
+  await runScripts('gen');
+  const projects = packages.map(({ directory }) => directory);
+  await run(process.execPath, [compiler, '--build', '--noCheck', ...projects], { cwd: draft });
+  await runScripts('build');
+}
+
+async function linkLibraries(draft: string, packages: readonly Package[]): Promise<void> {
+  await mkdir(join(draft, 'node_modules', '@flotilla'), { recursive: true });
+  for (const name of await readdir(modules)) {
+    if (!/^(\.|@flotilla$|flotilla$)/.test(name)) await link(join(modules, name), join(draft, 'node_modules', name));
+  }
+  for (const { directory } of packages) {
+    const nested = join(checkoutRoot, relative(draft, directory), 'node_modules');
+    if (existsSync(nested)) await link(nested, join(directory, 'node_modules'));
+  }
+}
+
+/** Lets the release's packages find each other by name, in the folder `root`. */
+async function linkPackages(draft: string, packages: readonly Package[], root: string): Promise<void> {
+  for (const { directory, manifest } of packages) {
+    const path = join(draft, 'node_modules', manifest.name);
+    await rm(path, { force: true });
+    await link(join(root, relative(draft, directory)), path);
+  }
+}
+
+/** On Windows a junction needs no privilege, but its target is always an absolute path. Other platforms ignore the kind. */
+function link(target: string, path: string): Promise<void> {
+  return symlink(target, path, 'junction');
+}
