@@ -1,4 +1,4 @@
-import { eraftpb, type metapb, schedulerpb } from '@flotilla/protocol';
+import { complete, eraftpb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { epochOf, isEpochStale, isStrictlyWithin } from '@flotilla/region';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
@@ -38,7 +38,7 @@ export class MockScheduler {
   readonly #regions = new MockRegionTable();
   readonly #stores = new Map<number, metapb.Store>();
   readonly #lineages = new Map<number, number>();
-  readonly #stats = new Map<number, schedulerpb.StoreStats>();
+  readonly #stats = new Map<number, schedulerpb.WholeStoreStats>();
   readonly #operators: OperatorQueue;
   readonly #orders = new Subject<schedulerpb.RegionHeartbeatResponse>();
   #isBootstrapped = false;
@@ -162,7 +162,7 @@ export class MockScheduler {
     refuseTombstone(store);
     const known = this.#lineages.get(store.id) ?? 0;
     this.#lineages.set(store.id, followLineage(known, store.id, stats.lineage));
-    this.#stats.set(stats.storeId, stats);
+    this.#stats.set(stats.storeId, complete(schedulerpb.StoreStats, stats));
   }
 
   /**
@@ -344,7 +344,7 @@ export class MockScheduler {
   }
 
   /** The statistics from the store's last heartbeat. */
-  storeStats(storeId: number): schedulerpb.StoreStats | undefined {
+  storeStats(storeId: number): schedulerpb.WholeStoreStats | undefined {
     return this.#stats.get(storeId);
   }
 

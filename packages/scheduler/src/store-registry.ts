@@ -1,4 +1,4 @@
-import { metapb, type schedulerpb } from '@flotilla/protocol';
+import { complete, metapb, schedulerpb } from '@flotilla/protocol';
 import type { Clock, Logger, Runtime } from '@flotilla/runtime';
 import {
   followLineage,
@@ -24,7 +24,7 @@ export type StoreLiveness = 'up' | 'disconnected' | 'unhealthy' | 'down' | 'sile
 /** A store with the statistics of its last heartbeat. */
 export interface StoreView {
   readonly store: metapb.Store;
-  readonly stats: schedulerpb.StoreStats | undefined;
+  readonly stats: schedulerpb.WholeStoreStats | undefined;
   readonly liveness: StoreLiveness;
   /** Since its last heartbeat; undefined before the first to this process. */
   readonly silentMs: number | undefined;
@@ -34,7 +34,7 @@ export interface StoreView {
 
 interface StoreEntry {
   readonly store: metapb.Store;
-  readonly stats?: schedulerpb.StoreStats;
+  readonly stats?: schedulerpb.WholeStoreStats;
   /** Monotonic milliseconds. */
   readonly heardAtMs?: number;
 }
@@ -164,7 +164,8 @@ export class StoreRegistry {
   }
 
   /** @throws {SchedulerError} with code `storeTombstone`, or `invalidArgument` when the store was never put. */
-  heartbeat(stats: schedulerpb.StoreStats): void {
+  heartbeat(given: schedulerpb.StoreStats): void {
+    const stats = complete(schedulerpb.StoreStats, given);
     const entry = this.#stores.get(stats.storeId);
     if (entry === undefined) {
       throw new SchedulerError('invalidArgument', `stats.storeId: store ${stats.storeId} was never put`);
