@@ -57,12 +57,9 @@ export class Counterparts {
     });
   }
 
-  /** The overload whose parameters and result are most like those of `signature`. */
+  /** The overload whose parameters are most like those of `signature`. Of equal ones a call takes the first. */
   overload(signature: Signature, overloads: readonly Signature[]): Signature {
-    const partsOf = (one: Signature) => [
-      this.#checker.getReturnTypeOfSignature(one)!,
-      ...this.#shapes.parametersOf(one).map(({ type }) => type),
-    ];
+    const partsOf = (one: Signature) => this.#shapes.parametersOf(one).map(({ type }) => type);
     const wanted = partsOf(signature);
     const likeness = (overload: Signature) => {
       const parts = partsOf(overload);

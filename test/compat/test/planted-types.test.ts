@@ -171,6 +171,12 @@ const plants: readonly Plant[] = [
   ['a new argument for an implementation', implemented, 'a: string', 'a: string, b: 1'],
   ['a new code', codes, "'a'", "'a' | 'c'"],
   ['a new variant', variants, "{ t: 'a'", "{ t: 'c' } | { t: 'a'"],
+  [
+    'a later overload with a wider result',
+    'export declare function f(): { a: 1 };',
+    '{ a: 1 };',
+    '{ a: 1; b: 1 }; export declare function f(): { a?: 1 };',
+  ],
   ['a new overload', overloads, 'export', 'export declare function f(a: boolean): boolean; export'],
   ['a type parameter with a default', 'export interface T { a: string }', 'T { a: string', 'T<X = string> { a: X'],
   [
