@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 /* The first syncs of kv's log files after a switch of files are steps of their own: the previous file is un-synced then. */
-enum { SYNCS_AFTER_SWITCH = 3, STEP_BYTES = 512 };
+enum { SYNCS_AFTER_SWITCH = 3, TABLE_SYNC_SECONDS = 10, STEP_BYTES = 512 };
 
 static const char *root, *control;
 static int steps_fd = -1, aimed_count, kv_logs_created, syncs_since_switch;
@@ -80,6 +80,10 @@ static void name_step_of(char *step, const char *verb, int fd) {
 static void pass(const char *side, const char *step) {
   if (step[0] == 0) return;
   int error = errno;
+  /* A cut at a log switch matters only until the previous log's table is synced. A slow disk keeps that window open. */
+  int is_table_sync = strcmp(side, "before") == 0 && strncmp(step, "sync", 4) == 0 && strstr(step, "/kv/N.ldb") != NULL;
+  int is_aimed_switch = kv_logs_created > 1 && aimed_count == 1 && strstr(aimed_step, "since a log switch") != NULL;
+  if (is_table_sync && is_aimed_switch) sleep(TABLE_SYNC_SECONDS);
   if (strcmp(side, "after") == 0) dprintf(steps_fd, "%s\n", step);
   if (strcmp(side, aimed_side) == 0 && strcmp(step, aimed_step) == 0 && __sync_sub_and_fetch(&aimed_count, 1) == 0) {
     close(open_control("reached", O_WRONLY | O_CREAT));

@@ -59,8 +59,10 @@ describe('the plan', () => {
   test('cuts before and after every step, on new disks where only those have the step', () => {
     expect(planCuts(survey, undefined, randomOf(1)).map(nameOf).sort()).toEqual([
       'after create log (a log switch)',
+      'after create log (a log switch)',
       'after rename to marker, new',
       'after sync log',
+      'before create log (a log switch)',
       'before create log (a log switch)',
       'before rename to marker, new',
       'before sync log',
@@ -71,7 +73,7 @@ describe('the plan', () => {
   test('begins at a log switch, and fills a longer series with random moments', () => {
     expect(planCuts(survey, 1, randomOf(2)).map(nameOf)).toEqual(['after create log (a log switch)']);
     const names = planCuts(survey, 20, randomOf(2)).map(nameOf);
-    expect(names.filter((name) => name === 'random')).toHaveLength(14);
+    expect(names.filter((name) => name === 'random')).toHaveLength(12);
   });
 });
 

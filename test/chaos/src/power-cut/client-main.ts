@@ -1,7 +1,8 @@
-// `client-main.js write|read open|connect WHERE [ROUND]`: the program that uses the database, through the package `flotilla`.
+// `client-main.js JOB open|connect WHERE [ROUND]`: the program that uses the database, through the package `flotilla`.
 //
-// `write` writes until it is killed, and prints a line before each write and after each acknowledgement. Sixteen writers put and delete
-// raw keys, one changes a pair of keys in transactions, and one sets a value of the configuration. `read` prints what all keys hold, as JSON.
+// The job `write` writes until it is killed, and prints a line before each write and after each acknowledgement. Sixteen writers put and
+// delete raw keys, and one changes a pair of keys in transactions. `write-and-configure` also sets a value of the configuration. `read`
+// prints what all keys hold, as JSON.
 import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -62,10 +63,10 @@ async function readAll(db: Database): Promise<[string, KeyState][]> {
 
 const { connect, open } = await importPackage();
 const db = await (way === 'open' ? open : connect)(where, { timeoutMs: 60_000 });
-if (job === 'write') {
+if (job !== 'read') {
   await Promise.all([
     ...Array.from({ length: rawWriters }, (_, writer) => writeRawKeys(db, writer)),
-    writeNowAndThen('config', (version) => db.config.set('config', version)),
+    job === 'write-and-configure' && writeNowAndThen('config', (version) => db.config.set('config', version)),
     writeNowAndThen('pair', (version) => {
       return db.transaction(async (tx) => {
         for (const key of ['left', 'right']) await tx.put(key, version);

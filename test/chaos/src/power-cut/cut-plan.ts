@@ -1,5 +1,5 @@
 import type { Random } from '@flotilla/runtime';
-import type { Aim } from './disk-steps.ts';
+import { type Aim, isAtLogSwitch } from './disk-steps.ts';
 
 /** One power cut. */
 export interface Cut {
@@ -35,19 +35,25 @@ export function planCuts(survey: Survey, count: number | undefined, random: Rand
 }
 
 function aimedCuts({ onNewDisks, onUsedDisks }: Survey, random: Random): Cut[] {
-  const steps = [...new Set([...onNewDisks.keys(), ...onUsedDisks.keys()])].sort();
-  const ranked = steps.flatMap((step) =>
-    (['before', 'after'] as const).map((side) => {
-      const times = onUsedDisks.get(step) ?? onNewDisks.get(step) ?? 1;
-      // No run is like the surveyed one, and may take a frequent step less often.
-      const count = 1 + random.integer(0, times <= 4 ? times : Math.ceil(times / 2));
-      const cut = {
-        isOnNewDisks: !onUsedDisks.has(step),
-        moment: { step, side, count },
-        keepsJournal: side === 'after',
-      };
-      return { cut, rank: random.fraction() - (side === 'after' && step.includes('log switch') ? 1 : 0) };
-    }),
-  );
+  const ranked: { readonly cut: Cut; readonly rank: number }[] = [];
+  for (const step of [...new Set([...onNewDisks.keys(), ...onUsedDisks.keys()])].sort()) {
+    for (const side of ['before', 'after'] as const) {
+      for (const count of occurrences(step, onUsedDisks.get(step) ?? onNewDisks.get(step) ?? 1, random)) {
+        const cut = {
+          isOnNewDisks: !onUsedDisks.has(step),
+          moment: { step, side, count },
+          keepsJournal: side === 'after',
+        };
+        ranked.push({ cut, rank: random.fraction() - (side === 'after' && isAtLogSwitch(step) ? 1 : 0) });
+      }
+    }
+  }
   return ranked.sort((a, b) => a.rank - b.rank).map(({ cut }) => cut);
+}
+
+/** The occurrences of a step to cut at: all of those around a log switch, and one of any other step. */
+function occurrences(step: string, times: number, random: Random): number[] {
+  if (isAtLogSwitch(step)) return Array.from({ length: times }, (_, position) => position + 1);
+  // No run is like the surveyed one, and may take a frequent step less often.
+  return [1 + random.integer(0, times <= 4 ? times : Math.ceil(times / 2))];
 }

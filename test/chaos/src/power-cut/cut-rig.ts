@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import { packageEnvironment } from '../programs.ts';
 import type { Cut } from './cut-plan.ts';
-import { DiskSteps } from './disk-steps.ts';
+import { DiskSteps, isAtLogSwitch } from './disk-steps.ts';
 import { type KeyState, Ledger, parseJournal } from './ledger.ts';
 import { valueBytes } from './load.ts';
 import { LoopDisks } from './loop-disks.ts';
@@ -61,7 +61,9 @@ export class CutRig {
     }
     const isAimed = typeof moment !== 'number';
     this.#steps.reset(isAimed ? moment : undefined);
-    const processes = [...this.#subject.spawn(), this.#spawnWriter()];
+    // Each change of the configuration is synced. It would take the place of the first sync that records raw keys as durable.
+    const job = isAimed && isAtLogSwitch(moment.step) ? 'write' : 'write-and-configure';
+    const processes = [...this.#subject.spawn(), this.#spawnWriter(job)];
     const problem = await this.#awaitMoment(processes, isAimed ? 2 : moment);
     // A stopped process acknowledges nothing more, so every acknowledgement in the journal was given before the cut.
     for (const each of processes) each.signal('SIGSTOP');
@@ -73,11 +75,11 @@ export class CutRig {
     return { ...seen, acknowledged, complaints: problem === undefined ? await this.#audit() : [problem] };
   }
 
-  #spawnWriter(): ProcessUnderTest {
+  #spawnWriter(job: 'write' | 'write-and-configure'): ProcessUnderTest {
     this.#round += 1;
     writeFileSync(this.#journalPath, '');
     const { clientArguments, clientEnvironment } = this.#subject;
-    return new ProcessUnderTest('the writer', [clientProgram, 'write', ...clientArguments, String(this.#round)], {
+    return new ProcessUnderTest('the writer', [clientProgram, job, ...clientArguments, String(this.#round)], {
       environment: { ...packageEnvironment, ...clientEnvironment },
       logPath: this.#journalPath,
     });

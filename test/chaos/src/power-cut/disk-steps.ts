@@ -9,6 +9,11 @@ export interface Aim {
   readonly count: number;
 }
 
+/** Whether a step is LevelDB's switch of log files, or one of the first syncs after that. */
+export function isAtLogSwitch(step: string): boolean {
+  return step.includes('log switch');
+}
+
 /** Follows the syncs, renames and log switches of processes, and stops a process at one of them. See `native/disk-steps.c`. */
 export class DiskSteps {
   readonly #library: string;
