@@ -21,11 +21,10 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
         'TestNode.kvEngine.disk was removed',
         'TestNode.kvEngine.path may now be string',
         'TestNode.raftDisk now has to be an instance of MemoryLogDisk',
-        'TestNode.raftDisk.rot(value) no longer accepts undefined',
       ],
       reason:
-        'Since 3a98dc6 a test node runs the real engines over simulated disks, and its raft log lies in segment files, from which a ' +
-        'single record cannot vanish. The disks are still there as kvDisk and raftDisk.',
+        'Since 3a98dc6 a test node runs the real engines over simulated disks, and its raft log lies in segment files. ' +
+        'The disks are still there as kvDisk and raftDisk.',
     },
     {
       findings: [/^RaftStore\.\w+ is now required$/],

@@ -115,16 +115,18 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
     this.#durableNames = new Map(this.#names);
   }
 
-  /** Changes the value that is stored under a key to another one of its length. */
-  override rot(key: Uint8Array, value: Uint8Array): void {
+  /** Changes the value that is stored under a key to another one of its length, or with `undefined` wipes out key and value. */
+  override rot(key: Uint8Array, value: Uint8Array | undefined): void {
     const before = this.pairs.get(key);
-    if (before === undefined || before.length !== value.length) return;
+    if (before === undefined || (value !== undefined && before.length !== value.length)) return;
     super.rot(key, value);
     const stored = Buffer.concat([key, before]);
     for (const file of this.#names.values()) {
       for (const content of [file.current, file.durable]) {
         const found = content.lastIndexOf(stored);
-        if (found >= 0) content.set(value, found + key.length);
+        if (found < 0) continue;
+        if (value === undefined) content.fill(0xff, found, found + stored.length);
+        else content.set(value, found + key.length);
       }
     }
   }

@@ -93,6 +93,15 @@ describe('a raft state that is gone', () => {
     await node!.raftEngine.close();
     await expect(cluster.restart(node!)).rejects.toMatchObject({ code: 'corrupted' });
   });
+
+  it('is damage of the log if its bytes were wiped out', async () => {
+    const cluster = await TestCluster.start(1);
+    const [node] = cluster.nodes;
+    for (let number = 0; number < 5; number += 1) await cluster.put(`k${number}`, 'v');
+    cluster.crash(node!);
+    node!.raftDisk.rot(raftStateKey(cluster.region.id), undefined);
+    await expect(cluster.restart(node!)).rejects.toMatchObject({ code: 'engineCorrupted' });
+  });
 });
 
 describe('a region or apply state that was changed', () => {
