@@ -136,6 +136,12 @@ function parseMarker(text: string): z.infer<typeof markerSchema> | undefined {
 
 async function writeFirstMarker(path: string): Promise<z.infer<typeof markerSchema>> {
   const names = await readdir(path);
+  if (names.includes('COORDINATION')) {
+    throw new NodeError(
+      'damagedData',
+      `${path} is the directory of a program that calls open(), which a node cannot use; give the node a --data-dir of its own`,
+    );
+  }
   const found = ['kv', 'log', 'raft'].filter((name) => names.includes(name));
   if (found.length > 0) {
     throw new NodeError(

@@ -22,6 +22,9 @@ const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true });
  * @throws {EngineError} when the directory is in use, cannot be written to or is damaged.
  */
 export async function open(directory?: string, options: OpenOptions = {}): Promise<Database> {
+  if (directory !== undefined && typeof directory !== 'string') {
+    throw new TypeError(`the directory must be a string, as in open('./data'); got ${typeof directory}`);
+  }
   checkOptions(options);
   const { timeoutMs = 10_000 } = options;
   const runtime = createSystemRuntime({ logger: silentLogger });

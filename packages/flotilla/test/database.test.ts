@@ -24,6 +24,10 @@ test('text gives text and bytes give bytes, in the order of the keys', async () 
   await expect(db.put('\ud800', '')).rejects.toThrow('surrogate');
 });
 
+test('open says that its first argument is the directory', async () => {
+  await expect(open({ dir: 'data' } as never)).rejects.toThrow(/^the directory must be a string.*got object$/);
+});
+
 test('data, configuration and what a lock guards are there after a close', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-open-'));
   try {

@@ -94,7 +94,7 @@ async function harmByConsole(): Promise<void> {
   }
 }
 
-test('does not start where another one runs', async () => {
+test('does not start where another one runs, or on a directory whose cluster has other ports', async () => {
   await playground.heard(/Ctrl-C stops it all/);
   const second = new ProcessUnderTest('flotilla playground', [
     programs.flotilla,
@@ -104,5 +104,9 @@ test('does not start where another one runs', async () => {
   const { code, errors } = await second.ended;
   expect(code).toBe(72);
   expect(errors).toContain(`in use on this machine: port ${base}, ${base + 10}, ${base + 11}`);
+  const args = [programs.flotilla, 'playground', '--data-dir', directory, '--base-port', String(base + 1)];
+  const moved = await new ProcessUnderTest('flotilla playground', args).ended;
+  expect(moved.code).toBe(64);
+  expect(moved.errors).toContain(`start it with --base-port ${base}, or`);
   expect(childrenOf(playground).every(isRunning)).toBe(true);
 }, 120_000);

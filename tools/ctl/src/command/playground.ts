@@ -3,6 +3,7 @@ import { type Command, type CommandContext, CommandError } from '../command-cont
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import {
+  boundBasePort,
   hasSchedulerData,
   type PlaygroundOptions,
   type PlaygroundPlan,
@@ -24,6 +25,12 @@ const styles: readonly TextStyle[] = ['magenta', 'cyan', 'yellow', 'blue', 'gree
  * again whichever dies, and ends them all on Ctrl-C.
  */
 export const playground: Command<PlaygroundOptions> = async (context, options) => {
+  const boundPort = boundBasePort(options.dataDir);
+  if (boundPort !== undefined && boundPort !== options.basePort) {
+    throw new CommandError(`${options.dataDir} holds a cluster whose base port is ${boundPort}`, exitCode.usage, {
+      hint: `start it with --base-port ${boundPort}, or begin a new cluster with another --data-dir`,
+    });
+  }
   const plan = planPlayground(options, hasSchedulerData(options.dataDir));
   const taken = await findTakenPorts([options.basePort, ...processesOf(plan).flatMap(({ ports }) => ports)]);
   if (taken.length > 0) {

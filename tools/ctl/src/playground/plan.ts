@@ -1,8 +1,10 @@
-import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+
+const portsPerNode = 10;
 
 /** Options of a playground. */
 export interface PlaygroundOptions {
@@ -63,9 +65,9 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
   const scheduler = hasSchedulerData ? plan('scheduler', 'flotilla-scheduler', basePort, []) : undefined;
   const nodes = Array.from({ length: options.nodes }, (_, position) => {
     const begins = ['--scheduler-listen', address];
-    const joins = ['--join', `127.0.0.1:${basePort + 10}`];
+    const joins = ['--join', `127.0.0.1:${basePort + portsPerNode}`];
     const way = hasSchedulerData ? ['--scheduler', address] : position === 0 ? begins : joins;
-    return plan(`node-${position + 1}`, 'flotilla-node', basePort + 10 * (position + 1), way);
+    return plan(`node-${position + 1}`, 'flotilla-node', basePort + portsPerNode * (position + 1), way);
   });
   return { address, scheduler, nodes };
 }
@@ -73,6 +75,17 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
 /** Whether a playground's directory has the data of a scheduler that ran by itself. */
 export function hasSchedulerData(dataDir: string): boolean {
   return existsSync(join(dataDir, 'scheduler'));
+}
+
+/**
+ * The base port with which a playground's directory was used before, if its cluster depends on that port: the members of a scheduler
+ * inside two nodes or more look for each other at the addresses that they had.
+ */
+export function boundBasePort(dataDir: string): number | undefined {
+  const marker = join(dataDir, 'node-2', 'FLOTILLA');
+  if (hasSchedulerData(dataDir) || !existsSync(marker)) return undefined;
+  const port = /"address":"127\.0\.0\.1:(\d+)"/.exec(readFileSync(marker, 'utf8'))?.[1];
+  return port === undefined ? undefined : Number(port) - 2 * portsPerNode;
 }
 
 function processPlan(
