@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database } from 'flotilla';
-import { importPackage } from '../programs.ts';
+import { importPackage } from '../package-under-test.ts';
 import { absent, journalLine, type KeyState } from './ledger.ts';
 import { rawKeysPerWriter, rawWriters, valueBytes } from './load.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { ProcessUnderTest } from '@flotilla/test-harness';
-import { packageEnvironment } from '../programs.ts';
+import { packageEnvironment } from '../package-under-test.ts';
 import type { Cut } from './cut-plan.ts';
 import { DiskSteps, isAtLogSwitch } from './disk-steps.ts';
 import { type KeyState, Ledger, parseJournal } from './ledger.ts';

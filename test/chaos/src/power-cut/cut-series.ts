@@ -41,6 +41,7 @@ export async function playSeries(
   const onNewDisks = (await play({ ...wholeRun, isOnNewDisks: true })).steps;
   if (tally.failed > 0) return tally;
   const onUsedDisks = (await play({ ...wholeRun, isOnNewDisks: false })).steps;
+  if (tally.failed > 0) return tally;
   const cuts = planCuts({ onNewDisks, onUsedDisks }, count === undefined ? undefined : count - 2, random);
   const stepCount = new Set([...onNewDisks.keys(), ...onUsedDisks.keys()]).size;
   say(`the runs take ${stepCount} kinds of steps; ${cuts.length} more cuts follow`);
