@@ -21,10 +21,9 @@ test('one process may have more watches than a connection has streams', async ()
     await rm(dataDir, { recursive: true, force: true });
   });
   const key = (position: number): Uint8Array => Buffer.from(`instance/${position}`);
-  const { revision } = await backend.put({ key: key(0), value: key(0) });
-  const watches = Array.from({ length: watchCount }, (_, position) => {
-    return backend.watch({ key: key(position), startRevision: revision + 1n });
-  });
+  const watches = Array.from({ length: watchCount }, (_, position) => backend.watch({ key: key(position) }));
+  // A watch begins with a report of progress. A write sent before that would queue behind all the openings, and could miss its deadline.
+  for (const { value } of await Promise.all(watches.map((watch) => watch.next()))) expect(value?.type).toBe('progress');
   const changes = watches.map(async (watch) => {
     for await (const update of watch)
       if (update.type === 'events') return Buffer.from(update.events[0]!.kv.key).toString();

@@ -46,10 +46,13 @@ export const clusterCases: CommandCases<StillCluster> = {
   async 'region add-peer'(command, { spare }) {
     await command.run(`${(await newRegion(command)).id} ${spare} --wait`, new RegExp(`: done: ✓ add .*store ${spare}`));
   },
-  async 'region remove-peer'(command) {
-    const region = await newRegion(command);
-    const store = followerOf(region);
-    await command.run(`${region.id} ${store} --wait`, new RegExp(`: done: .*remove .*store ${store}`));
+  async 'region remove-peer'(command, { cluster, spare }) {
+    const { id } = await newRegion(command);
+    await command.other(`region add-peer ${id} ${spare} --wait`);
+    // A replica that wins an election during its removal cancels the operator. One on a paused node cannot win.
+    cluster.processes.pause(3);
+    onTestFinished(() => cluster.processes.resume(3));
+    await command.run(`${id} ${spare} --wait`, new RegExp(`: done: .*remove .*store ${spare}`));
   },
   async 'region move-peer'(command, { spare }) {
     const region = await newRegion(command);
