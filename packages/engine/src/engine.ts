@@ -1,13 +1,12 @@
+import type { Integrity } from './integrity/integrity.ts';
+import type { KeyRange } from './key-range.ts';
+
+export type { KeyRange };
+
 /** A key with its value. Both are owned by whoever receives them. */
 export interface KeyValue {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-}
-
-/** A half-open range of keys in byte order; a missing or empty `end` is the end of the key space. */
-export interface KeyRange {
-  readonly start: Uint8Array;
-  readonly end?: Uint8Array | undefined;
 }
 
 /** How much of a range a scan returns, and from which side. */
@@ -80,6 +79,8 @@ export interface WriteOptions {
  * @throws {EngineError} with a stable `code` from every method when the storage fails.
  */
 export interface Engine extends EngineReader {
+  /** Absent where the engine does not verify its files, as in memory, and in a thread that has joined another thread's database. */
+  readonly integrity?: Integrity | undefined;
   batch(): WriteBatch;
   /**
    * Applies a batch atomically; batches apply in the order of the calls on one engine object. An empty batch with `sync` still waits for earlier

@@ -15,6 +15,8 @@ export type {
   WriteOptions,
 } from './engine.ts';
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
+export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';
+export type { Integrity, IntegrityStats, ScrubOptions } from './integrity/integrity.ts';
 export {
   allRegionRaftRange,
   allRegionStateRange,

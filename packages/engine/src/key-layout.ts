@@ -11,7 +11,7 @@
 //   data              column family, '_', key                   kv
 import { prefixEnd, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import type { KeyRange } from './engine.ts';
+import type { KeyRange } from './key-range.ts';
 
 const localPrefix = 0x01;
 const regionRaftPrefix = 0x02;
