@@ -32,6 +32,8 @@ export interface Level {
   };
   batch(): LevelBatch;
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+  /** Writes the memory table to a file, then merges the tables of the range, both ends included, down to its lowest level. */
+  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -107,6 +107,12 @@ class SimulatedLevel implements Level {
     return bytes;
   }
 
+  async compactRange(): Promise<void> {
+    this.#checkAttached();
+    this.#mixVersions();
+    this.#disk.switchLog();
+  }
+
   async close(): Promise<void> {
     this.#disk.detach(this.#generation);
   }
