@@ -1,5 +1,11 @@
 import { status } from '@grpc/grpc-js';
-import { type ClientError, DeniedError, InvalidArgumentError, RejectedError } from './client-error.ts';
+import {
+  type ClientError,
+  DamagedDataError,
+  DeniedError,
+  InvalidArgumentError,
+  RejectedError,
+} from './client-error.ts';
 import type { AttemptFailure } from './store-channels.ts';
 
 /** Whether a store refuses a request with that status before it acts on it. */
@@ -24,6 +30,12 @@ function wasNeverProcessed(error: { readonly code: status; readonly details: str
 /** Whether an answer was too large to be sent or taken in. */
 export function isTooLarge(cause: unknown): boolean {
   return (cause as { readonly code?: unknown } | undefined)?.code === status.RESOURCE_EXHAUSTED;
+}
+
+/** The error for a call that a store has ended because it met damaged data; `undefined` for any other cause. */
+export function damageError(name: string, cause: unknown): DamagedDataError | undefined {
+  const { code, details } = (cause ?? {}) as { readonly code?: unknown; readonly details?: unknown };
+  return code === status.DATA_LOSS ? new DamagedDataError(name, String(details), { cause }) : undefined;
 }
 
 /** The consequence of a call's failure for its request. */

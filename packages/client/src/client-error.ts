@@ -10,6 +10,7 @@ import type { errorpb } from '@flotilla/protocol';
  * - `regionError`: a store answered, and refused for a reason that did not pass in time, such as a region without leader.
  * - `denied`: whoever calls may not do this.
  * - `rejected`: a store answered with an error that retrying does not change.
+ * - `damaged`: the keys lie in a damaged part of a file, and no other replica has them.
  * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
  * - `batchIncomplete`: some writes of a batch did not succeed.
  * - `closed`: the client was closed.
@@ -22,6 +23,7 @@ export type ClientErrorCode =
   | 'regionError'
   | 'denied'
   | 'rejected'
+  | 'damaged'
   | 'outcomeUnknown'
   | 'batchIncomplete'
   | 'closed';
@@ -76,6 +78,18 @@ export class DeniedError extends ClientError {
 /** A store answered with an error that retrying does not change. */
 export class RejectedError extends ClientError {
   readonly code = 'rejected';
+}
+
+/** The keys lie in a damaged part of a store's file, and no other replica has them. The message names the file and the keys. */
+export class DamagedDataError extends ClientError {
+  readonly code = 'damaged';
+
+  /** `damage` is the store's description of what is damaged. */
+  constructor(call: string, damage: string, options?: ErrorOptions) {
+    const advice =
+      'Stop the node or close the database, and run `flotilla check --data-dir` on its directory to save what is whole or to accept the loss';
+    super(`${call}: ${damage}. ${advice}`, options);
+  }
 }
 
 /** The write was sent and nobody knows its outcome: it may have taken effect, may yet do so, or never will. */

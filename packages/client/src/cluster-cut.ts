@@ -3,7 +3,7 @@ import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
-import { refusedError } from './call-failure.ts';
+import { damageError, refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 import type { StoreChannels } from './store-channels.ts';
@@ -211,9 +211,9 @@ class OpenClusterCut implements ClusterCut {
     const { signal } = this.#closing;
     const outcome = await channels.attempt(storeId, Backups.readCut, { cutId }, signal, config.requestTimeoutMs);
     if (outcome.type === 'answered') return { part, page: outcome.response };
-    throw new UnavailableError(`store ${storeId} was lost together with its snapshot for the backup`, {
-      cause: outcome.cause,
-    });
+    const { cause } = outcome;
+    const lost = `store ${storeId} was lost together with its snapshot for the backup`;
+    throw damageError('backup', cause) ?? new UnavailableError(lost, { cause });
   }
 }
 

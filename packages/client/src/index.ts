@@ -7,6 +7,7 @@ export {
   ClientError,
   type ClientErrorCode,
   ClosedError,
+  DamagedDataError,
   DeadlineExceededError,
   DeniedError,
   InvalidArgumentError,

@@ -5,6 +5,7 @@ import { isTooLarge, refusedError } from './call-failure.ts';
 import {
   type ClientError,
   ClosedError,
+  DamagedDataError,
   InvalidArgumentError,
   OutcomeUnknownError,
   RegionRefusalError,
@@ -192,6 +193,9 @@ export class RegionCaller {
     const { directory, channels } = this.#options;
     const { regionError } = response;
     if (regionError === undefined) return { type: 'done', answer: { response, region: asked.region } };
+    if (regionError.dataDamaged !== undefined) {
+      return { type: 'failed', error: new DamagedDataError(request.name, regionError.message) };
+    }
     const advice = learnFromRefusal(regionError, asked, directory.cache, (storeId) => channels.doubt(storeId));
     const text = `${request.name}: ${describeRefusal(regionError, asked.region.id)}`;
     const refusal = new RegionRefusalError(text, regionError);

@@ -1,3 +1,4 @@
+export { DamageError } from '@flotilla/engine';
 export type { FirstData } from './bootstrap.ts';
 export type { LeadershipChange, RegionChange, SnapshotEvent, SplitChange } from './change-feeds.ts';
 export type { CommandResult, RegionSnapshot, SnapshotScanOptions } from './command-result.ts';
@@ -28,6 +29,7 @@ export type { SubscribeOutcome } from './machine/region-machines.ts';
 export type { StoreMetricsSnapshot } from './metrics.ts';
 export { openRaftStore } from './open-raft-store.ts';
 export type { OpenRaftStoreOptions, RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
+export { dataDamaged } from './region-error.ts';
 export { RegionSnapshotError, type RegionSnapshotErrorCode } from './region-snapshot.ts';
 export {
   MemorySnapshotDirectory,

@@ -1,3 +1,4 @@
+import type { DamageError } from '@flotilla/engine';
 import { errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult } from './command-result.ts';
 
@@ -98,4 +99,10 @@ export function invalidRequest(field: string, reason: string): errorpb.Error {
     message: `${field}: ${reason}`,
     invalidRequest: errorpb.InvalidRequest.create({ field, reason }),
   });
+}
+
+/** A read has met damage in the region's data. That is final unless another replica can take the region over. Nothing took effect. */
+export function dataDamaged({ message }: DamageError, region: metapb.Region): errorpb.Error {
+  if (region.peers.length > 1) return serverIsBusy(`its replica is waiting for repair: ${message}`);
+  return errorpb.Error.create({ message, dataDamaged: errorpb.DataDamaged.create() });
 }

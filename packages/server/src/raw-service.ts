@@ -1,5 +1,11 @@
 import { errorpb, kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
-import type { CommandResult, RaftStoreHandle, RegionSnapshot } from '@flotilla/raftstore';
+import {
+  type CommandResult,
+  DamageError,
+  dataDamaged,
+  type RaftStoreHandle,
+  type RegionSnapshot,
+} from '@flotilla/raftstore';
 import { isKeyInRegion, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { type ColumnFamily, resolveColumnFamily } from './column-family.ts';
@@ -128,6 +134,9 @@ async function withSnapshot<Response>(
     if (refusal !== undefined) return outcome.refused(refusal);
     assert(snapshot !== undefined, 'a snap command succeeded without a snapshot', { regionId: context.regionId });
     return await outcome.read(snapshot);
+  } catch (error) {
+    if (!(error instanceof DamageError) || snapshot === undefined) throw error;
+    return outcome.refused(dataDamaged(error, snapshot.region));
   } finally {
     await snapshot?.close();
   }
@@ -137,15 +146,16 @@ async function withSnapshot<Response>(
 async function scanRaw(
   snapshot: RegionSnapshot,
   family: ColumnFamily,
-  { startKey, endKey }: Pick<kvrpcpb.RawScanRequest, 'startKey' | 'endKey'>,
+  { startKey, endKey = noBytes }: Pick<kvrpcpb.RawScanRequest, 'startKey' | 'endKey'>,
   limit: number,
   maxBytes: number,
 ): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array }[]> {
+  const end = endKey.length === 0 ? undefined : endKey;
   let start = startKey;
-  while (true) {
-    const found = await snapshot.scan(family, start, limit, maxBytes);
-    const wanted =
-      endKey === undefined || endKey.length === 0 ? found : found.filter(({ key }) => Buffer.compare(key, endKey) < 0);
+  while (end === undefined || Buffer.compare(start, end) < 0) {
+    // With the end, the engine reads nothing beyond the range, where it might meet damage.
+    const found = await snapshot.scan(family, start, limit, maxBytes, { end });
+    const wanted = end === undefined ? found : found.filter(({ key }) => Buffer.compare(key, end) < 0);
     const pairs = wanted.filter(({ key }) => isForRawCalls(key, family));
     if (wanted.length < found.length) return pairs;
     const last = found.at(-1)?.key;
@@ -153,6 +163,7 @@ async function scanRaw(
     if (pairs.length > 0 || last === undefined) return pairs;
     start = successorOf(last);
   }
+  return [];
 }
 
 /** The same from the end of the range backwards. */

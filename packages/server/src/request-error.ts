@@ -1,3 +1,4 @@
+import { DamageError } from '@flotilla/raftstore';
 import { status } from '@grpc/grpc-js';
 
 /** Why a call was refused or given up; each has one gRPC status. */
@@ -44,6 +45,7 @@ const statusOfCode: Readonly<Record<RequestErrorCode, status>> = {
 /** The gRPC status that tells a caller of `error`; an error that nobody foresaw is `INTERNAL` with its code, if it has one. */
 export function statusOf(error: unknown): CallStatus {
   if (error instanceof RequestError) return { code: statusOfCode[error.code], details: error.message };
+  if (error instanceof DamageError) return { code: status.DATA_LOSS, details: error.message };
   const code = (error as { readonly code?: unknown } | null)?.code;
   return { code: status.INTERNAL, details: typeof code === 'string' ? `internal error: ${code}` : 'internal error' };
 }

@@ -51,7 +51,11 @@ export function createTransactionCalls(store: TransactionStore, config: ServerCo
       try {
         requireContext(request.context);
         for (const key of keysOf(request)) checkKey(key, config);
-        return handle(request);
+        return handle(request).catch((error: unknown) => {
+          const regionError = store.refusalFor(error, request.context);
+          if (regionError === undefined) throw error;
+          return { ...method.responseDeserialize(Buffer.alloc(0)), regionError };
+        });
       } catch (error) {
         return Promise.reject(error);
       }

@@ -5,7 +5,7 @@ export const exitCode = {
   notFound: 1,
   /** The command line does not make sense. */
   usage: 64,
-  /** A record, key or value is malformed or too large; nothing of it was written. */
+  /** A record, key or value is malformed or too large; nothing of it was written. Also stored data that are damaged. */
   badData: 65,
   /** The cluster could not be reached, or did not answer in time; the request had no effect. */
   unavailable: 69,

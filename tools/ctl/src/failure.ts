@@ -16,6 +16,7 @@ export interface FailureReport {
 /** Codes of the client's and the scheduler client's errors. */
 const exitCodeOfCode = new Map<string, ExitCode>([
   ['invalidArgument', exitCode.badData],
+  ['damaged', exitCode.badData],
   ['impossible', exitCode.notDone],
   ['regionNotFound', exitCode.notDone],
   ['outcomeUnknown', exitCode.outcomeUnknown],

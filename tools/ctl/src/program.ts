@@ -124,9 +124,10 @@ const dashHint = 'A key or value that begins with - must follow --: flotilla put
 
 const exitCodesHelp = `
 Exit codes: 0 done · 1 key not found · 64 wrong usage ·
-65 malformed or oversized data · 69 cluster unavailable · 70 internal error ·
-72 playground: port in use · 73 order not done, version or lock in the way ·
-74 output not written · 75 outcome of a write unknown · 76 lock lost ·
+65 malformed, oversized or damaged data · 69 cluster unavailable ·
+70 internal error · 72 playground: port in use ·
+73 order not done, version or lock in the way · 74 output not written ·
+75 outcome of a write unknown · 76 lock lost ·
 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
 
 function withEncoding(command: Command): Command {

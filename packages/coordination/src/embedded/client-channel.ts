@@ -60,6 +60,7 @@ function backendErrorOf(cause: unknown): unknown {
     case 'denied':
       return new BackendError('permissionDenied', message, { cause });
     case 'rejected':
+    case 'damaged':
     case 'batchIncomplete':
       return new BackendError('unavailable', message, { cause });
     default:

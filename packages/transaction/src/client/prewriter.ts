@@ -1,3 +1,4 @@
+import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { laterOf, timestampOf } from '../timestamp.ts';
@@ -5,9 +6,9 @@ import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { yieldTo } from './lock-wait.ts';
 import type { Patience } from './patience.ts';
-import { type Placed, without } from './region-requests.ts';
+import { type GroupAnswer, type Placed, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
-import { TransactionError } from './transaction-error.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A mutation with its place in the cluster. */
 export interface PlacedMutation extends Placed {
@@ -97,7 +98,16 @@ export class Prewriter {
     const request = { name: 'prewrite', method, build, onDoubt };
     let open = group;
     while (open.length > 0) {
-      const { items, response } = await requests.group(open, request, patience.options);
+      let answer: GroupAnswer<PlacedMutation, kvrpcpb.WholePrewriteResponse>;
+      try {
+        answer = await requests.group(open, request, patience.options);
+      } catch (error) {
+        if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
+        // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
+        this.leftByConflict = 'locks';
+        throw toTransactionError(error);
+      }
+      const { items, response } = answer;
       if (response.errors.length > 0) {
         const { mayHaveLocks, mutations } = this.#plan;
         await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, patience);

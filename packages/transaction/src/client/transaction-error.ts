@@ -21,6 +21,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `invalidArgument`: the call itself is wrong.
  * - `cancelled`: the caller's signal aborted. `closed`: the client was closed.
  * - `rejected`: a store refused for a reason that retrying does not change.
+ * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  */
 export type TransactionErrorCode =
   | 'conflict'
@@ -34,7 +35,8 @@ export type TransactionErrorCode =
   | 'invalidArgument'
   | 'cancelled'
   | 'closed'
-  | 'rejected';
+  | 'rejected'
+  | 'damaged';
 
 /** Details of a failure. */
 export interface TransactionErrorFacts extends ErrorOptions {
@@ -85,6 +87,7 @@ function codeOf(error: unknown): TransactionErrorCode {
     case 'cancelled':
     case 'closed':
     case 'rejected':
+    case 'damaged':
     case 'outcomeUnknown':
       return error.code;
     case 'denied':

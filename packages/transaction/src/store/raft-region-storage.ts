@@ -1,5 +1,5 @@
 import { type errorpb, type kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
-import type { RaftStoreHandle, RegionSnapshot } from '@flotilla/raftstore';
+import { dataDamaged, type RaftStoreHandle, type RegionSnapshot } from '@flotilla/raftstore';
 import { successorOf } from '@flotilla/region';
 import { type Timers, TransientMap } from '@flotilla/runtime';
 import type { RecordChange, RecordSnapshot, RegionStorage, RegionView, WriteOutcome } from './region-storage.ts';
@@ -36,7 +36,9 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
     await Promise.resolve();
     gathering.delete(context.regionId);
     const get = raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: 'default', key } });
-    return (await execute(context, 0, [get])).error;
+    const { error } = await execute(context, 0, [get]);
+    // The value is of no interest, and a sole replica leads whether it can read that key or not.
+    return error?.dataDamaged === undefined ? error : undefined;
   };
   return {
     view,
@@ -46,6 +48,10 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       const confirmed = gathering.get(context.regionId) ?? confirmSoon(context, seen.value.startKey);
       gathering.set(context.regionId, confirmed);
       return confirmed;
+    },
+    refusalOfDamage(context, error) {
+      const outcome = store.leaderView(headerOf(context, context.term));
+      return outcome.type === 'refused' ? outcome.error : dataDamaged(error, outcome.view.region);
     },
     async snapshot(context) {
       const snap = raft_cmdpb.Request.create({ cmdType: CmdType.Snap, snap: {} });

@@ -1,4 +1,4 @@
-import type { ColumnFamily, KeyValue } from '@flotilla/engine';
+import type { ColumnFamily, DamageError, KeyValue } from '@flotilla/engine';
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 
 /** Reads single records of a region, with keys as the cluster has them. */
@@ -64,6 +64,8 @@ export interface RegionStorage {
   snapshot(context: kvrpcpb.Context): Promise<RegionOutcome<RecordSnapshot>>;
   /** Writes all changes or none, and none once somebody else may have led since the view's term. */
   write(context: kvrpcpb.Context, term: number, changes: readonly RecordChange[]): Promise<WriteOutcome>;
+  /** The region's answer to a request that has met damaged records. Without this method such a request fails with the error. */
+  refusalOfDamage?(context: kvrpcpb.Context, error: DamageError): errorpb.Error;
 }
 
 /** The outcome of a write. */

@@ -1,3 +1,4 @@
+import { DamageError } from '@flotilla/engine';
 import { compareKeys, isForTransactions } from '@flotilla/region';
 import { transactionKeyStart } from '../key-encoding.ts';
 import type { RecordChange, RegionView } from './region-storage.ts';
@@ -13,7 +14,7 @@ export interface RecordedSafePoint {
 /** Reads the record: eight bytes of safe point, and then eight of the region's version, which may be missing. */
 export function readSafePoint(view: RegionView): RecordedSafePoint {
   const key = recordKeyOf(view);
-  const record = Buffer.from((key && view.get('default', key)) ?? []);
+  const record = Buffer.from((key && readUnlessDamaged(view, key)) ?? []);
   return {
     safePoint: record.length >= 8 ? record.readBigUInt64BE() : 0n,
     isCurrent: record.length === 16 && record.readBigUInt64BE(8) === BigInt(view.version),
@@ -39,4 +40,14 @@ function recordKeyOf({ endKey, startKey }: RegionView): Uint8Array | undefined {
   const start = compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
   const key = isForTransactions(start) ? start : Buffer.concat([start, Buffer.of(0, 0xff)]);
   return endKey.length === 0 || compareKeys(key, endKey) < 0 ? key : undefined;
+}
+
+/** A damaged record counts as missing, so that the leader asks the scheduler for the safe point and serves the keys that are whole. */
+function readUnlessDamaged(view: RegionView, key: Uint8Array): Uint8Array | undefined {
+  try {
+    return view.get('default', key);
+  } catch (error) {
+    if (error instanceof DamageError) return undefined;
+    throw error;
+  }
 }

@@ -1,3 +1,4 @@
+import { DamageError } from '@flotilla/engine';
 import { complete, errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
@@ -93,6 +94,11 @@ export class TransactionStore {
 
   figures(): TransactionFigures {
     return { ...this.#counts.all, latchedKeys: this.#latches.size, waitingClients: this.#waiters.size };
+  }
+
+  /** The region error with which to answer a request that has rejected with `error`; `undefined` unless the request has met damage. */
+  refusalFor(error: unknown, context: kvrpcpb.Context = emptyContext): errorpb.Error | undefined {
+    return error instanceof DamageError ? this.#storage.refusalOfDamage?.(context, error) : undefined;
   }
 
   async get(given: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
