@@ -43,6 +43,8 @@ export interface EngineReader {
 
 /** A view of the engine as it was when the snapshot was taken. Must be closed. */
 export interface EngineSnapshot extends EngineReader {
+  /** Roughly the memory taken by values that writes have replaced and that this snapshot keeps. Absent where none are kept. */
+  readonly keptBytes?: number | undefined;
   close(): Promise<void>;
 }
 
@@ -79,7 +81,7 @@ export interface WriteOptions {
  * @throws {EngineError} with a stable `code` from every method when the storage fails.
  */
 export interface Engine extends EngineReader {
-  /** Absent where the engine does not verify its files, as in memory, and in a thread that has joined another thread's database. */
+  /** Absent where the engine does not verify its files, as in a thread that has joined another thread's database. */
   readonly integrity?: Integrity | undefined;
   batch(): WriteBatch;
   /**

@@ -17,6 +17,7 @@ export type {
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
 export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';
 export type { Integrity, IntegrityStats, ScrubOptions } from './integrity/integrity.ts';
+export type { MemoryIntegrity } from './integrity/memory-integrity.ts';
 export {
   allRegionRaftRange,
   allRegionStateRange,

@@ -2,6 +2,9 @@ import { type ByteMap, createByteMap } from './byte-map.ts';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 
+/** What a kept pair takes besides its bytes: two buffers and a place in the tree. */
+const entryBytes = 200;
+
 /** Keeps the values that keys had before they changed. */
 export interface ValueKeeper {
   /** Whether the value of a key has to be kept before it changes for the first time. */
@@ -15,6 +18,8 @@ export class KeptValues implements ValueKeeper {
   /** The only ranges that will be read. */
   ranges: readonly KeyRange[];
   readonly values: ByteMap<Uint8Array | undefined> = createByteMap();
+  /** Roughly the memory that the values take. */
+  bytes = 0;
 
   constructor(ranges: readonly KeyRange[]) {
     this.ranges = ranges;
@@ -26,6 +31,7 @@ export class KeptValues implements ValueKeeper {
 
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
     this.values.set(key, value);
+    this.bytes += entryBytes + key.length + (value?.length ?? 0);
   }
 
   contains(key: Uint8Array): boolean {

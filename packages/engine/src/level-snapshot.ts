@@ -18,6 +18,10 @@ export class LevelSnapshot implements EngineSnapshot {
     return this.#view.path;
   }
 
+  get keptBytes(): number {
+    return this.#view.keptBytes;
+  }
+
   getSync(key: Uint8Array): Uint8Array | undefined {
     this.#checkOpen();
     return this.#view.getSync(key);

@@ -52,6 +52,10 @@ export class LevelView implements EngineReader, ValueKeeper {
     return this.#current.path;
   }
 
+  get keptBytes(): number {
+    return this.#kept.bytes;
+  }
+
   needs(key: Uint8Array): boolean {
     return this.#kept.needs(key);
   }

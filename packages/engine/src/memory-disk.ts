@@ -1,5 +1,6 @@
 import { type ByteMap, createByteMap } from './byte-map.ts';
 import { EngineError, type EngineErrorCode } from './engine-error.ts';
+import { DamageList } from './integrity/damage-list.ts';
 import type { OperationBatch } from './write-batch.ts';
 
 /** A sorted map of one database's pairs. */
@@ -34,6 +35,8 @@ interface OlderLog {
  */
 export class MemoryDisk {
   faults: MemoryDiskFaults;
+  /** The ranges that are recorded as damaged. A change is durable at once. */
+  readonly damage: DamageList = new DamageList();
   /** Called for each step of an open engine; it may crash the disk, and then the step fails. */
   watch: ((step: MemoryDiskStep) => void) | undefined;
   #current: PairTree = createByteMap();

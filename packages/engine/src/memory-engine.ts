@@ -11,6 +11,7 @@ import type {
   WriteOptions,
 } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
+import { MemoryIntegrity } from './integrity/memory-integrity.ts';
 import { MemoryDisk, type PairTree } from './memory-disk.ts';
 import { OperationBatch } from './write-batch.ts';
 
@@ -87,6 +88,7 @@ class MemorySnapshot extends TreeReader implements EngineSnapshot {
  */
 export class MemoryEngine extends TreeReader implements Engine {
   readonly disk: MemoryDisk;
+  readonly integrity: MemoryIntegrity;
   readonly #generation: number;
   #hasFailed = false;
 
@@ -99,6 +101,19 @@ export class MemoryEngine extends TreeReader implements Engine {
     });
     this.disk = disk;
     this.#generation = generation;
+    this.integrity = new MemoryIntegrity(disk, () => checkAttached(disk, generation));
+  }
+
+  override getSync(key: Uint8Array): Uint8Array | undefined {
+    return this.integrity.guard.key(key, super.getSync(key));
+  }
+
+  override scan(options: ScanOptions): Promise<KeyValue[]> {
+    return this.integrity.guard.scan(options, super.scan(options));
+  }
+
+  override iterate(options: IterateOptions, batchSize?: number): AsyncIterable<KeyValue[]> {
+    return this.integrity.guard.iterate(options, super.iterate(options, batchSize));
   }
 
   batch(): WriteBatch {
@@ -125,7 +140,8 @@ export class MemoryEngine extends TreeReader implements Engine {
 
   snapshot(): EngineSnapshot {
     checkAttached(this.disk, this.#generation);
-    return new MemorySnapshot(this.disk.freeze(), () => checkAttached(this.disk, this.#generation));
+    const snapshot = new MemorySnapshot(this.disk.freeze(), () => checkAttached(this.disk, this.#generation));
+    return this.integrity.guardSnapshot(snapshot);
   }
 
   async approximateSize(range: KeyRange): Promise<number> {

@@ -1,6 +1,8 @@
 import type { ByteMap } from './byte-map.ts';
 import { createByteMap } from './byte-map.ts';
+import type { EngineSnapshot, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
+import { MemoryIntegrity } from './integrity/memory-integrity.ts';
 import type { Level, LevelBatch, LevelIteratorOptions } from './level.ts';
 import { LevelEngine } from './level-engine.ts';
 import type { MemoryDisk, PairTree } from './memory-disk.ts';
@@ -113,6 +115,11 @@ class SimulatedLevel implements Level {
     this.#disk.switchLog();
   }
 
+  /** @throws {EngineError} with code `engineClosed` after a close or a crash. */
+  checkOpen(): void {
+    this.#checkAttached();
+  }
+
   async close(): Promise<void> {
     this.#disk.detach(this.#generation);
   }
@@ -181,7 +188,31 @@ class SimulatedLevel implements Level {
  * @throws {EngineError} with code `engineLocked` while another engine uses the disk.
  */
 export class SimulatedEngine extends LevelEngine {
+  readonly integrity: MemoryIntegrity;
+
   constructor(disk: MemoryDisk) {
-    super(new SimulatedLevel(disk), { syncOlderLogs: () => disk.syncOlderLog() });
+    const level = new SimulatedLevel(disk);
+    super(level, { syncOlderLogs: () => disk.syncOlderLog() });
+    this.integrity = new MemoryIntegrity(disk, () => level.checkOpen());
+  }
+
+  override getSync(key: Uint8Array): Uint8Array | undefined {
+    return this.integrity.guard.key(key, super.getSync(key));
+  }
+
+  override async get(key: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.integrity.guard.key(key, await super.get(key));
+  }
+
+  override scan(options: ScanOptions): Promise<KeyValue[]> {
+    return this.integrity.guard.scan(options, super.scan(options));
+  }
+
+  override iterate(options: IterateOptions, batchSize?: number): AsyncIterable<KeyValue[]> {
+    return this.integrity.guard.iterate(options, super.iterate(options, batchSize));
+  }
+
+  override snapshot(ranges?: readonly KeyRange[]): EngineSnapshot {
+    return this.integrity.guardSnapshot(super.snapshot(ranges));
   }
 }

@@ -41,7 +41,12 @@ export abstract class ViewEngine implements Engine {
   protected abstract openView(ranges: readonly KeyRange[]): LevelView;
   protected abstract closeView(view: LevelView): void;
 
-  async scan(options: ScanOptions): Promise<KeyValue[]> {
+  scan(options: ScanOptions): Promise<KeyValue[]> {
+    return this.#scan(options);
+  }
+
+  /** Apart from `scan`, which a subclass may refuse for a damaged range that `deleteRange` still has to clear. */
+  async #scan(options: ScanOptions): Promise<KeyValue[]> {
     const view = this.openView([options]);
     try {
       return await view.scan(options);
@@ -65,7 +70,7 @@ export abstract class ViewEngine implements Engine {
 
   async deleteRange({ start, end }: KeyRange): Promise<void> {
     for (let next = start; ; ) {
-      const pairs = await this.scan({ start: next, end, limit: deleteBatchSize });
+      const pairs = await this.#scan({ start: next, end, limit: deleteBatchSize });
       const last = pairs.at(-1);
       if (last === undefined) return;
       const batch = this.batch();
