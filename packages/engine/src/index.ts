@@ -41,6 +41,7 @@ export {
   storeIdentKey,
   userKey,
 } from './key-layout.ts';
+export { type CheckRaftLogOptions, checkRaftLog } from './log/check-raft-log.ts';
 export { copyLevelLog } from './log/copy-level-log.ts';
 export { LogEngine } from './log/log-engine.ts';
 export type { LogSizes } from './log/log-tail.ts';

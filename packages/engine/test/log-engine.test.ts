@@ -136,7 +136,7 @@ describe('the files of a log', () => {
     await put(engine, 'old', 'kept');
     for (let number = 0; number < 500; number += 1) await put(engine, `k${number % 3}`, String(number).repeat(100));
     await engine.close();
-    const names = readdirSync(path);
+    const names = readdirSync(path).filter((name) => name !== 'witness');
     expect(names.length).toBeLessThanOrEqual(7);
     expect(names.some((name) => name.startsWith('0000000000000001'))).toBe(false);
     const again = new LogEngine(new NodeLogDisk(path, clock), small);
@@ -173,7 +173,7 @@ describe('the files of a log', () => {
     await engine.close();
     rmSync(join(path, '0000000000000002.log'));
     expect(() => new LogEngine(new NodeLogDisk(path, clock), small)).toThrow(
-      'the segment before 0000000000000003.log is missing',
+      '0000000000000002.log is damaged: the file is missing',
     );
   });
 

@@ -45,7 +45,7 @@ function classify(cause: unknown): RaftStoreErrorCode {
     }
     if (code === 'storeOutdated' || code === 'entriesLost') return 'storeOutdated';
     if (code === 'storeTombstone') return 'storeRemoved';
-    if (code === 'corruptedRecord' || code === 'corrupted') return 'corrupted';
+    if (code === 'corruptedRecord' || code === 'corrupted' || code === 'engineCorrupted') return 'corrupted';
     if (code === 'invariantViolated') return 'internalError';
     if (error.name === 'EngineError' || (typeof code === 'string' && /^E[A-Z]+$/.test(code))) return 'diskFailure';
   }

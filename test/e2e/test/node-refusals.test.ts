@@ -171,7 +171,7 @@ describe('a damaged raft log', () => {
     const end = await spawnNode(dataDir, ports).ended;
     expect(end.code).toBe(65);
     expect(refusalOf(end).msg).toMatch(
-      /the log is damaged: .*\d+\.log holds no record \d+ at \d+|the log is damaged: the record at \d+ of \d+\.log/,
+      /\d+\.log is damaged: (record \d+ at byte \d+ is lost|the record at byte \d+ does not match its checksum)/,
     );
 
     const intact = spawnNode(join(directory, 'intact'), ports);

@@ -15,7 +15,7 @@ if (edits.length > 0) {
   register('./load-hook.js', import.meta.url, { data, transferList: [port] });
 }
 
-const { playSeed } = await import('@flotilla/sim');
+const { playLogDamage, playSeed } = await import('@flotilla/sim');
 
 for (const { module } of edits) {
   if (receiveMessageOnPort(heard) === undefined) throw new MutantError(`${module} is no part of the simulation`);
@@ -32,7 +32,7 @@ async function play({ profile, seed }: PlayRequest): Promise<void> {
   playing = { seed, fromMs: cpuUsedMs() };
   cpuWatch.postMessage('seed');
   process.channel?.unref();
-  const { failure } = await playSeed(seed, profile);
+  const { failure } = await (profile === 'log-damage' ? playLogDamage(seed) : playSeed(seed, profile));
   answer(failure?.message);
 }
 

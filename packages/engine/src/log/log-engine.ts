@@ -11,11 +11,14 @@ import type {
   WriteOptions,
 } from '../engine.ts';
 import { checkKey, EngineError } from '../engine-error.ts';
+import { DamageError } from '../integrity/damage.ts';
 import { toEngineError } from '../level-failure.ts';
 import { OperationBatch } from '../write-batch.ts';
-import { type LogChange, RecordBuilder, replayRecord } from './log-format.ts';
+import { type LogChange, RecordBuilder, replayRecord, valueChecksum } from './log-format.ts';
+import { segmentDamage } from './log-reader.ts';
 import { recoverLog } from './log-recovery.ts';
 import { type LogSizes, LogTail } from './log-tail.ts';
+import { encodeWitness } from './log-witness.ts';
 import { PlaceIndex, type PlaceTree } from './place-index.ts';
 import type { Place, Segment } from './segment.ts';
 import type { LogDisk, SegmentFiles } from './segment-files.ts';
@@ -50,7 +53,7 @@ class PlaceReader implements EngineReader {
   getSync(key: Uint8Array): Uint8Array | undefined {
     checkKey(key);
     const place = this.#tree().get(key);
-    return place === undefined ? undefined : this.#read(place);
+    return place === undefined ? undefined : readValue(place, this.path);
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -63,7 +66,7 @@ class PlaceReader implements EngineReader {
     let bytes = 0;
     if (limit < 1) return pairs;
     for (const [key, place] of walk(this.#tree(), options)) {
-      pairs.push({ key, value: this.#read(place) });
+      pairs.push({ key, value: readValue(place, this.path) });
       bytes += key.length + place.length;
       if (pairs.length >= limit || bytes >= maxBytes) break;
     }
@@ -75,7 +78,7 @@ class PlaceReader implements EngineReader {
     try {
       let batch: KeyValue[] = [];
       for (const [key, place] of walk(this.#tree().clone(), options)) {
-        batch.push({ key, value: this.#read(place) });
+        batch.push({ key, value: readValue(place, this.path) });
         if (batch.length < batchSize) continue;
         yield batch;
         this.#tree();
@@ -86,15 +89,19 @@ class PlaceReader implements EngineReader {
       release();
     }
   }
+}
 
-  #read({ segment, position, length }: Place): Uint8Array {
-    if (length === 0) return new Uint8Array(0);
-    try {
-      return segment.file.readSync(position, length);
-    } catch (error) {
-      throw toEngineError(error, 'reading the log', this.path ?? 'memory');
-    }
+/** @throws {DamageError} when the value has changed on the disk since the log was opened. */
+function readValue({ segment, position, length, checksum }: Place, path: string | undefined): Uint8Array {
+  if (length === 0) return new Uint8Array(0);
+  try {
+    const value = segment.file.readSync(position, length);
+    if (valueChecksum(value) === checksum) return value;
+  } catch (error) {
+    throw toEngineError(error, 'reading the log', path ?? 'memory');
   }
+  const reason = `the value at byte ${position} does not match its checksum`;
+  throw new DamageError([segmentDamage(path, segment.number, reason)], path);
 }
 
 class LogSnapshot extends PlaceReader implements EngineSnapshot {
@@ -148,7 +155,7 @@ export class LogEngine extends PlaceReader implements Engine {
   /**
    * Opens the log on a disk, or begins one.
    *
-   * @throws {EngineError} `engineLocked`, `engineIo`, or `engineCorrupted`, naming the place.
+   * @throws {EngineError} `engineLocked` or `engineIo`; a `DamageError` that names the damaged segments.
    */
   constructor(disk: LogDisk, sizes: Partial<LogSizes> = {}) {
     const index = new PlaceIndex();
@@ -249,7 +256,8 @@ export class LogEngine extends PlaceReader implements Engine {
 
   async #writeGroup(group: readonly QueuedChange[]): Promise<void> {
     const builder = this.#builder;
-    builder.begin();
+    const oldestNeeded = this.#oldestNeeded();
+    builder.begin(oldestNeeded);
     // Before the group's own changes, which may concern the same keys.
     this.#moveOn();
     for (const { change } of group) builder.add(change);
@@ -258,17 +266,21 @@ export class LogEngine extends PlaceReader implements Engine {
     const isBusy = group.some((queued) => queued.isBusy);
     const writing = segment.file.write(record, segment.end, isBusy);
     if (writing !== undefined) await writing;
-    replayRecord(record, 0, record.length, this.#index.follow(segment, segment.end));
+    replayRecord(record, 0, record.length, this.#index.follow(segment, record, segment.end));
+    this.#files.writeWitness?.(encodeWitness({ sequence: this.#nextSequence, segment: segment.number }));
     segment.end += record.length;
     this.#nextSequence += 1;
-    this.#retire();
+    this.#retireBefore(oldestNeeded);
     this.#tail.lookAhead();
   }
 
-  #retire(): void {
-    while (this.#segments.length > 1 && this.#segments[0]?.liveBytes === 0 && this.#pins === 0) {
-      this.#tail.retireOldest();
-    }
+  #oldestNeeded(): number {
+    return (this.#segments.find(({ liveBytes }) => liveBytes > 0) ?? this.#segments.at(-1))?.number ?? 1;
+  }
+
+  /** A segment goes only after a durable record has said that it is not needed, or a start would miss it. */
+  #retireBefore(number: number): void {
+    while (this.#pins === 0 && (this.#segments[0]?.number ?? number) < number) this.#tail.retireOldest();
   }
 
   /** Copies some live data of the oldest segment into the record, while the segments together hold much dead data. */
@@ -286,7 +298,7 @@ export class LogEngine extends PlaceReader implements Engine {
       if (key === undefined) return;
       const place = this.#index.tree.get(key);
       if (place?.segment !== oldest) continue;
-      this.#builder.put(key, oldest.file.readSync(place.position, place.length));
+      this.#builder.put(key, readValue(place, this.path));
       bytes += key.length + place.length;
     }
   }
@@ -307,6 +319,7 @@ export class LogEngine extends PlaceReader implements Engine {
   /** Refuses writes after a failure: the disk's state is unknown, and records after a torn one would not be recovered. */
   #checkFailure(): void {
     if (this.#failure === undefined) return;
+    if (this.#failure instanceof DamageError) throw this.#failure;
     const { message, cause } = this.#failure;
     throw new EngineError('engineFailed', `refused since an earlier write failed: ${message}`, undefined, { cause });
   }

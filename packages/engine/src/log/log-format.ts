@@ -7,6 +7,9 @@
 //
 // Sequence numbers go up by one from record to record, across segments too. With the salt in its checksum no record counts in
 // another segment: not one that a recycled file still has, and not one that a user has put into a value.
+//
+// A record's first operation deletes the empty key, and its value (6) is the number of the oldest segment that is still needed. So the
+// loss of that segment shows. Records of earlier versions lack this operation, and those versions read it as one without effect.
 import { crc32c } from '@node-rs/crc32';
 import type { KeyRange } from '../engine.ts';
 import { OperationBatch } from '../write-batch.ts';
@@ -22,9 +25,14 @@ const recordHeaderBytes = 16;
 const operationHeaderBytes = 7;
 const kinds = { put: 0, delete: 1, deleteRange: 2 } as const;
 
-/** Bytes searched at once. A match that spans two pieces is found in the first, which extends 7 bytes further. */
+const segmentNumberBytes = 6;
+const noKey = new Uint8Array(0);
+
+/** Bytes searched at once. A sequence number that spans two pieces is found in the first, which extends 7 bytes further. */
 const searchedBytes = 64 * 1024;
 const zeros = Buffer.alloc(searchedBytes + 7);
+/** A search gives up when it has computed checksums of so many times the file's bytes. Only values made to look like records get so far. */
+const searchEffort = 16;
 
 /** The header of a segment. */
 export interface SegmentHeader {
@@ -63,15 +71,18 @@ export interface LogTarget {
 export class RecordBuilder {
   #bytes = Buffer.allocUnsafeSlow(64 * 1024);
   #length = recordHeaderBytes;
+  readonly #oldestSegment = Buffer.alloc(segmentNumberBytes);
 
   /** Bytes of the record so far. */
   get length(): number {
     return this.#length;
   }
 
-  /** Begins the next record; the last one's bytes may change from now on. */
-  begin(): void {
+  /** Begins the next record; the last one's bytes may change from now on. No segment before `oldestSegment` has live data. */
+  begin(oldestSegment: number): void {
     this.#length = recordHeaderBytes;
+    this.#oldestSegment.writeUIntBE(oldestSegment, 0, segmentNumberBytes);
+    this.#operation(kinds.delete, noKey, this.#oldestSegment);
   }
 
   add(change: LogChange): void {
@@ -133,6 +144,25 @@ export function endOfRecord(bytes: Buffer, position: number, sequence: number, s
   return crc32c(bytes.subarray(position + 4, end), salt) === bytes.readUInt32BE(position) ? end : undefined;
 }
 
+/** The sequence number of the record with which a segment begins; `undefined` when there is no whole one. */
+export function firstSequenceOf(bytes: Buffer, salt: number): number | undefined {
+  if (claimedEnd(bytes, recordsStart) === undefined) return undefined;
+  const sequence = sequenceAt(bytes, recordsStart);
+  return endOfRecord(bytes, recordsStart, sequence, salt) === undefined ? undefined : sequence;
+}
+
+/** The oldest segment that was needed when a whole record was written; `undefined` for a record of an earlier version. */
+export function oldestSegmentOf(bytes: Buffer, position: number): number | undefined {
+  const at = position + recordHeaderBytes;
+  const isNamed = bytes[at] === kinds.delete && bytes.readUInt16BE(at + 1) === 0;
+  return isNamed ? bytes.readUIntBE(at + operationHeaderBytes, segmentNumberBytes) : undefined;
+}
+
+/** The checksum by which a value is verified when it is read alone. It is signed, because V8 then stores it without a heap object. */
+export function valueChecksum(value: Uint8Array): number {
+  return value.length === 0 ? 0 : crc32c(value) | 0;
+}
+
 /** Tells `target` the operations of a whole record, in order. Keys are copies. */
 export function replayRecord(bytes: Buffer, position: number, end: number, target: LogTarget): void {
   for (let at = position + recordHeaderBytes; at < end; ) {
@@ -141,8 +171,9 @@ export function replayRecord(bytes: Buffer, position: number, end: number, targe
     const valueLength = bytes.readUInt32BE(at + 3);
     const key = copyOf(bytes, at + operationHeaderBytes, keyEnd);
     if (kind === kinds.put) target.put(key, keyEnd, valueLength);
-    else if (kind === kinds.delete) target.delete(key);
-    else {
+    else if (kind === kinds.delete) {
+      if (key.length > 0) target.delete(key);
+    } else {
       const limit = copyOf(bytes, keyEnd, keyEnd + valueLength);
       target.deleteRange({ start: key, end: limit });
     }
@@ -164,19 +195,41 @@ export function isTorn(bytes: Buffer, position: number): boolean {
   return position >= bytes.length;
 }
 
-/** Whether a whole record of `sequence` begins at `position` or anywhere behind it. */
-export function hasRecordFrom(bytes: Buffer, position: number, sequence: number, salt: number): boolean {
-  const wanted = Buffer.alloc(8);
-  wanted.writeBigUInt64BE(BigInt(sequence));
-  for (let from = position + 8; from < bytes.length; from += searchedBytes) {
-    const block = bytes.subarray(from, from + zeros.length);
+/** Whether a file ends too early for the record at `position`. A record is written only where a sector of zeros follows it. */
+export function isCutShort(bytes: Buffer, position: number): boolean {
+  if (position + sectorBytes > bytes.length) return position > recordsStart;
+  return position + recordHeaderBytes + bytes.readUInt32BE(position + 4) > bytes.length;
+}
+
+/** The sequence number of the first whole record at `position` or anywhere behind it that has `lowest` or a later number. */
+export function findRecord(bytes: Buffer, position: number, lowest: number, salt: number): number | undefined {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const mostRecords = Math.floor(bytes.length / recordHeaderBytes);
+  const lastStart = bytes.length - recordHeaderBytes - operationHeaderBytes;
+  const lowestBits = lowest | 0;
+  let effort = searchEffort * bytes.length;
+  for (let from = position; from <= lastStart; from += searchedBytes) {
+    const block = bytes.subarray(from + 8, from + 8 + zeros.length);
     // Most of it is zeros, which compare faster than they are searched.
     if (block.equals(zeros.subarray(0, block.length))) continue;
-    for (let found = block.indexOf(wanted); found >= 0; found = block.indexOf(wanted, found + 1)) {
-      if (endOfRecord(bytes, from + found - 8, sequence, salt) !== undefined) return true;
+    for (let at = from, to = Math.min(lastStart + 1, from + searchedBytes); at < to; at += 1) {
+      const ahead = (view.getInt32(at + 12) - lowestBits) | 0;
+      if (ahead < 0 || ahead > mostRecords || !looksLikeRecord(bytes, at, lowest + ahead)) continue;
+      if (endOfRecord(bytes, at, lowest + ahead, salt) !== undefined) return lowest + ahead;
+      effort -= view.getUint32(at + 4);
+      if (effort < 0) return undefined;
     }
   }
-  return false;
+  return undefined;
+}
+
+/** What can be said without a checksum: the sequence number is right, and the first operation fits. */
+function looksLikeRecord(bytes: Buffer, position: number, sequence: number): boolean {
+  const end = claimedEnd(bytes, position);
+  const at = position + recordHeaderBytes;
+  if (sequenceAt(bytes, position) !== sequence || end === undefined) return false;
+  const length = bytes.readUInt16BE(at + 1) + bytes.readUInt32BE(at + 3);
+  return bytes.readUInt8(at) <= kinds.deleteRange && at + operationHeaderBytes + length <= end;
 }
 
 /** Copies a key. Keys of a log are short, so that a loop is faster than `slice`. */

@@ -35,6 +35,9 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
   #names = new Map<string, MemoryFile>();
   #durableNames = new Map<string, MemoryFile>();
   #patches: Patch[] = [];
+  #witness: Uint8Array | undefined;
+  /** What a power cut may leave of the witness, which is never synced. */
+  #olderWitness: Uint8Array | undefined;
   #salts = 0;
   #begunNameSyncs = 0;
   #latestNameSync = 0;
@@ -87,6 +90,10 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
         this.#salts += 1;
         return this.#salts;
       },
+      readWitness: () => this.#witness,
+      writeWitness: (bytes) => {
+        if (this.isAttached(generation)) this.#witness = Uint8Array.from(bytes);
+      },
       close: () => this.detach(generation),
     };
   }
@@ -98,6 +105,8 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
     const torn = this.#patches[keep];
     if (torn !== undefined) apply(tear(torn, share), 'durable');
     this.#patches = [];
+    if (share < 0.5) this.#witness = this.#olderWitness;
+    this.#olderWitness = this.#witness;
     this.#names = new Map(share === 1 ? this.#names : this.#durableNames);
     this.#durableNames = new Map(this.#names);
     for (const file of this.#names.values()) file.current = Buffer.from(file.durable);
@@ -105,6 +114,8 @@ export class MemoryLogDisk extends MemoryDisk implements LogDisk {
 
   override restore(image: PairTree): void {
     super.restore(image);
+    this.#witness = undefined;
+    this.#olderWitness = undefined;
     const header = { number: 1, salt: 1 };
     const builder = new RecordBuilder();
     const pairs = [...image.entries()];

@@ -9,6 +9,7 @@ import {
   mkdirSync,
   openSync,
   readdirSync,
+  readFileSync,
   readSync,
   renameSync,
   unlinkSync,
@@ -20,6 +21,7 @@ import { promisify } from 'node:util';
 import { type Clock, makeDirectoryDurably, syncDirectory } from '@flotilla/runtime';
 import { EngineError } from '../engine-error.ts';
 import { toEngineError } from '../level-failure.ts';
+import { witnessName } from './log-witness.ts';
 import type { LogDisk, SegmentFile, SegmentFiles } from './segment-files.ts';
 import { WritePace } from './write-pace.ts';
 
@@ -118,6 +120,7 @@ class NodeSegmentFiles implements SegmentFiles {
   readonly #pace = new WritePace();
   #closingRemoved: Promise<unknown> = Promise.resolve();
   #isDirectoryDurable = false;
+  #witnessDescriptor: number | undefined;
 
   constructor(path: string, clock: Clock, release: () => void) {
     this.#path = path;
@@ -166,7 +169,27 @@ class NodeSegmentFiles implements SegmentFiles {
     return randomInt(2 ** 32);
   }
 
+  readWitness(): Uint8Array | undefined {
+    try {
+      return readFileSync(join(this.#path, witnessName));
+    } catch {
+      return undefined;
+    }
+  }
+
+  writeWitness(bytes: Uint8Array): void {
+    try {
+      // In place and at the same length, so that the write reaches the page cache only, and gives the segments' syncs nothing to do.
+      this.#witnessDescriptor ??= openSync(join(this.#path, witnessName), constants.O_RDWR | constants.O_CREAT, 0o644);
+      writeSync(this.#witnessDescriptor, bytes, 0, bytes.length, 0);
+    } catch {
+      // The record is durable, so its write must not fail. The next record tries again.
+    }
+  }
+
   close(): void {
+    if (this.#witnessDescriptor !== undefined) closeSync(this.#witnessDescriptor);
+    this.#witnessDescriptor = undefined;
     for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
     this.#descriptors.clear();
     this.#release();

@@ -1,7 +1,7 @@
 import { type ByteMap, createByteMap } from '../byte-map.ts';
 import { compareBytes, hasEnd } from '../byte-order.ts';
 import type { KeyRange } from '../engine.ts';
-import type { LogTarget } from './log-format.ts';
+import { type LogTarget, valueChecksum } from './log-format.ts';
 import type { Place, Segment } from './segment.ts';
 
 /** The keys of a log in their order, as readers see them. A clone stays as it is. */
@@ -26,12 +26,13 @@ export class PlaceIndex {
     return this.#tree;
   }
 
-  /** Takes the operations of a record of `segment`, whose positions count from `start`. */
-  follow(segment: Segment, start = 0): LogTarget {
+  /** Takes the operations of records in `bytes`, which lie in `segment` from `start` on. */
+  follow(segment: Segment, bytes: Buffer, start = 0): LogTarget {
     return {
       put: (key, position, length) => {
         this.#forget(key);
-        this.#tree.set(key, { segment, position: start + position, length });
+        const checksum = valueChecksum(bytes.subarray(position, position + length));
+        this.#tree.set(key, { segment, position: start + position, length, checksum });
         this.#count(segment, key.length + length);
       },
       delete: (key) => {

@@ -23,6 +23,10 @@ export interface SegmentFiles {
   syncNames(): Promise<void>;
   /** A number that no one outside can foresee. */
   newSalt(): number;
+  /** The contents of the witness (`log-witness.ts`); `undefined` when they cannot be read. */
+  readWitness?(): Uint8Array | undefined;
+  /** Overwrites the witness, without a sync. It never fails: a log works without a witness. */
+  writeWitness?(bytes: Uint8Array): void;
   close(): void;
 }
 

@@ -19,6 +19,8 @@ export interface Place {
   readonly segment: Segment;
   readonly position: number;
   readonly length: number;
+  /** The `valueChecksum` of the value as it was written. */
+  readonly checksum: number;
 }
 
 const pattern = /^(\d{16})\.log$/;
@@ -28,8 +30,10 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(16, '0')}.log`;
 }
 
-/** The number in a segment's name; `undefined` for any other file. */
-export function numberOfSegment(name: string): number | undefined {
-  const digits = pattern.exec(name)?.[1];
-  return digits === undefined ? undefined : Number(digits);
+/** The numbers of the segments among some files, in order. */
+export function segmentNumbers(names: readonly string[]): number[] {
+  return names
+    .flatMap((name) => pattern.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
 }

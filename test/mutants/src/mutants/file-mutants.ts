@@ -44,4 +44,46 @@ export const fileMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    id: 'zeroed-records-taken-for-torn',
+    description: 'zeros over several records pass for a torn tail, unless the very next record follows',
+    profile: 'log-damage',
+    edits: [{ module: 'engine/log/log-format', find: 'ahead > mostRecords', replace: 'ahead > 1' }],
+  },
+  {
+    id: 'witness-not-written',
+    description: 'nothing outside the segments says how far the log was synced',
+    profile: 'log-damage',
+    edits: [{ module: 'engine/log/log-engine', find: 'this.#files.writeWitness?.(', replace: 'void (' }],
+  },
+  {
+    id: 'gap-between-segments-accepted',
+    description: 'a segment may begin with a later record than the one that is next',
+    profile: 'log-damage',
+    edits: [{ module: 'engine/log/log-reader', find: 'first !== this.#next', replace: 'false' }],
+  },
+  {
+    id: 'oldest-segment-not-missed',
+    description: 'a log opens without its oldest segment',
+    profile: 'log-damage',
+    edits: [{ module: 'engine/log/log-reader', find: 'this.#reportMissing(needed);', replace: ';' }],
+  },
+  {
+    id: 'log-damage-copied-forward',
+    description: 'live data of an old segment are copied forward without being verified',
+    profile: 'log-damage',
+    edits: [
+      {
+        module: 'engine/log/log-engine',
+        find: 'this.#builder.put(key, readValue(place, this.path));',
+        replace: 'this.#builder.put(key, oldest.file.readSync(place.position, place.length));',
+      },
+    ],
+  },
+  {
+    id: 'log-value-not-verified',
+    description: 'a value that has changed under an open log is returned',
+    profile: 'log-damage',
+    edits: [{ module: 'engine/log/log-engine', find: 'valueChecksum(value) === checksum', replace: 'true' }],
+  },
 ];
