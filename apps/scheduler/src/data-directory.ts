@@ -3,8 +3,11 @@ import { resolve } from 'node:path';
 import { keepPrivate, makeWritable, reasonOf } from '@flotilla/program';
 import { StartError } from './start-error.ts';
 
-/** Names that LevelDB gives its files, and the engine the mark beside them. */
-const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp)|LAST-SAFE-MANIFEST.*)$/;
+/** Names that LevelDB gives its files. */
+const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp)|lost)$/;
+
+/** Names that the engine gives its files beside them. */
+const engineFile = /^((LAST-SAFE-MANIFEST|CHECKSUMS|DAMAGE).*|SYNCED-LOG|verify|damaged|\d+\.ldb\.tmp)$/;
 
 /** Files that macOS and Windows put into any directory, for example when a user looks at it in the file manager. */
 const desktopFile = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
@@ -18,7 +21,7 @@ export async function openDataDirectory(dataDir: string): Promise<string> {
   const path = resolve(dataDir);
   await makeWritable(path, notWritable);
   const names = await namesIn(path);
-  const stranger = names.find((name) => !databaseFile.test(name) && !desktopFile.test(name));
+  const stranger = names.find((name) => ![databaseFile, engineFile, desktopFile].some((known) => known.test(name)));
   if (stranger === undefined) {
     await keepPrivate(path);
     return path;

@@ -12,6 +12,8 @@ import type {
   WriteOptions,
 } from './engine.ts';
 import { EngineError } from './engine-error.ts';
+import type { ChecksumOptions } from './integrity/add-checksums.ts';
+import type { Integrity } from './integrity/integrity.ts';
 import { toEngineError } from './level-failure.ts';
 import { type OpenDatabase, openDatabase } from './open-database.ts';
 
@@ -33,6 +35,13 @@ export interface ClassicLevelOptions {
   readonly shared?: boolean | undefined;
   /** Refuses a database that another thread of this process has open. The threads that the caller starts may still join it. */
   readonly exclusive?: boolean | undefined;
+  /**
+   * Stores a checksum with each value, and compares it at every read. An existing database is converted before it opens, which rewrites all
+   * its data. From then on it has checksums with or without this option, and earlier versions cannot read it.
+   */
+  readonly checksums?: boolean | ChecksumOptions | undefined;
+  /** Bytes of tables that are verified before the database opens, default 512 MiB. The rest are verified before they are first read. */
+  readonly verifyBytesAtOpen?: number | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
   /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. A larger one means fewer compactions and slower inserts. */
@@ -42,20 +51,25 @@ export interface ClassicLevelOptions {
 /**
  * Opens a LevelDB database.
  *
- * @throws {EngineError} `engineLocked`, `engineNotFound`, `engineCorrupted`, `engineIo` or `diskFull`.
+ * @throws {EngineError} `engineLocked`, `engineNotFound`, `engineCorrupted` (a `DamageError`), `engineIo` or `diskFull`.
  */
 export async function openClassicLevelEngine(options: ClassicLevelOptions): Promise<ClassicLevelEngine> {
   const readOnly = options.readOnly === true;
   const createIfMissing = !readOnly && options.createIfMissing !== false;
   const path = await findDirectory(resolve(options.path), createIfMissing);
+  const checksums = options.checksums === true ? {} : options.checksums || undefined;
   const isOwner = options.shared !== true;
   if (isOwner && ownedPaths.has(path)) throw new EngineError('engineLocked', 'the database is already open', path);
   if (isOwner) ownedPaths.add(path);
   try {
     const database = await openDatabase(path, {
-      createIfMissing,
-      cacheSize: options.cacheBytes ?? 64 * 1024 * 1024,
-      writeBufferSize: options.writeBufferBytes ?? 32 * 1024 * 1024,
+      level: {
+        createIfMissing,
+        cacheSize: options.cacheBytes ?? 64 * 1024 * 1024,
+        writeBufferSize: options.writeBufferBytes ?? 32 * 1024 * 1024,
+      },
+      checksums,
+      verifyBytesAtOpen: options.verifyBytesAtOpen ?? 512 * 1024 * 1024,
     });
     if (options.exclusive === true && database.isGuest) {
       await database.leave();
@@ -64,6 +78,7 @@ export async function openClassicLevelEngine(options: ClassicLevelOptions): Prom
     return new ClassicLevelEngine(database, { readOnly, release: () => isOwner && ownedPaths.delete(path) });
   } catch (error) {
     if (isOwner) ownedPaths.delete(path);
+    checksums?.signal?.throwIfAborted();
     throw toEngineError(error, 'opening the database', path);
   }
 }
@@ -90,6 +105,7 @@ async function requireDatabase(path: string): Promise<void> {
 /** An engine on LevelDB: one of the handles of this process on a database. Made by `openClassicLevelEngine`. */
 export class ClassicLevelEngine implements Engine {
   readonly path: string;
+  readonly integrity?: Integrity | undefined;
   readonly #database: OpenDatabase;
   readonly #readOnly: boolean;
   readonly #release: () => void;
@@ -97,6 +113,7 @@ export class ClassicLevelEngine implements Engine {
 
   constructor(database: OpenDatabase, owner: { readonly readOnly: boolean; readonly release: () => void }) {
     this.path = database.path;
+    this.integrity = database.integrity;
     this.#database = database;
     this.#readOnly = owner.readOnly;
     this.#release = owner.release;

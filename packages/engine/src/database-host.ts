@@ -1,6 +1,7 @@
 import { BroadcastChannel } from 'node:worker_threads';
 import { unreachable } from '@flotilla/runtime';
 import type { KeyRange } from './engine.ts';
+import type { EngineError } from './engine-error.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import type { LevelEngine } from './level-engine.ts';
 import { toEngineError } from './level-failure.ts';
@@ -21,6 +22,8 @@ interface Guest {
 class RemoteKeeper implements ValueKeeper {
   readonly #known: KeptValues;
   #unsent: PendingOperation[];
+  /** What the view is answered once a value that it needs could not be read. */
+  loss: HostMessage['error'];
 
   constructor(ranges: readonly KeyRange[], pending: readonly PendingOperation[]) {
     this.#known = new KeptValues(ranges);
@@ -35,6 +38,10 @@ class RemoteKeeper implements ValueKeeper {
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#known.keep(key, undefined);
     this.#unsent.push({ key, value });
+  }
+
+  lose({ code, message }: EngineError): void {
+    this.loss = { code, message };
   }
 
   take(): Uint8Array {
@@ -102,7 +109,8 @@ export class DatabaseHost {
       case 'endRead': {
         const { from, id, read, view } = message;
         this.#endRead(guest, read);
-        this.#answer(guest, { to: from, id, kept: guest.views.get(view)?.take() });
+        const keeper = guest.views.get(view);
+        this.#answer(guest, { to: from, id, kept: keeper?.take(), error: keeper?.loss });
         return;
       }
       case 'write':

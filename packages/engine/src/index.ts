@@ -15,9 +15,12 @@ export type {
   WriteOptions,
 } from './engine.ts';
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
+export type { ChecksumOptions } from './integrity/add-checksums.ts';
 export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';
+export { DamageList } from './integrity/damage-list.ts';
 export type { Integrity, IntegrityStats, ScrubOptions } from './integrity/integrity.ts';
 export type { MemoryIntegrity } from './integrity/memory-integrity.ts';
+export { acceptLevelDamage, type CheckOptions, checkLevelDatabase, copyLevelDatabase } from './integrity/offline.ts';
 export {
   allRegionRaftRange,
   allRegionStateRange,
@@ -31,6 +34,7 @@ export {
   isColumnFamily,
   logEntryKey,
   logEntryRange,
+  ownRecordsRange,
   parseRegionKey,
   prepareBootstrapKey,
   type RegionKey,

@@ -1,6 +1,7 @@
 import { type ByteMap, createByteMap } from './byte-map.ts';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
+import type { EngineError } from './engine-error.ts';
 
 /** What a kept pair takes besides its bytes: two buffers and a place in the tree. */
 const entryBytes = 200;
@@ -11,10 +12,12 @@ export interface ValueKeeper {
   needs(key: Uint8Array): boolean;
   /** Keeps what a key was, `undefined` where there was none. Invariant: before the first write that changes it begins. */
   keep(key: Uint8Array, value: Uint8Array | undefined): void;
+  /** Tells that a value is about to change which could not be read, so that the keeper's moment is lost. */
+  lose(error: EngineError): void;
 }
 
 /** The values that some ranges of a database had at one moment, where LevelDB has other ones now. */
-export class KeptValues implements ValueKeeper {
+export class KeptValues {
   /** The only ranges that will be read. */
   ranges: readonly KeyRange[];
   readonly values: ByteMap<Uint8Array | undefined> = createByteMap();

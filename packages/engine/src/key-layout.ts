@@ -40,6 +40,9 @@ export const prepareBootstrapKey: Uint8Array = Uint8Array.of(localPrefix, 0x01);
 /** `01 02`: the store's cluster and id. */
 export const storeIdentKey: Uint8Array = Uint8Array.of(localPrefix, 0x02);
 
+/** Everything in the kv database that is not data. */
+export const ownRecordsRange: KeyRange = { start: Uint8Array.of(localPrefix), end: Uint8Array.of(localPrefix + 1) };
+
 /** Everything in the kv database that is neither its mark nor data. */
 export const storeRecordRange: KeyRange = { start: prepareBootstrapKey, end: Uint8Array.of(localPrefix + 1) };
 

@@ -1,5 +1,6 @@
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
+import { DamageError } from './integrity/damage.ts';
 import type { ValueKeeper } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
@@ -113,13 +114,23 @@ export class LevelEngine extends ViewEngine {
       }
     }
     if (keys.length === 0) return;
-    const values = await this.#reader.getMany(keys);
+    // Damage ends the snapshots that needed the damaged value. It must not end the write, which may be the repair.
+    const values = await this.#reader.getMany(keys).catch(onlyDamage);
     for (const [position, key] of keys.entries()) {
-      for (const keeper of keepers[position] ?? []) keeper.keep(key, values[position]);
+      const value = Array.isArray(values) ? values[position] : await this.#reader.get(key).catch(onlyDamage);
+      for (const keeper of keepers[position] ?? []) {
+        if (value instanceof DamageError) keeper.lose(value);
+        else keeper.keep(key, value);
+      }
     }
   }
 
   #checkOpen(): void {
     if (this.#isClosing) throw new EngineError('engineClosed', 'the engine is closed', this.path);
   }
+}
+
+function onlyDamage(error: unknown): DamageError {
+  if (error instanceof DamageError) return error;
+  throw error;
 }

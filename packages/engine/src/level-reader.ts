@@ -1,8 +1,8 @@
 import { hasEnd } from './byte-order.ts';
-import type { IterateOptions, KeyValue } from './engine.ts';
+import type { KeyValue } from './engine.ts';
 import type { Level, LevelIteratorOptions } from './level.ts';
 import { toEngineError } from './level-failure.ts';
-import type { CurrentReader, Slice, SliceLimit } from './level-view.ts';
+import type { CurrentReader, Slice, SliceLimit, SliceOptions } from './level-view.ts';
 import type { SnapshotEpochs } from './snapshot-epochs.ts';
 
 /** Reads LevelDB as it is, with snapshots that are as short as a read and that the epochs know of. */
@@ -40,7 +40,7 @@ export class LevelReader implements CurrentReader {
     }
   }
 
-  async readSlice(options: IterateOptions, limit: SliceLimit): Promise<Slice> {
+  async readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice> {
     try {
       return await this.#epochs.during(() => this.#readSlice(options, limit));
     } catch (error) {
@@ -48,11 +48,12 @@ export class LevelReader implements CurrentReader {
     }
   }
 
-  async #readSlice({ start, end, reverse }: IterateOptions, limit: SliceLimit): Promise<Slice> {
+  async #readSlice({ start, end, reverse, keysOnly }: SliceOptions, limit: SliceLimit): Promise<Slice> {
     const options: LevelIteratorOptions = {
       gte: start,
       ...(hasEnd(end) ? { lt: end } : {}),
       reverse: reverse === true,
+      values: keysOnly !== true,
       highWaterMarkBytes: limit.bytes,
     };
     const iterator = this.#level.iterator(options);

@@ -4,10 +4,11 @@
 //
 // How it is known: each opening of LevelDB makes a new manifest, whose name is in the file CURRENT. This engine writes that name into
 // a file of its own beside it. Where the two differ, another program, or an earlier build, has opened the database since.
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
+import { readIfThere } from './integrity/optional-files.ts';
 
 const markFile = 'LAST-SAFE-MANIFEST';
 
@@ -16,7 +17,7 @@ const lastKey = new Uint8Array(9_000).fill(0xff);
 
 /** The text of CURRENT, which names the manifest in use; `undefined` where there is no database. */
 export async function currentManifest(path: string): Promise<string | undefined> {
-  return readIfThere(join(path, 'CURRENT'));
+  return textOf(join(path, 'CURRENT'));
 }
 
 /**
@@ -26,7 +27,12 @@ export async function currentManifest(path: string): Promise<string | undefined>
 export async function forgetUnfinishedCreation(path: string): Promise<void> {
   const first = 'MANIFEST-000001';
   if ((await currentManifest(path)) !== `${first}\n`) return;
-  if ((await readIfThere(join(path, first))) === '') await rm(join(path, 'CURRENT'));
+  if ((await textOf(join(path, first))) === '') await rm(join(path, 'CURRENT'));
+}
+
+/** Whether somebody else was the last to open the database, whose manifest is `manifest`. */
+export async function mayMixVersions(path: string, manifest: string | undefined): Promise<boolean> {
+  return manifest !== undefined && (await textOf(join(path, markFile))) !== manifest;
 }
 
 /** Repairs a database that was just opened and had the manifest `before` until then, unless this engine was the last to open it. */
@@ -34,9 +40,8 @@ export async function repairVersions(
   level: ClassicLevel<Uint8Array, Uint8Array>,
   before: string | undefined,
 ): Promise<void> {
-  const mark = join(level.location, markFile);
-  if (before !== undefined && (await readIfThere(mark)) !== before) await compactAll(level);
-  await replaceFileDurably(mark, (await currentManifest(level.location)) ?? '');
+  if (await mayMixVersions(level.location, before)) await compactAll(level);
+  await replaceFileDurably(join(level.location, markFile), (await currentManifest(level.location)) ?? '');
 }
 
 /**
@@ -55,11 +60,6 @@ async function compactAll(level: ClassicLevel<Uint8Array, Uint8Array>): Promise<
   await level.compactRange(none, lastKey);
 }
 
-async function readIfThere(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
-    throw error;
-  }
+async function textOf(path: string): Promise<string | undefined> {
+  return (await readIfThere(path))?.toString();
 }

@@ -2,7 +2,7 @@ import { successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
-import { checkKey } from './engine-error.ts';
+import { checkKey, type EngineError } from './engine-error.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import type { PendingOperation } from './pending-writes.ts';
 
@@ -18,12 +18,17 @@ export interface Slice {
   readonly isLast: boolean;
 }
 
+/** A read of a range. `keysOnly` gives empty values, and lets a damaged range be read, so that its keys can be deleted. */
+export interface SliceOptions extends IterateOptions {
+  readonly keysOnly?: boolean | undefined;
+}
+
 /** Reads LevelDB as it is now. Each call may see more of what was written than the one before. */
 export interface CurrentReader {
   readonly path: string | undefined;
   getSync(key: Uint8Array): Uint8Array | undefined;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
-  readSlice(options: IterateOptions, limit: SliceLimit): Promise<Slice>;
+  readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice>;
 }
 
 /** Pairs that one call of a scan reads at most. */
@@ -39,6 +44,8 @@ const sliceBytes = 1024 * 1024;
 export class LevelView implements EngineReader, ValueKeeper {
   readonly #current: CurrentReader;
   readonly #kept: KeptValues;
+  /** Why the view no longer knows what some key was. */
+  #loss: EngineError | undefined;
 
   /** `ranges` are all that will be read; `pending` is what was still to be written to them. */
   constructor(current: CurrentReader, ranges: readonly KeyRange[], pending: readonly PendingOperation[]) {
@@ -64,10 +71,15 @@ export class LevelView implements EngineReader, ValueKeeper {
     this.#kept.keep(key, value);
   }
 
+  lose(error: EngineError): void {
+    this.#loss = error;
+  }
+
   getSync(key: Uint8Array): Uint8Array | undefined {
     this.#checkKey(key);
     const { values } = this.#kept;
     const value = values.has(key) ? undefined : this.#current.getSync(key);
+    this.#checkLoss();
     // Asked again: what was read may be newer than the view, and then the value was kept before.
     return values.has(key) ? copyOf(values.get(key)) : value;
   }
@@ -76,10 +88,11 @@ export class LevelView implements EngineReader, ValueKeeper {
     this.#checkKey(key);
     const { values } = this.#kept;
     const value = values.has(key) ? undefined : await this.#current.get(key);
+    this.#checkLoss();
     return values.has(key) ? copyOf(values.get(key)) : value;
   }
 
-  async scan(options: ScanOptions): Promise<KeyValue[]> {
+  async scan(options: ScanOptions & SliceOptions): Promise<KeyValue[]> {
     const limit = options.limit ?? Number.POSITIVE_INFINITY;
     const maxBytes = options.maxBytes ?? Number.POSITIVE_INFINITY;
     const found: KeyValue[] = [];
@@ -111,13 +124,14 @@ export class LevelView implements EngineReader, ValueKeeper {
     }
   }
 
-  async *#slices(options: IterateOptions, size: number): AsyncIterable<KeyValue[]> {
+  async *#slices(options: SliceOptions, size: number): AsyncIterable<KeyValue[]> {
     this.#checkRange(options);
-    let rest: IterateOptions = options;
+    let rest: SliceOptions = options;
     for (;;) {
       const { pairs, isLast } = await this.#current.readSlice(rest, { pairs: size, bytes: sliceBytes });
+      if (rest.keysOnly !== true) this.#checkLoss();
       const last = pairs.at(-1);
-      const next = isLast || last === undefined ? undefined : { ...rangeBehind(rest, last), reverse: rest.reverse };
+      const next = isLast || last === undefined ? undefined : { ...rest, ...rangeBehind(rest, last) };
       const corrected = this.#correct(pairs, rest, next);
       if (corrected.length > 0) yield corrected;
       if (next === undefined) return;
@@ -139,6 +153,10 @@ export class LevelView implements EngineReader, ValueKeeper {
     if (kept.length === 0) return pairs;
     if (reverse) kept.reverse();
     return merge(pairs, kept, reverse ? -1 : 1);
+  }
+
+  #checkLoss(): void {
+    if (this.#loss !== undefined) throw this.#loss;
   }
 
   #checkKey(key: Uint8Array): void {

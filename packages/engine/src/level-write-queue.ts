@@ -131,6 +131,7 @@ export class LevelWriteQueue {
     await this.#writeBatches(batches, sync);
     if (sync) await this.#files.flushDiskCache?.();
     else this.#hasUnsynced = true;
+    if (sync) await this.#files.noteSynced?.();
   }
 
   async #syncEarlierWrites(): Promise<void> {
@@ -138,6 +139,7 @@ export class LevelWriteQueue {
     await this.#writeBatches([], true);
     await this.#files.syncOlderLogs();
     await this.#files.flushDiskCache?.();
+    await this.#files.noteSynced?.();
     this.#hasUnsynced = false;
   }
 

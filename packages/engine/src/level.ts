@@ -3,8 +3,17 @@ export interface LevelIteratorOptions {
   readonly gte?: Uint8Array;
   readonly lt?: Uint8Array;
   readonly reverse: boolean;
+  /** False to read keys alone. They come with empty values, and are not checked for damage. */
+  readonly values?: boolean;
   /** Bytes after which one call of `nextv` returns what it has. */
   readonly highWaterMarkBytes: number;
+}
+
+/** Reads pairs in order. */
+export interface LevelIterator {
+  /** The next pairs; none at the end. */
+  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
+  close(): Promise<void>;
 }
 
 /** Operations that are written together. */
@@ -26,10 +35,7 @@ export interface Level {
   readonly location: string | undefined;
   getSync(key: Uint8Array): Uint8Array | undefined;
   getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
-  iterator(options: LevelIteratorOptions): {
-    nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
-    close(): Promise<void>;
-  };
+  iterator(options: LevelIteratorOptions): LevelIterator;
   batch(): LevelBatch;
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
   /** Writes the memory table to a file, then merges the tables of the range, both ends included, down to its lowest level. */
@@ -46,4 +52,6 @@ export interface LevelFiles {
   syncOlderLogs(): Promise<void>;
   /** To be called after a synced write. Present where LevelDB's sync leaves the data in the disk's cache. */
   readonly flushDiskCache?: (() => Promise<void>) | undefined;
+  /** To be called when every write so far is durable, before the writers hear of that. Present on a real disk. */
+  readonly noteSynced?: (() => Promise<void>) | undefined;
 }

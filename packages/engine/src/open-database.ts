@@ -1,24 +1,19 @@
 import { threadId } from 'node:worker_threads';
-import { ClassicLevel } from 'classic-level';
 import { DatabaseHost } from './database-host.ts';
 import { lockDirectory, type Unlock } from './directory-lock.ts';
 import type { Engine } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { GuestEngine } from './guest-engine.ts';
 import { HostLink } from './host-link.ts';
+import type { Integrity } from './integrity/integrity.ts';
+import {
+  type CheckedDatabase,
+  type CheckedLevelOptions,
+  joinCheckedLevel,
+  openCheckedLevel,
+} from './integrity/open-checked-level.ts';
 import { LevelEngine } from './level-engine.ts';
-import { levelFilesIn } from './level-files.ts';
-import { currentManifest, forgetUnfinishedCreation, repairVersions } from './level-repair.ts';
 import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
-
-/** Options of LevelDB. A database has the options of the user who opened it first. */
-export interface LevelOptions {
-  readonly createIfMissing: boolean;
-  readonly cacheSize: number;
-  readonly writeBufferSize: number;
-}
-
-type ByteLevel = ClassicLevel<Uint8Array, Uint8Array>;
 
 /** The databases that this thread has open. */
 const databases = new Map<string, Promise<OpenDatabase>>();
@@ -27,6 +22,7 @@ const databases = new Map<string, Promise<OpenDatabase>>();
 interface Hosting {
   /** Serves other threads that have the database open. */
   readonly host: DatabaseHost;
+  readonly checked: CheckedDatabase;
   readonly unlock: Unlock;
 }
 
@@ -49,6 +45,11 @@ export class OpenDatabase {
   /** Whether another thread opened the database first. */
   get isGuest(): boolean {
     return this.#hosting === undefined;
+  }
+
+  /** `undefined` in a guest. */
+  get integrity(): Integrity | undefined {
+    return this.#hosting?.checked.integrity;
   }
 
   /** Adds a user. Returns false if the database is already being closed; `closed` tells when that is done. */
@@ -77,7 +78,9 @@ export class OpenDatabase {
   async #close(): Promise<void> {
     try {
       this.#hosting?.host.close();
-      await this.engine.close();
+      // Only in a log that is durable to its end can the next opening tell any hole from a power cut. A failure shows in the other writes.
+      if (!this.isGuest) await this.engine.write(this.engine.batch(), { sync: true }).catch(() => {});
+      await this.engine.close().finally(() => this.#hosting?.checked.close());
     } finally {
       this.#hosting?.unlock();
       if (!this.isGuest) releaseHost(this.path);
@@ -87,7 +90,7 @@ export class OpenDatabase {
 }
 
 /** Opens a database, or joins those who have it open in this process. To be ended by `leave`. */
-export async function openDatabase(path: string, options: LevelOptions): Promise<OpenDatabase> {
+export async function openDatabase(path: string, options: CheckedLevelOptions): Promise<OpenDatabase> {
   for (;;) {
     let opening = databases.get(path);
     if (opening === undefined) {
@@ -105,7 +108,7 @@ export async function openDatabase(path: string, options: LevelOptions): Promise
   }
 }
 
-async function open(path: string, options: LevelOptions): Promise<OpenDatabase> {
+async function open(path: string, options: CheckedLevelOptions): Promise<OpenDatabase> {
   for (;;) {
     if (claimHost(path)) return openAsHost(path, options);
     const host = hostOf(path);
@@ -117,25 +120,13 @@ async function open(path: string, options: LevelOptions): Promise<OpenDatabase> 
   }
 }
 
-async function openAsHost(path: string, options: LevelOptions): Promise<OpenDatabase> {
+async function openAsHost(path: string, options: CheckedLevelOptions): Promise<OpenDatabase> {
   let unlock: Unlock | undefined;
   try {
     unlock = await lockDirectory(path);
-    await forgetUnfinishedCreation(path);
-    const before = await currentManifest(path);
-    const level = await openLevel(path, options);
-    try {
-      if ((await currentManifest(path)) === before) {
-        const reason = 'a thread has the database open that was started before this package was loaded';
-        throw new EngineError('engineLocked', reason, path);
-      }
-      await repairVersions(level, before);
-    } catch (error) {
-      await level.close();
-      throw error;
-    }
-    const engine = new LevelEngine(level, levelFilesIn(path));
-    return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), unlock });
+    const checked = await openCheckedLevel(path, options);
+    const engine = new LevelEngine(checked.level, checked.files);
+    return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), checked, unlock });
   } catch (error) {
     unlock?.();
     releaseHost(path);
@@ -144,7 +135,11 @@ async function openAsHost(path: string, options: LevelOptions): Promise<OpenData
 }
 
 /** `undefined` when the host has gone meanwhile. */
-async function openAsGuest(path: string, options: LevelOptions, host: number): Promise<OpenDatabase | undefined> {
+async function openAsGuest(
+  path: string,
+  options: CheckedLevelOptions,
+  host: number,
+): Promise<OpenDatabase | undefined> {
   const link = new HostLink(path, host);
   try {
     await link.join();
@@ -153,17 +148,9 @@ async function openAsGuest(path: string, options: LevelOptions, host: number): P
     return undefined;
   }
   try {
-    return new OpenDatabase(path, new GuestEngine(await openLevel(path, options), link), undefined);
+    return new OpenDatabase(path, new GuestEngine(await joinCheckedLevel(path, options.level), link), undefined);
   } catch (error) {
     link.close();
     throw error;
   }
-}
-
-/** A database opens by itself in the turn after it is made, so that it is made with all options. */
-async function openLevel(path: string, options: LevelOptions): Promise<ByteLevel> {
-  const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
-  const level: ByteLevel = new ClassicLevel(path, { ...encodings, ...options, multithreading: true });
-  await level.open();
-  return level;
 }

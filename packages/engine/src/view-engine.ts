@@ -12,7 +12,7 @@ import type {
 import type { Level } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelSnapshot } from './level-snapshot.ts';
-import type { LevelView } from './level-view.ts';
+import type { LevelView, SliceOptions } from './level-view.ts';
 import { OperationBatch } from './write-batch.ts';
 
 /** Deletes that `deleteRange` puts into one batch. */
@@ -46,7 +46,7 @@ export abstract class ViewEngine implements Engine {
   }
 
   /** Apart from `scan`, which a subclass may refuse for a damaged range that `deleteRange` still has to clear. */
-  async #scan(options: ScanOptions): Promise<KeyValue[]> {
+  async #scan(options: ScanOptions & SliceOptions): Promise<KeyValue[]> {
     const view = this.openView([options]);
     try {
       return await view.scan(options);
@@ -70,7 +70,7 @@ export abstract class ViewEngine implements Engine {
 
   async deleteRange({ start, end }: KeyRange): Promise<void> {
     for (let next = start; ; ) {
-      const pairs = await this.#scan({ start: next, end, limit: deleteBatchSize });
+      const pairs = await this.#scan({ start: next, end, limit: deleteBatchSize, keysOnly: true });
       const last = pairs.at(-1);
       if (last === undefined) return;
       const batch = this.batch();

@@ -114,7 +114,7 @@ test('opened for reading it reads and refuses every write', async () => {
   expect(String(reader.getSync(bytes('a')))).toBe('1');
 });
 
-test('damage that LevelDB finds when it opens is named, and keeps its cause', async () => {
+test('damage that keeps a database from opening is named', async () => {
   const path = await directory();
   await (await openClassicLevelEngine({ path })).close();
   const current = await readFile(join(path, 'CURRENT'), 'utf8');
@@ -122,7 +122,7 @@ test('damage that LevelDB finds when it opens is named, and keeps its cause', as
   await expect(openClassicLevelEngine({ path })).rejects.toMatchObject({
     code: 'engineCorrupted',
     path,
-    cause: expect.any(Error),
+    damage: [{ file: join(path, 'CURRENT') }],
   });
   await writeFile(join(path, 'CURRENT'), current);
   await truncate(join(path, current.trim()), 0);

@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DamageList } from '../src/integrity/damage-list.ts';
+import type { KeyRange } from '../src/key-range.ts';
 
 const range = fc
   .tuple(fc.integer({ min: 1, max: 12 }), fc.option(fc.integer({ min: 1, max: 12 })))
   .map(([start, end]) => ({ start: Uint8Array.of(start), end: end === null ? undefined : Uint8Array.of(end) }));
-const has = ({ start, end }, key) => key >= start[0] && (end === undefined || key < end[0]);
+const has = ({ start, end }: KeyRange, key: number) => key >= (start[0] ?? 0) && key < (end?.[0] ?? 256);
 
 it('knows the keys that were damaged and not repaired since', () => {
   fc.assert(

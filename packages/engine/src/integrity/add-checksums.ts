@@ -1,0 +1,75 @@
+// Gives every value of a database its checksum, in the order of the keys. Each synced batch also holds the last key that is done, under
+// the empty key, which no user has. So an interrupted conversion goes on where it was. At the end the file CHECKSUMS is made.
+import { existsSync } from 'node:fs';
+import { replaceFileDurably } from '@flotilla/runtime';
+import type { ByteLevel } from '../open-level.ts';
+import { DamageError } from './damage.ts';
+import type { DatabasePaths } from './database-paths.ts';
+import { withChecksum, withoutChecksum } from './value-checksums.ts';
+
+/** Asks for checksums on all values of a database. */
+export interface ChecksumOptions {
+  /** Called while an existing database is converted, with the part that is done, from 0 to 1. */
+  readonly onProgress?: ((done: number) => void) | undefined;
+  /** Interrupts a conversion. The next opening goes on with it. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const progressKey = new Uint8Array(0);
+const keySpaceEnd = new Uint8Array(64).fill(0xff);
+const batchBytes = 4 * 1024 * 1024;
+const batchPairs = 20_000;
+
+/** Whether a database is known to have checksums on all its values. */
+export function hasChecksums(paths: DatabasePaths): boolean {
+  return existsSync(paths.checksums);
+}
+
+/** Converts a database whose tables are all verified, if that is `wanted` or was begun. Resolves with whether it has checksums now. */
+export async function addChecksums(
+  level: ByteLevel,
+  paths: DatabasePaths,
+  wanted: ChecksumOptions | undefined,
+): Promise<boolean> {
+  const progress = level.getSync(progressKey);
+  if (!hasChecksums(paths)) {
+    const isFileLost = progress === undefined && (await beginsWithChecksum(level));
+    if (wanted === undefined && progress === undefined && !isFileLost) return false;
+    if (!isFileLost) await convert(level, lastKeyOf(progress, paths), wanted ?? {});
+    await replaceFileDurably(paths.checksums, '');
+  }
+  if (level.getSync(progressKey) !== undefined) await level.del(progressKey, { sync: true });
+  return true;
+}
+
+/** A second conversion would make the first checksum a part of each value. */
+async function beginsWithChecksum(level: ByteLevel): Promise<boolean> {
+  const [first] = await level.iterator({ limit: 1 }).all();
+  return first !== undefined && withoutChecksum(...first) !== undefined;
+}
+
+function lastKeyOf(progress: Uint8Array | undefined, { directory }: DatabasePaths): Uint8Array {
+  const key = progress === undefined ? progressKey : withoutChecksum(progressKey, progress);
+  if (key !== undefined) return key;
+  const reason = 'the record of an interrupted conversion does not match its checksum';
+  throw new DamageError([{ file: directory, reason, range: undefined }], directory);
+}
+
+async function convert(level: ByteLevel, after: Uint8Array, { onProgress, signal }: ChecksumOptions): Promise<void> {
+  const totalBytes = await level.approximateSize(progressKey, keySpaceEnd);
+  for (let last = after; ; ) {
+    signal?.throwIfAborted();
+    // The iterator is closed before the write, as `snapshot-epochs.ts` demands.
+    const iterator = level.iterator({ gt: last, highWaterMarkBytes: batchBytes });
+    const pairs = await iterator.nextv(batchPairs).finally(() => iterator.close());
+    if (pairs.length === 0) return;
+    const batch = level.batch();
+    for (const [key, value] of pairs) {
+      batch.put(key, withChecksum(key, value));
+      last = key;
+    }
+    batch.put(progressKey, withChecksum(progressKey, last));
+    await batch.write({ sync: true });
+    onProgress?.(Math.max(0, 1 - (await level.approximateSize(last, keySpaceEnd)) / Math.max(1, totalBytes)));
+  }
+}

@@ -1,0 +1,106 @@
+// What happens before LevelDB opens a database: its structure is verified, then as many tables as a quick start allows, and each damaged
+// table is made harmless.
+import { rm } from 'node:fs/promises';
+import { renameDurably } from '@flotilla/runtime';
+import { fileNumbers, type Manifest, type TableFile } from '../level-format/manifest.ts';
+import { type Damage, DamageError } from './damage.ts';
+import { readDamageFile, writeDamageFile } from './damage-file.ts';
+import { DamageList } from './damage-list.ts';
+import type { DatabasePaths } from './database-paths.ts';
+import { namesIfThere } from './optional-files.ts';
+import { checkStructure } from './structure-check.ts';
+import { type CheckedTable, checkTable } from './table-check.ts';
+import { linkedTables, linkTables, unlinkTables, unlistedTable } from './table-links.ts';
+import { type Pace, readTable } from './table-reads.ts';
+import { copyReadable, damageAfterCompaction, damageOf, emptyDamagedParts, keepOriginal } from './table-repair.ts';
+
+/** What is known of a database when LevelDB opens it. */
+export interface Inspection {
+  readonly damage: DamageList;
+  /** The tables that were left for later, each with a link. None is in level 0. */
+  readonly unverified: readonly TableFile[];
+}
+
+/**
+ * Verifies a database that is locked and not open. Tables are verified from the top level down, where compactions begin, until
+ * `budgetBytes` have been read.
+ *
+ * @throws {DamageError} if any key may be affected; nothing has been changed then.
+ */
+export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: Pace): Promise<Inspection> {
+  const structure = await checkStructure(paths);
+  const { manifest } = structure;
+  const damage = new DamageList([...structure.damage, ...(await readDamageFile(paths))]);
+  const compacted = manifest === undefined ? [] : await checkCompactedTables(paths, manifest, pace);
+  const fatal = [...damage.all, ...compacted].filter(({ range }) => range === undefined);
+  if (fatal.length > 0) throw new DamageError(fatal, paths.directory);
+  if (manifest === undefined) return { damage, unverified: [] };
+  await record(paths, damage, compacted);
+
+  const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));
+  const unverified: TableFile[] = [];
+  let leftBytes = budgetBytes;
+  for (const table of [...manifest.tables.values()].sort((a, b) => a.level - b.level)) {
+    leftBytes -= table.size;
+    if (leftBytes < 0 && table.level > 0 && !suspects.has(table.number)) unverified.push(table);
+    else await mendTable(paths, table, { damage, lastSequence: manifest.lastSequence, pace });
+  }
+  const needsLink = new Set(unverified.map(({ number }) => number));
+  const linked = await linkedTables(paths);
+  await unlinkTables(
+    paths,
+    linked.filter((number) => !needsLink.has(number)),
+  );
+  for (const number of linked) needsLink.delete(number);
+  await linkTables(paths, [...needsLink]);
+  return { damage, unverified };
+}
+
+/** The damage of the tables that a compaction took in, and that the process did not live to verify. */
+export async function checkCompactedTables(paths: DatabasePaths, manifest: Manifest, pace?: Pace): Promise<Damage[]> {
+  const damage: Damage[] = [];
+  for (const number of await linkedTables(paths)) {
+    if (manifest.tables.has(number)) continue;
+    const link = paths.link(number);
+    const faults = await readTable([link], checkTable(await unlistedTable(link), manifest.lastSequence), pace);
+    damage.push(...damageAfterCompaction(paths.table(number), faults ?? []));
+  }
+  return damage;
+}
+
+/** What the mending of a table needs. */
+export interface MendOptions {
+  /** Receives what is lost. */
+  readonly damage: DamageList;
+  readonly lastSequence: number;
+  readonly pace?: Pace | undefined;
+}
+
+/**
+ * Verifies a table of a database that is not open, and replaces a damaged one by a harmless copy. The file itself is not written to,
+ * because its sectors may be bad, and because a copy of the directory may share it.
+ */
+export async function mendTable(
+  paths: DatabasePaths,
+  table: CheckedTable & { readonly number: number },
+  { damage, lastSequence, pace }: MendOptions,
+): Promise<void> {
+  const file = paths.table(table.number);
+  if ((await readTable([file], checkTable(table, lastSequence), pace))?.length === 0) return;
+  await keepOriginal(paths, file);
+  const copy = `${file}.tmp`;
+  try {
+    await copyReadable(file, copy, table.size);
+    const faults = (await readTable([copy], checkTable(table, lastSequence))) ?? [];
+    const lost = faults.filter(({ part }) => part !== 'filter');
+    await record(paths, damage, damageOf(file, lost));
+    await emptyDamagedParts(copy, table.size, faults);
+    await renameDurably(copy, file);
+  } finally {
+    await rm(copy, { force: true });
+  }
+}
+
+async function record(paths: DatabasePaths, list: DamageList, found: readonly Damage[]): Promise<void> {
+  if (found.filter((damage) => list.add(damage)).length > 0) await writeDamageFile(paths, list.all);
+}

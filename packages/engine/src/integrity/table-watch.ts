@@ -1,0 +1,143 @@
+import { type KeyRange, rangesOverlap } from '../key-range.ts';
+import type { TableFile } from '../level-format/manifest.ts';
+import type { DatabasePaths } from './database-paths.ts';
+import type { FoundDamage } from './found-damage.ts';
+import { LiveTables } from './live-tables.ts';
+import { checkTable, type TableFault } from './table-check.ts';
+import { linkTables, unlinkTables } from './table-links.ts';
+import { type Pace, readTable, readTableSync } from './table-reads.ts';
+import { UnverifiedTables } from './unverified-tables.ts';
+
+/** What a watch begins with. */
+export interface TableWatchOptions {
+  readonly paths: DatabasePaths;
+  /** The manifest that LevelDB has begun at this opening. */
+  readonly manifestPath: string;
+  readonly found: FoundDamage;
+  /** The tables that the opening left unverified, each with a link. */
+  readonly unverified: readonly TableFile[];
+}
+
+/** Verifies the tables of an open database, and reports their faults to {@link FoundDamage}. */
+export class TableWatch {
+  readonly #paths: DatabasePaths;
+  readonly #found: FoundDamage;
+  readonly #live: LiveTables;
+  readonly #unverified: UnverifiedTables;
+  /** The tables that are verified once more when a compaction has replaced them. */
+  readonly #linked: Map<number, TableFile>;
+
+  constructor({ paths, manifestPath, found, unverified }: TableWatchOptions) {
+    this.#paths = paths;
+    this.#found = found;
+    this.#live = new LiveTables(manifestPath);
+    this.#live.read();
+    this.#unverified = new UnverifiedTables(paths, unverified, this.#live.lastSequence);
+    this.#linked = new Map(unverified.map((table) => [table.number, table]));
+  }
+
+  get hasUnverified(): boolean {
+    return !this.#unverified.isEmpty;
+  }
+
+  /** Verifies what a read of the range depends on, where that has not been verified since the opening. */
+  verifyUnverified(range: KeyRange): void {
+    this.#unverified.verify(range, (table, faults) => this.#reportUnawaited(table, faults));
+  }
+
+  /** Verifies what a read of the range depends on, on the caller's thread. For a read that has met a sign of damage. */
+  verifySync(range: KeyRange): void {
+    for (const table of this.#holding([range])) {
+      const faults = readTableSync(this.#filesOf(table), checkTable(table, this.#live.lastSequence, [range]));
+      this.#reportUnawaited(table, faults ?? []);
+    }
+  }
+
+  /** Verifies what reads of the ranges have depended on: the blocks that hold them now, and those that these were made from. */
+  async verify(ranges: readonly KeyRange[], pace: Pace): Promise<void> {
+    for (const table of this.#holding(ranges)) await this.#verifyTable(table, pace, ranges);
+  }
+
+  /** Verifies each table that the opening has left out. */
+  async verifyRest(pace: Pace, keepsLinks: () => boolean): Promise<void> {
+    for (let table = this.#unverified.next; table !== undefined; table = this.#unverified.next) {
+      await this.#verifyTable(table, pace);
+      this.#unverified.delete(table.number);
+      if (!keepsLinks()) await this.#unlink(table);
+    }
+  }
+
+  /** Verifies each table that the database has now, unless a compaction comes first. */
+  async verifyAll(pace: Pace): Promise<void> {
+    for (const table of [...this.#live.read().values()]) {
+      const file = this.#paths.table(table.number);
+      const faults = await readTable([file], checkTable(table, this.#live.lastSequence), pace);
+      if (faults !== undefined) await this.#report(table, faults);
+      else if (this.#isLive(table))
+        await this.#found.inFile([{ file, reason: 'the file is missing', range: table.range }]);
+    }
+  }
+
+  /** Links the tables that are new. */
+  async linkNew(): Promise<void> {
+    const fresh = [...this.#live.read().values()].filter(({ number }) => !this.#linked.has(number));
+    for (const table of fresh) this.#linked.set(table.number, table);
+    await linkTables(
+      this.#paths,
+      fresh.map(({ number }) => number),
+    );
+  }
+
+  /** Verifies the tables that compactions have replaced, and lets go of them. */
+  async verifyCompacted(pace: Pace): Promise<void> {
+    const live = this.#live.read();
+    for (const table of [...this.#linked.values()].filter(({ number }) => !live.has(number))) {
+      await this.#verifyTable(table, pace);
+      this.#unverified.delete(table.number);
+      await this.#unlink(table);
+    }
+  }
+
+  /** To be called when LevelDB is closed. The links of compacted tables stay, and the next opening verifies those. */
+  async close(): Promise<void> {
+    const live = this.#live.read();
+    this.#live.close();
+    await unlinkTables(
+      this.#paths,
+      [...this.#linked.keys()].filter((number) => live.has(number)),
+    );
+  }
+
+  async #verifyTable(table: TableFile, pace: Pace, ranges?: readonly KeyRange[]): Promise<void> {
+    const faults = await readTable(this.#filesOf(table), checkTable(table, this.#live.lastSequence, ranges), pace);
+    await this.#report(table, faults ?? []);
+  }
+
+  async #unlink({ number }: TableFile): Promise<void> {
+    await unlinkTables(this.#paths, [number]);
+    this.#linked.delete(number);
+  }
+
+  #holding(ranges: readonly KeyRange[]): TableFile[] {
+    const tables = new Map([...this.#linked, ...this.#live.read()]);
+    return [...tables.values()].filter((table) => ranges.some((range) => rangesOverlap(table.range, range)));
+  }
+
+  #filesOf({ number }: TableFile): string[] {
+    return [this.#paths.table(number), this.#paths.link(number)];
+  }
+
+  #isLive({ number }: TableFile): boolean {
+    return this.#live.read().has(number);
+  }
+
+  async #report(table: TableFile, faults: readonly TableFault[]): Promise<void> {
+    if (faults.length === 0) return;
+    await (this.#isLive(table) ? this.#found.inLiveTable(table, faults) : this.#found.inCompactedTable(table, faults));
+  }
+
+  /** The damage counts for reads at once. If it cannot be written to disk, the next opening finds it again. */
+  #reportUnawaited(table: TableFile, faults: readonly TableFault[]): void {
+    this.#report(table, faults).catch(() => {});
+  }
+}

@@ -1,0 +1,33 @@
+// In a database with checksums each value ends with a CRC32C of its key and itself (u32, little-endian). LevelDB reads tables through
+// a memory map, so a table that was verified a moment ago may be damaged now. This checksum is compared at every read.
+import { crc32c } from '../checksum.ts';
+import { rangeOfKey } from '../key-layout.ts';
+import type { Damage } from './damage.ts';
+
+const checksumBytes = 4;
+/** LevelDB copies a value when it is added to a batch, so that one piece of memory serves for all that fit. */
+const scratch = Buffer.allocUnsafeSlow(64 * 1024);
+
+/** The value as it is stored. The bytes are valid until the next call. */
+export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
+  const length = value.length + checksumBytes;
+  const stored = length <= scratch.length ? scratch : Buffer.allocUnsafe(length);
+  stored.set(value);
+  stored.writeUInt32LE(crc32c(value, crc32c(key)), value.length);
+  return new Uint8Array(stored.buffer, stored.byteOffset, length);
+}
+
+/** The value of stored bytes, as a view; `undefined` if they do not match their checksum. */
+export function withoutChecksum(key: Uint8Array, stored: Uint8Array): Uint8Array | undefined {
+  const length = stored.length - checksumBytes;
+  if (length < 0) return undefined;
+  const value = stored.subarray(0, length);
+  let checksum = 0;
+  for (let at = stored.length - 1; at >= length; at -= 1) checksum = (checksum << 8) | (stored[at] as number);
+  return checksum >>> 0 === crc32c(value, crc32c(key)) ? value : undefined;
+}
+
+/** The damage of a value that does not match its checksum although no table is to blame. */
+export function damagedValue(directory: string, key: Uint8Array): Damage {
+  return { file: directory, reason: 'a value does not match its checksum', range: rangeOfKey(Buffer.from(key)) };
+}
