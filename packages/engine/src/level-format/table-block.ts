@@ -3,6 +3,7 @@
 //   block      contents   compression (0 none, 1 snappy)   checksum of both (u32)
 //   contents   entries    offsets of the entries that share nothing with the one before (u32 each)   their count (u32)
 //   entry      bytes shared with the key before, further bytes of the key, bytes of the value (varints)   key's rest   value
+// @ts-expect-error The package has no types.
 import snappy from 'snappyjs';
 import { ByteReader, FormatError } from './byte-reader.ts';
 import { maskedChecksum } from './masked-checksum.ts';
@@ -12,6 +13,9 @@ export interface Span {
   readonly offset: number;
   readonly length: number;
 }
+
+/** Throws if the data are not Snappy's, or would be longer than `maxLength`. */
+const uncompress: (compressed: Buffer, maxLength: number) => Buffer = snappy.uncompress;
 
 /** Bytes behind the contents of a block. */
 export const blockTrailerBytes = 5;
@@ -38,7 +42,7 @@ export function contentsOf(block: Buffer): Buffer {
   if (compression === 0) return stored;
   if (compression !== 1) throw new FormatError('a block has an unknown compression');
   try {
-    return snappy.uncompress(stored, stored.length * maxCompressionRatio);
+    return uncompress(stored, stored.length * maxCompressionRatio);
   } catch (cause) {
     throw new FormatError('a block cannot be uncompressed', { cause });
   }
