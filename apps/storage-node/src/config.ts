@@ -45,6 +45,9 @@ export const storageNodeSchema = z.object({
   hibernateAfterMs: wholeNumber(0, 3_600_000),
   idleRegionHeartbeatIntervalMs: wholeNumber(10, 3_600_000),
   storeHeartbeatIntervalMs: wholeNumber(10, 600_000),
+  consistencyCheckIntervalMs: wholeNumber(0, 31_536_000_000),
+  consistencyCheckBytesPerSecond: wholeNumber(1_024, 1_000_000_000_000),
+  consistencyChecksPerSecond: wholeNumber(1, 1_000),
   shutdownTimeoutMs: wholeNumber(0, 600_000),
 });
 
@@ -67,7 +70,7 @@ export const storageNodeSchema = z.object({
  *   begins. Read by the first node at its first start, and never again.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
- *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`: as in the raftstore's configuration.
+ *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `consistencyCheck…`: as in the raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
 export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
@@ -75,7 +78,12 @@ export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pi
 type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
 
 /** Options that a program may omit even when it writes the configuration out in full. */
-type Defaulted = 'snapshotGcIntervalMs' | 'versionLifetimeMs';
+type Defaulted =
+  | 'snapshotGcIntervalMs'
+  | 'versionLifetimeMs'
+  | 'consistencyCheckIntervalMs'
+  | 'consistencyCheckBytesPerSecond'
+  | 'consistencyChecksPerSecond';
 
 /** One node on this machine, with its scheduler inside, reachable from this machine only. */
 export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
@@ -105,6 +113,9 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   hibernateAfterMs: 30_000,
   idleRegionHeartbeatIntervalMs: 60_000,
   storeHeartbeatIntervalMs: 3_000,
+  consistencyCheckIntervalMs: 6 * 3_600_000,
+  consistencyCheckBytesPerSecond: 8 * 1024 * 1024,
+  consistencyChecksPerSecond: 2,
   shutdownTimeoutMs: 5_000,
 });
 

@@ -52,6 +52,9 @@ const raftRows: readonly Row[] = [
   ['hibernateAfterMs', '<ms>', 'how long a region is idle before it hibernates; 0 keeps all awake'],
   ['idleRegionHeartbeatIntervalMs', '<ms>', 'how often leaders report regions that hibernate'],
   ['storeHeartbeatIntervalMs', '<ms>', 'how often the store reports itself to the scheduler'],
+  ['consistencyCheckIntervalMs', '<ms>', 'how often the replicas of each region are compared; 0 is never'],
+  ['consistencyCheckBytesPerSecond', '<bytes>', 'bytes that the store hashes in a second for these comparisons'],
+  ['consistencyChecksPerSecond', '<regions>', 'comparisons that the store begins in a second at most'],
 ];
 
 const textKeys = new Set<NodeOption['key']>([

@@ -225,6 +225,12 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
     storeHeartbeatIntervalMs: config.storeHeartbeatIntervalMs,
+    consistencyCheckIntervalMs:
+      config.consistencyCheckIntervalMs ?? defaultStorageNodeConfig.consistencyCheckIntervalMs,
+    consistencyCheckBytesPerSecond:
+      config.consistencyCheckBytesPerSecond ?? defaultStorageNodeConfig.consistencyCheckBytesPerSecond,
+    consistencyChecksPerSecond:
+      config.consistencyChecksPerSecond ?? defaultStorageNodeConfig.consistencyChecksPerSecond,
     maxKeyBytes: maxRecordKeyBytes,
     maxValueBytes,
   };

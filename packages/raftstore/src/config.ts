@@ -121,11 +121,18 @@ export interface RaftStoreConfig {
    * region is stuck, so this is only for tests whose scheduler adds voters directly.
    */
   readonly allowBlankSecondVoter: boolean;
-  /** How often a leader has all replicas of its region compare their data; 0 is never. */
+  /**
+   * How often each replica is compared with the others of its region; 0 is never. The first comparison comes thirty election timeouts
+   * after a start, or after half this time if that is sooner.
+   */
   readonly consistencyCheckIntervalMs: number;
+  /** Bytes that a store hashes in a second for these comparisons, as leader and as follower together. */
+  readonly consistencyCheckBytesPerSecond?: number;
+  /** Comparisons that a store begins, or asks for, in a second at most, and one in a tick. Each wakes a region that hibernates. */
+  readonly consistencyChecksPerSecond?: number;
   /** Regions of one store that may be hashed at once; each keeps a snapshot of the database. */
   readonly maxConsistencyChecks: number;
-  /** Whether a store stops when a replica of its own turns out to differ from its leader's. */
+  /** Whether a store stops when a replica of its own is outvoted or, without a majority, differs from its leader's. */
   readonly stopOnInconsistency: boolean;
   /** A write to a database that takes longer than this is counted and warned of. */
   readonly slowWriteMs: number;
@@ -139,6 +146,12 @@ export interface RaftStoreConfig {
 
 const kib = 1024;
 const mib = 1024 * kib;
+
+/** The rates of background comparisons where a configuration names none. */
+export const defaultConsistencyRates = Object.freeze({
+  consistencyCheckBytesPerSecond: 8 * mib,
+  consistencyChecksPerSecond: 2,
+});
 
 /**
  * The defaults. Elections take one to two seconds (etcd's figures): short enough for clients to wait through, and far above
@@ -197,7 +210,8 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   minFreeDiskBytes: 128 * mib,
   diskCheckIntervalMs: 1_000,
   allowBlankSecondVoter: false,
-  consistencyCheckIntervalMs: 0,
+  consistencyCheckIntervalMs: 6 * 3_600_000,
+  ...defaultConsistencyRates,
   maxConsistencyChecks: 4,
   stopOnInconsistency: false,
   slowWriteMs: 1_000,
@@ -215,6 +229,7 @@ export const testRaftStoreConfig: RaftStoreConfig = Object.freeze({
   regionHeartbeatIntervalMs: 100,
   storeHeartbeatIntervalMs: 500,
   allowBlankSecondVoter: true,
+  consistencyCheckIntervalMs: 0,
 });
 
 /** A configuration that breaks its limits; `violations` names every field at once. */

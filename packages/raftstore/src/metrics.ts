@@ -22,10 +22,12 @@ export interface StoreMetricsSnapshot {
   readonly logCompactions: number;
   /** Hashes of regions that were computed. */
   readonly consistencyChecks: number;
-  /** Hashes left out because too many were being computed. */
+  /** Hashes left out because too much was being hashed, or their region was written too fast. */
   readonly consistencyChecksSkipped: number;
-  /** Hashes that were not those of the region's leader. */
+  /** Hashes that were not those of the region's majority or, without a majority, of its leader. */
   readonly inconsistencies: number;
+  /** Comparisons in which a replica here differed from another, and no hash had a majority. */
+  readonly undecidedComparisons?: number;
   /** Splits of regions that this store led. */
   readonly splits: number;
   /** Times that peers of this store began to ask for votes because they missed a leader. */
@@ -110,6 +112,7 @@ export class StoreMetrics {
   consistencyChecks = 0;
   consistencyChecksSkipped = 0;
   inconsistencies = 0;
+  undecidedComparisons = 0;
   splits = 0;
   campaigns = 0;
   electionsWon = 0;
@@ -165,6 +168,7 @@ export class StoreMetrics {
       consistencyChecks: this.consistencyChecks,
       consistencyChecksSkipped: this.consistencyChecksSkipped,
       inconsistencies: this.inconsistencies,
+      undecidedComparisons: this.undecidedComparisons,
       splits: this.splits,
       campaigns: this.campaigns,
       electionsWon: this.electionsWon,

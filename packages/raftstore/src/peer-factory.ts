@@ -86,9 +86,10 @@ function createPeer(
 ): Peer {
   const { region, raftState, applyState } = state;
   const { config, logStore, runtime } = context;
-  const snapshotSource = new SnapshotSource(
+  const snapshotSource: SnapshotSource = new SnapshotSource(
     region.id,
     (task) => !context.disk.isFull && context.scheduleRegionTask(task),
+    () => context.consistency.isDisputed(peer.region),
   );
   const logger = context.logger.child({ regionId: region.id, peerId: meta.id });
   const storage: PeerStorage = new PeerStorage({

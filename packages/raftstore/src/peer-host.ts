@@ -208,6 +208,7 @@ export class PeerHost implements PartHost {
     this.claimedRegions.delete(regionId);
     // The data of a region that was merged belong to its neighbour.
     if (!isInitialized(region) || isMerged) return;
+    this.consistency.dropData(region);
     this.feeds.regions.add({ type: 'destroyed', region });
     const { startKey, endKey } = region;
     const isScheduled = this.scheduleRegionTask({ type: 'destroy', regionId, startKey, endKey });

@@ -38,7 +38,7 @@ export interface RaftStoreHandle {
   /** @throws {SnapshotError} with code `tooManySnapshots` or `malformedSnapshot`. */
   receiveSnapshot(message: raft_serverpb.RaftMessage): Promise<SnapshotReceiver>;
   /**
-   * Has every replica of a region hash its data at one entry of the log and compare its hash with the leader's; this store
+   * Has every replica of a region hash its data at one entry of the log and compare its hash with the others'; this store
    * has to lead the region. Resolves with this replica's hash; what the others found is with their stores: `regionHash`,
    * and `inconsistencies`.
    */

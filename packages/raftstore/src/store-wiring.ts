@@ -15,6 +15,7 @@ import { failPending } from './fail-pending.ts';
 import { aliveMessage, StoreLiveness } from './hibernation/store-liveness.ts';
 import { RegionMachines } from './machine/region-machines.ts';
 import { StoreMetrics, type StoreMetricsSnapshot } from './metrics.ts';
+import { mayCompare } from './peer/consistency-check.ts';
 import { PeerHost } from './peer-host.ts';
 import type { OpenRaftStoreOptions } from './raft-store.ts';
 import { LogWriter } from './raft-worker/log-writer.ts';
@@ -228,7 +229,10 @@ export class StoreWiring {
         this.storeMailbox.send({ type: 'storeRaftMessage', message: message.message, members: message.members });
       },
       flushMessages: () => this.#options.transport.flush?.(),
-      onTick: () => this.#liveness.tick(),
+      onTick: () => {
+        this.#liveness.tick();
+        this.consistency.tick();
+      },
       onLoopEnd: () => this.feeds.publish(),
     });
   }
@@ -259,19 +263,25 @@ export class StoreWiring {
   }
 
   #createConsistencyChecker(): ConsistencyChecker {
-    const { config, kvEngine, logger, onFailure } = this.#options;
+    const { config, kvEngine, logger, onFailure, runtime } = this.#options;
+    const { peers } = this.raftWorker;
     return new ConsistencyChecker({
+      config,
+      runtime,
       kvEngine,
       logger,
       metrics: this.metrics,
-      maxChecks: config.maxConsistencyChecks,
-      onComputed: (regionId, index, hash) => {
-        this.raftWorker.complete([{ regionId, message: { type: 'hashComputed', index, hash } }]);
+      regionIds: () => peers.keys(),
+      mayCompare: (regionId) => mayCompare(peers.get(regionId)),
+      compare: (regionId) => this.raftWorker.complete([{ regionId, message: { type: 'comparisonDue' } }]),
+      send: (message) => this.host.send(message),
+      onSettled: (regionId, index, hash) => {
+        this.raftWorker.complete([{ regionId, message: { type: 'comparisonSettled', index, hash } }]);
       },
       onInconsistency: (found) => {
         this.inconsistencies.next(found);
         if (!config.stopOnInconsistency) return;
-        const what = `region ${found.regionId}: this replica differs from its leader's`;
+        const what = `region ${found.regionId}: this replica differs from the others`;
         onFailure(what, new RaftStoreError('inconsistent', what));
       },
     });

@@ -1,7 +1,7 @@
 import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
 
 type FieldOf<Kind> = {
-  [Field in keyof StoreMetricsSnapshot]: StoreMetricsSnapshot[Field] extends Kind ? Field : never;
+  [Field in keyof StoreMetricsSnapshot]-?: NonNullable<StoreMetricsSnapshot[Field]> extends Kind ? Field : never;
 }[keyof StoreMetricsSnapshot];
 
 type NumberField = FieldOf<number>;
@@ -48,8 +48,9 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   electionsWon: 'Elections won by peers of this store.',
   slowWrites: 'Writes to a database that took too long.',
   consistencyChecks: 'Hashes of regions that were computed.',
-  consistencyChecksSkipped: 'Hashes left out because too many were being computed.',
-  inconsistencies: "Hashes that were not those of the region's leader.",
+  consistencyChecksSkipped: 'Hashes left out because too much was being hashed, or their region was written too fast.',
+  inconsistencies: "Hashes that were not those of the region's majority or, without a majority, of its leader.",
+  undecidedComparisons: 'Comparisons in which replicas differed and no majority said which is right.',
 });
 
 /** The store's gauges, which go up and down. */

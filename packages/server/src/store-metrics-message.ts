@@ -6,7 +6,7 @@ import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
 export function storeMetricsMessage(figures: StoreMetricsSnapshot): flotillapb.StoreMetrics {
   return {
     latencies: storeLatencies.map(({ field, name }) => latencyMessage(name, figures[field])),
-    counters: storeCounters.map(({ field, name }) => ({ name, value: figures[field] })),
+    counters: storeCounters.map(({ field, name }) => ({ name, value: figures[field] ?? 0 })),
     gauges: storeGauges.map(({ field, name }) => ({ name, value: figures[field] })),
     workers: Object.entries(figures.workers).map(([name, stats]) => flotillapb.WorkerStatus.create({ name, ...stats })),
   };

@@ -54,7 +54,7 @@ function registerStoreFigures(registry: Registry, read: () => StoreMetricsSnapsh
       registers,
       collect: () => {
         metric.reset();
-        metric.inc(read()[field]);
+        metric.inc(read()[field] ?? 0);
       },
     });
   }

@@ -100,8 +100,9 @@ export class EventTrace {
   }
 }
 
-function describeMessage({ regionId, toPeer, message }: raft_serverpb.RaftMessage, from: number): string {
+function describeMessage({ extra, message, regionId, toPeer }: raft_serverpb.RaftMessage, from: number): string {
   const route = `store ${from} → ${toPeer?.storeId} region ${regionId}`;
+  if (extra?.hash !== undefined) return `${route}: about the hash at index ${extra.hash.index}`;
   if (message === undefined) return `${route}: tombstone`;
   const { msgType, term, index, commit, entries, reject } = message;
   const kind = messageNames.get(msgType) ?? msgType;

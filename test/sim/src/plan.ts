@@ -133,6 +133,8 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
     idleRegionHeartbeatIntervalMs: scaled(4_000),
     maxLeaderMissingMs: scaled(20_000),
     maxPeerDownMs: scaled(30_000),
+    // Healing would hide a bug that makes replicas differ. The profile `healing` compares in the background.
+    consistencyCheckIntervalMs: 0,
     ...(active.has('taskDeaths') ? { taskDeadlineMs: scaled(2_000) } : {}),
     ...(active.has('smallMessages')
       ? {

@@ -1,4 +1,4 @@
-import { flotillapb, type metapb } from '@flotilla/protocol';
+import { flotillapb, metapb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import {
@@ -26,6 +26,8 @@ export async function letValueRot(
   // It may not have heard of the last change of members, or of a split.
   await cluster.poll('the scheduler knows the regions', () => knowsRegions(cluster), limitMs);
   const replicas = cluster.scheduler.regions().flatMap(({ region }) => {
+    // Fewer voters have no majority without the rotten one.
+    if (region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length < 3) return [];
     const leader = cluster.leader(region.id);
     return cluster.nodes.filter((node) => isMember(node, region) && node !== leader).map((node) => ({ node, region }));
   });
@@ -62,6 +64,7 @@ async function makeAnew(
     const region = scheduler.mustRegion(key);
     scheduler.removePeer(region.id, orders.peerOn(region.id, node));
     await orders.settled(region.id, limitMs);
+    await node.kvEngine.integrity?.repaired([{ start: new Uint8Array(0) }]);
     scheduler.addPeer(region.id, { id: scheduler.allocId(), storeId: node.storeId, role: 0 });
     await orders.settled(region.id, limitMs);
     if (isPassed(await awaitEqualReplicas(cluster, limitMs))) return undefined;

@@ -33,7 +33,7 @@ export interface ApplyWorkerOptions {
   readonly maxTrailingBytes: number;
   /** Bytes written after which the next batch is synced, so that little has to be applied again at the next start. */
   readonly syncEveryBytes: number;
-  readonly consistency: Pick<ConsistencyChecker, 'compute' | 'verify'>;
+  readonly consistency: Pick<ConsistencyChecker, 'compute' | 'verify' | 'dropData'>;
   readonly machines: Pick<RegionMachines, 'kinds' | 'attach' | 'detach'>;
   /** The id of this store's peer of a region, in any state. */
   readonly peerIdOf: (regionId: number) => number | undefined;
@@ -262,7 +262,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     this.#touched.add(applier);
     this.#mustSync = true;
     await this.#flush();
-    consistency.compute(applier.region, applier.peerId, applier.state.appliedIndex);
+    consistency.compute(applier.region, applier.peerId, applier.state.appliedIndex, step.isBackground);
   }
 
   /**
@@ -314,6 +314,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
       truncatedState: { index, term },
     });
     for (const source of message.merged) this.#bury(source, region);
+    this.#options.consistency.dropData(region);
     this.#forget(regionId);
     const applier = new RegionApplier(peerId, region, state, this.#options.machines.kinds);
     this.#appliers.set(regionId, applier);

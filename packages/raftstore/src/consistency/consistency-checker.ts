@@ -1,168 +1,251 @@
-import { dataRanges, type Engine, type EngineSnapshot } from '@flotilla/engine';
-import { flotillapb, type metapb } from '@flotilla/protocol';
-import { findPeer } from '@flotilla/region';
-import type { Logger } from '@flotilla/runtime';
-import type { StoreMetrics } from '../metrics.ts';
+import { dataRanges } from '@flotilla/engine';
+import { type flotillapb, type metapb, raft_serverpb } from '@flotilla/protocol';
+import { findPeer, type KeyRange } from '@flotilla/region';
+import { Comparison, type Verdict } from './comparison.ts';
+import { ComparisonSchedule, type ComparisonScheduleOptions } from './comparison-schedule.ts';
+import { Disputes, overlap, unknownStore } from './disputes.ts';
+import { hashMessage } from './hash-message.ts';
 import type { Inconsistency } from './inconsistency.ts';
-import { hashRegion } from './region-hash.ts';
+import { isSameHash } from './majority.ts';
+import { hashBytes } from './region-hash.ts';
+import { RegionHasher, type RegionHasherOptions } from './region-hasher.ts';
 
-const { RegionHashState } = flotillapb;
+const { HashMessageType } = raft_serverpb;
 
-/** The dependencies of the consistency checker. */
-export interface ConsistencyCheckerOptions {
-  readonly kvEngine: Engine;
-  readonly logger: Logger;
-  readonly metrics: StoreMetrics;
-  /** Hashes that may be computed at once: each keeps a snapshot of the whole database. */
-  readonly maxChecks: number;
-  /** Called with each hash that this store computes, so that a leader can ask the other replicas to compare theirs. */
-  readonly onComputed: (regionId: number, index: number, hash: Uint8Array) => void;
+/** Election timeouts for which a replica asks for the other hashes, at least. */
+const electionsToWait = 10;
+
+/** What comparing needs of a store. */
+export interface ConsistencyCheckerOptions extends RegionHasherOptions, ComparisonScheduleOptions {
+  readonly send: (message: raft_serverpb.RaftMessage) => void;
+  /** Called once for each comparison, with the majority's hash or else this replica's, for a leader to put into the log. */
+  readonly onSettled: (regionId: number, index: number, hash: Uint8Array) => void;
   readonly onInconsistency: (found: Inconsistency) => void;
 }
 
-interface Check {
-  readonly regionId: number;
-  readonly peer: metapb.Peer;
-  readonly index: number;
-  readonly controller: AbortController;
-  state: flotillapb.RegionHashState;
-  hash: Uint8Array;
-  /** The leader's hash, when it came before this replica had its own. */
-  expected: Uint8Array | undefined;
-  done: Promise<void>;
-}
-
 /**
- * Hashes the regions of a store where a `ComputeHash` entry asks for it, and compares them where a `VerifyHash` entry brings
- * the leader's hash. It remembers the newest hash of each region, with its index, for whoever asks.
- *
- * A snapshot of LevelDB belongs to the thread that took it, and only the apply worker knows when the database is exactly
- * at an entry; so hashing runs in this thread, between reads that LevelDB does in others.
+ * Compares the replicas of a store with those on other stores. At a `ComputeHash` entry each replica hashes its data, offers the hash to
+ * the other members, and learns theirs in return. Each replica then judges itself alone, so it does not matter who leads meanwhile. A
+ * replica that a majority of the voters contradict condemns its range in the engine, which has it rebuilt.
  */
 export class ConsistencyChecker {
   readonly #options: ConsistencyCheckerOptions;
-  readonly #checks = new Map<number, Check>();
-  readonly #running = new Set<Check>();
+  readonly #hasher: RegionHasher;
+  readonly #schedule: ComparisonSchedule;
+  readonly #disputes = new Disputes();
+  /** The newest comparison of each region. */
+  readonly #newest = new Map<number, Comparison>();
+  /** Those of them that no majority has decided, and whose data are still in the database. */
+  readonly #open = new Set<Comparison>();
+  /** Those of them that still ask for hashes. */
+  readonly #asking = new Set<Comparison>();
+  /** Regions whose replica here was outvoted, or left undecided, by the last comparison that said anything. */
+  readonly #inconsistent = new Set<number>();
   #isClosed = false;
 
   constructor(options: ConsistencyCheckerOptions) {
     this.#options = options;
+    this.#hasher = new RegionHasher(options);
+    this.#schedule = new ComparisonSchedule(options);
   }
 
   /** Begins to hash the region as the database holds it now: with every entry up to `index` applied and none after it. */
-  compute(region: metapb.Region, peerId: number, index: number): void {
+  compute(region: metapb.Region, peerId: number, index: number, isBackground: boolean): void {
     const peer = findPeer(region, peerId);
     if (peer === undefined || this.#isClosed) return;
-    const { kvEngine, logger, maxChecks, metrics } = this.#options;
-    const regionId = region.id;
-    this.#checks.get(regionId)?.controller.abort();
-    if (this.#running.size >= maxChecks) {
-      logger.warn('a consistency check was left out: too many at once', { regionId, index, maxChecks });
-      metrics.consistencyChecksSkipped += 1;
-      this.#checks.set(regionId, newCheck(regionId, peer, index, RegionHashState.Failed));
-      return;
-    }
-    const check = newCheck(regionId, peer, index, RegionHashState.Computing);
-    this.#checks.set(regionId, check);
-    this.#running.add(check);
-    check.done = this.#run(check, region, kvEngine.snapshot(dataRanges(region.startKey, region.endKey)));
+    this.#end(this.#newest.get(region.id));
+    const comparison = new Comparison(region, peer, index);
+    this.#newest.set(region.id, comparison);
+    this.#open.add(comparison);
+    this.#schedule.begun(region.id);
+    comparison.computed = this.#hash(comparison, isBackground);
   }
 
-  /** Compares this replica's hash at `index` with the leader's, at once or when it is computed. */
-  verify(regionId: number, index: number, expected: Uint8Array): void {
-    const check = this.#checks.get(regionId);
-    if (check?.index !== index) return;
-    check.expected = expected;
-    if (check.state === RegionHashState.Computed) this.#compare(check);
+  /** Takes the hash that the leader has put into the log. Leaders of earlier versions tell theirs in no other way. */
+  verify(regionId: number, index: number, hash: Uint8Array): void {
+    const comparison = this.#newest.get(regionId);
+    if (comparison?.index !== index) return;
+    comparison.leaderHash ??= hash;
+    this.#judge(comparison);
+  }
+
+  /** Takes in what another member of the region says about comparing. */
+  hear(regionId: number, from: metapb.Peer, { type, index, hash }: raft_serverpb.HashMessage): void {
+    const comparison = this.#newest.get(regionId);
+    if (type === HashMessageType.Wanted) {
+      // A comparison behind what the follower has applied is on its way there.
+      if (index >= (comparison?.index ?? 0)) this.#schedule.want(regionId);
+      return;
+    }
+    if (type !== HashMessageType.Offer && type !== HashMessageType.Answer) return;
+    if (comparison?.index !== index || hash.length !== hashBytes || from.id === comparison.peer.id) return;
+    if (findPeer(comparison.region, from.id)?.storeId !== from.storeId) return;
+    if (type === HashMessageType.Offer) this.#tell(comparison, from, HashMessageType.Answer);
+    if (comparison.hashes.has(from.id)) return;
+    // A copy, so that the frame in which the message came is not kept.
+    comparison.hashes.set(from.id, Buffer.alloc(hashBytes, hash));
+    this.#judge(comparison);
+  }
+
+  /** A base tick of the store. It comes whether regions hibernate or not. */
+  tick(): void {
+    for (const comparison of this.#asking) {
+      comparison.ticksToWait -= 1;
+      if (comparison.ticksToWait === 0) this.#judge(comparison);
+      else if (comparison.ticksToWait % this.#options.config.electionTicks === 0) this.#offer(comparison);
+    }
+    this.#schedule.tick(this.#hasher.isIdle);
   }
 
   /** The newest hash of a region's replica here. */
   newest(regionId: number): flotillapb.RegionHash | undefined {
-    const check = this.#checks.get(regionId);
-    if (check === undefined) return undefined;
-    const { peer, index, hash, state } = check;
-    return { regionId, peer, index, hash, state };
+    return this.#newest.get(regionId)?.describe();
   }
 
-  /** Whether another hash may be computed now. */
-  get hasRoom(): boolean {
-    return this.#running.size < this.#options.maxChecks;
-  }
-
-  /** Whether a check of the region is under way. */
+  /** Whether the replica is being hashed, or waits for the hashes of others. */
   isChecking(regionId: number): boolean {
-    return this.#checks.get(regionId)?.state === RegionHashState.Computing;
+    const comparison = this.#newest.get(regionId);
+    return comparison !== undefined && (comparison.isComputing || this.#asking.has(comparison));
   }
 
-  isInconsistent(regionId: number): boolean {
-    return this.#checks.get(regionId)?.state === RegionHashState.Mismatched;
+  /** Whether another member has other data than the replica here, which no majority has confirmed. Such data go into no snapshot. */
+  isDisputed(region: metapb.Region): boolean {
+    return this.#disputes.concern(region);
+  }
+
+  /** Whether the replica is disputed, and not merely waiting for the hash that will confirm it. */
+  isInconsistent(region: metapb.Region): boolean {
+    return this.#inconsistent.has(region.id) && this.isDisputed(region);
   }
 
   /** Resolves when the region's newest hash has been computed, or cannot be. */
   async whenComputed(regionId: number): Promise<void> {
-    await this.#checks.get(regionId)?.done;
+    await this.#newest.get(regionId)?.computed;
+  }
+
+  /** The data of the region's range are being replaced or deleted: no earlier hash says anything about what will be there. */
+  dropData(region: KeyRange & { readonly id: number }): void {
+    for (const comparison of this.#open) if (overlap(comparison.region, region)) this.#end(comparison);
+    this.#disputes.end(region);
+    this.#inconsistent.delete(region.id);
+    this.#schedule.forget(region.id);
   }
 
   /** The region's peer is gone from this store. */
   forget(regionId: number): void {
-    this.#checks.get(regionId)?.controller.abort();
-    this.#checks.delete(regionId);
+    this.#end(this.#newest.get(regionId));
+    this.#newest.delete(regionId);
+    this.#inconsistent.delete(regionId);
+    this.#schedule.forget(regionId);
   }
 
   /** Gives up what is under way, and lets go of the database. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const check of this.#running) check.controller.abort();
-    await Promise.all([...this.#running].map((check) => check.done));
+    for (const comparison of this.#open) this.#end(comparison);
+    await this.#hasher.close();
   }
 
-  async #run(check: Check, region: metapb.Region, snapshot: EngineSnapshot): Promise<void> {
-    const { logger, metrics, onComputed } = this.#options;
-    const { regionId, index, controller } = check;
-    try {
-      check.hash = await hashRegion(snapshot, region, controller.signal);
-      check.state = RegionHashState.Computed;
-      metrics.consistencyChecks += 1;
-    } catch (error) {
-      check.state = RegionHashState.Failed;
-      if (!controller.signal.aborted) logger.warn('a region could not be hashed', { regionId, index, error });
-    }
-    this.#running.delete(check);
-    await snapshot.close().catch((error: unknown) => logger.warn('a snapshot could not be closed', { error }));
-    if (check.state !== RegionHashState.Computed || this.#checks.get(regionId) !== check) return;
-    if (check.expected !== undefined) this.#compare(check);
-    onComputed(regionId, index, check.hash);
-  }
-
-  #compare(check: Check): void {
-    const { expected, hash, index, peer, regionId } = check;
-    if (expected === undefined) return;
-    if (Buffer.compare(expected, hash) === 0) {
-      check.state = RegionHashState.Matched;
+  async #hash(comparison: Comparison, isBackground: boolean): Promise<void> {
+    const { config, runtime } = this.#options;
+    const beganAtMs = runtime.clock.monotonicMs();
+    const hash = await this.#hasher.hash(comparison.region, isBackground);
+    comparison.isComputing = false;
+    if (hash === undefined || !this.#open.has(comparison)) {
+      this.#open.delete(comparison);
       return;
     }
-    check.state = RegionHashState.Mismatched;
-    this.#options.metrics.inconsistencies += 1;
-    this.#options.logger.error("a replica's data are not those of its leader", {
-      regionId,
-      peerId: peer.id,
-      index,
-      expected: Buffer.from(expected).toString('hex'),
-      found: Buffer.from(hash).toString('hex'),
-    });
-    this.#options.onInconsistency({ regionId, peerId: peer.id, index, expected, found: hash });
+    comparison.hashes.set(comparison.peer.id, hash);
+    // Another store may share its rate among several hashes, and take that many times as long.
+    const slowestMs = (runtime.clock.monotonicMs() - beganAtMs) * config.maxConsistencyChecks;
+    comparison.ticksToWait = electionsToWait * config.electionTicks + Math.floor(slowestMs / config.tickIntervalMs);
+    this.#asking.add(comparison);
+    this.#offer(comparison);
+    this.#judge(comparison);
   }
-}
 
-function newCheck(regionId: number, peer: metapb.Peer, index: number, state: flotillapb.RegionHashState): Check {
-  return {
-    regionId,
-    peer,
-    index,
-    controller: new AbortController(),
-    state,
-    hash: new Uint8Array(0),
-    expected: undefined,
-    done: Promise.resolve(),
-  };
+  #offer(comparison: Comparison): void {
+    for (const member of comparison.silentMembers) this.#tell(comparison, member, HashMessageType.Offer);
+  }
+
+  #tell({ index, ownHash, peer, region }: Comparison, to: metapb.Peer, type: raft_serverpb.HashMessageType): void {
+    if (ownHash !== undefined) this.#options.send(hashMessage(region, peer, to, { type, index, hash: ownHash }));
+  }
+
+  #judge(comparison: Comparison): void {
+    const { index, ownHash, region, verdict: before } = comparison;
+    if (ownHash === undefined || !this.#open.has(comparison)) return;
+    this.#noteDisputes(comparison);
+    const verdict = comparison.judge();
+    if (verdict === undefined) return;
+    comparison.verdict = verdict;
+    this.#asking.delete(comparison);
+    if (before === undefined)
+      this.#options.onSettled(region.id, index, 'expected' in verdict ? verdict.expected : ownHash);
+    if (verdict.type !== before?.type) this.#follow(comparison, verdict);
+    // Without a majority only followers are reported, so that `stopOnInconsistency` does not stop both sides.
+    if (verdict.type === 'undecided') this.#report(comparison, comparison.leaderHash);
+  }
+
+  #noteDisputes(comparison: Comparison): void {
+    const { hashes, leaderHash, region } = comparison;
+    const note = (storeId: number, hash: Uint8Array | undefined): void => {
+      if (comparison.differsFrom(hash)) this.#disputes.add(region, storeId);
+      else if (hash !== undefined) this.#disputes.end(region, storeId);
+    };
+    for (const { id, storeId } of region.peers) note(storeId, hashes.get(id));
+    // The entry adds nothing if its hash is known as a member's, and only a member's dispute ends with the member's removal.
+    const isKnown = [...hashes.values()].some((hash) => leaderHash !== undefined && isSameHash(hash, leaderHash));
+    if (isKnown) this.#disputes.end(region, unknownStore);
+    else note(unknownStore, leaderHash);
+  }
+
+  #follow(comparison: Comparison, verdict: Verdict): void {
+    const { logger, metrics } = this.#options;
+    const { region } = comparison;
+    if (verdict.type === 'confirmed') {
+      this.#open.delete(comparison);
+      this.#disputes.end(region);
+      this.#inconsistent.delete(region.id);
+      this.#schedule.confirmed(region.id);
+    } else if (verdict.type === 'outvoted') {
+      this.#open.delete(comparison);
+      this.#inconsistent.add(region.id);
+      logger.error("a replica's data are not those of the majority of its region", comparison.logFields());
+      this.#condemn(comparison);
+      this.#report(comparison, verdict.expected);
+    } else if (verdict.type === 'undecided') {
+      this.#inconsistent.add(region.id);
+      metrics.undecidedComparisons += 1;
+      logger.error(
+        "a region's replicas differ, and no majority says which is right; this replica sends no snapshot until a majority confirms it or the other replica is removed",
+        comparison.logFields(),
+      );
+    }
+  }
+
+  /** Condemns the range that was hashed, also if the region was split or merged since: the data are still the same. */
+  #condemn({ index, region }: Comparison): void {
+    const { kvEngine, logger } = this.#options;
+    const reason = `the data of region ${region.id} differ from those of a majority of its replicas at log index ${index}`;
+    kvEngine.integrity?.condemn(dataRanges(region.startKey, region.endKey), reason).catch((error: unknown) => {
+      logger.error('an outvoted replica could not be recorded as damaged', { regionId: region.id, error });
+    });
+  }
+
+  #report(comparison: Comparison, expected: Uint8Array | undefined): void {
+    const { index, ownHash: found, peer, region } = comparison;
+    if (comparison.isReported || expected === undefined || found === undefined || isSameHash(expected, found)) return;
+    comparison.isReported = true;
+    this.#options.metrics.inconsistencies += 1;
+    this.#options.onInconsistency({ regionId: region.id, peerId: peer.id, index, expected, found });
+  }
+
+  /** Nothing follows from the comparison any more. A hash that it has is still told to whoever asks. */
+  #end(comparison: Comparison | undefined): void {
+    if (comparison === undefined) return;
+    if (comparison.isComputing) this.#hasher.cancel(comparison.region.id);
+    this.#open.delete(comparison);
+    this.#asking.delete(comparison);
+  }
 }

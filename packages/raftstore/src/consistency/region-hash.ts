@@ -1,19 +1,23 @@
 import { createHash } from 'node:crypto';
-import { columnFamilies, type EngineReader } from '@flotilla/engine';
+import { columnFamilies, type EngineReader, type KeyValue } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
 import { packPairs, regionPairs } from '../snapshot/pair-block.ts';
+
+/** The length of a region's hash. */
+export const hashBytes = 32;
 
 /**
  * The hash of a region: of its range, epoch and members, then of the pairs of each column family in key order, as `packPairs`
  * lays them out. Replicas that agree have the same bytes here, and no others do.
  *
  * SHA-256 rather than a faster checksum: Node brings it, processors have instructions for it (1.8 GB/s measured, more than
- * LevelDB reads), and equal hashes then prove equal data.
+ * LevelDB reads), and equal hashes then prove equal data. `afterRead` is awaited between reads, and may pause the hash or end it.
  */
 export async function hashRegion(
   reader: EngineReader,
   region: metapb.Region,
   signal: AbortSignal,
+  afterRead?: (pairs: readonly KeyValue[]) => Promise<void>,
 ): Promise<Uint8Array> {
   const hash = createHash('sha256');
   const peers = [...region.peers].sort((left, right) => left.id - right.id);
@@ -24,6 +28,7 @@ export async function hashRegion(
       signal.throwIfAborted();
       // One block for many pairs: each update of a hash costs a microsecond.
       hash.update(packPairs(pairs));
+      await afterRead?.(pairs);
     }
   }
   return hash.digest();

@@ -2,7 +2,6 @@ import { metapb, raft_serverpb } from '@flotilla/protocol';
 import type { Status } from '@flotilla/raft';
 import { findPeerOnStore } from '@flotilla/region';
 import { unreachable } from '@flotilla/runtime';
-import { beginConsistencyCheck } from '../peer/consistency-check.ts';
 import { sendExtra } from '../peer/extra-message.ts';
 import { collectLog, compactBeforeSleep } from '../peer/log-compaction.ts';
 import { heartbeat } from '../peer/periodic-duties.ts';
@@ -56,25 +55,14 @@ export function handleSleepMessage(peer: Replica, from: metapb.Peer, extra: raft
   }
 }
 
-/**
- * A sleeping replica's turn, from time to time. A leader tells the scheduler that the region is well, and how large; a check of
- * consistency that is due wakes the region.
- */
+/** A sleeping replica's turn, from time to time. A leader tells the scheduler that the region is well, and how large. */
 export function visitSleeper(peer: Replica): void {
-  const { config, consistency, runtime } = peer.context;
-  const nowMs = runtime.clock.monotonicMs();
-  const sinceMs = peer.idleness.visit(nowMs);
   if (!peer.isLeader) {
-    if (peer.idleness.hasOverslept(nowMs)) wake(peer);
+    if (peer.idleness.hasOverslept(peer.context.runtime.clock.monotonicMs())) wake(peer);
     return;
   }
   measureIfUnknown(peer);
   heartbeat(peer);
-  const { consistencyCheck } = peer.timetable;
-  if (!consistencyCheck.pass(sinceMs / config.tickIntervalMs) || !consistency.hasRoom) return;
-  consistencyCheck.restart();
-  wake(peer);
-  beginConsistencyCheck(peer);
 }
 
 function request(peer: Replica): void {

@@ -20,7 +20,6 @@ export class Idleness {
   /** The time to be idle for, as a multiple of what is configured. */
   #patience = 1;
   #sleptAtMs = 0;
-  #visitedAtMs = 0;
 
   constructor(config: RaftStoreConfig) {
     this.#config = config;
@@ -71,7 +70,6 @@ export class Idleness {
     this.#isAsleep = true;
     this.#agreed = undefined;
     this.#sleptAtMs = nowMs;
-    this.#visitedAtMs = nowMs;
   }
 
   /**
@@ -84,13 +82,6 @@ export class Idleness {
     this.#patience = isShort ? Math.min(this.#patience * 2, maxPatience) : 1;
     this.#isAsleep = false;
     this.noteUse();
-  }
-
-  /** The turn of a replica that sleeps; returns the milliseconds since the last one. */
-  visit(nowMs: number): number {
-    const sinceMs = nowMs - this.#visitedAtMs;
-    this.#visitedAtMs = nowMs;
-    return sinceMs;
   }
 
   /** Whether a follower has slept for so long that it is to find out whether it is still a member. */

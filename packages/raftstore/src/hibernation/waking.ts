@@ -31,7 +31,6 @@ export function wakeFor(peer: Replica, message: PeerMessage): void {
       if (message.result.type !== 'failed' && message.result.splitKeys.length > 0) wake(peer);
       return;
     case 'splitRegion':
-    case 'hashComputed':
       wake(peer);
       return;
     case 'start':
@@ -42,6 +41,8 @@ export function wakeFor(peer: Replica, message: PeerMessage): void {
     case 'snapshotStatus':
     case 'unreachable':
     case 'gcSnapshot':
+    case 'comparisonDue':
+    case 'comparisonSettled':
     case 'logDestroyed':
       return;
     default:

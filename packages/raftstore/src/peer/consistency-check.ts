@@ -1,25 +1,41 @@
-import { raft_cmdpb } from '@flotilla/protocol';
+import { raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { adminCommand } from '../admin-command.ts';
+import { hashMessage } from '../consistency/hash-message.ts';
+import { wake } from '../hibernation/waking.ts';
 import { ignoreReply } from '../reply.ts';
 import { handleCommand } from './command-proposer.ts';
 import type { Replica } from './replica.ts';
 
 const { AdminCmdType } = raft_cmdpb;
 
-/** A command that makes every replica of a region hash its data. */
-export function computeHashCommand(regionId: number): raft_cmdpb.RaftCmdRequest {
-  return adminCommand({ regionId }, { cmdType: AdminCmdType.ComputeHash, computeHash: {} });
+/** A command that makes every replica of a region hash its data: at full speed, or in the background at its store's rate. */
+export function computeHashCommand(regionId: number, isBackground = false): raft_cmdpb.RaftCmdRequest {
+  return adminCommand({ regionId }, { cmdType: AdminCmdType.ComputeHash, computeHash: { isBackground } });
 }
 
-/** Has the region's replicas hash their data, unless this peer does not lead them or a check is under way. */
-export function beginConsistencyCheck(peer: Replica): void {
-  if (!peer.isLeader || peer.context.consistency.isChecking(peer.regionId)) return;
-  handleCommand(peer, computeHashCommand(peer.regionId), ignoreReply);
+/** Whether a replica has data and others to compare them with, and nothing under way that the comparison would disturb. */
+export function mayCompare(peer: Replica | undefined): boolean {
+  if (peer === undefined || peer.region.peers.length < 2 || peer.leader === undefined) return false;
+  const { consistency, disk } = peer.context;
+  const isBusy = peer.isDestroying || peer.install !== undefined || peer.merge !== undefined;
+  return !isBusy && !disk.isFull && !consistency.isChecking(peer.regionId);
 }
 
-/** The hash of this peer's data is known: a leader has every replica compare its own with it. */
-export function handleHashComputed(peer: Replica, index: number, hash: Uint8Array): void {
+/** It is this replica's turn to be compared: a leader begins that, and any other replica asks its leader to. */
+export function beginComparison(peer: Replica): void {
+  const { appliedIndex: index, context, leader, meta, region } = peer;
+  if (peer.isLeader) {
+    if (peer.idleness.isAsleep) wake(peer);
+    handleCommand(peer, computeHashCommand(peer.regionId, true), ignoreReply);
+  } else if (leader !== undefined) {
+    context.send(hashMessage(region, meta, leader, { type: raft_serverpb.HashMessageType.Wanted, index }));
+  }
+}
+
+/** A comparison has ended. A leader puts the hash into the log, which is all that replicas of earlier versions compare theirs with. */
+export function announceHash(peer: Replica, index: number, hash: Uint8Array): void {
   if (!peer.isLeader) return;
+  if (peer.idleness.isAsleep) wake(peer);
   const request = adminCommand(
     { regionId: peer.regionId },
     { cmdType: AdminCmdType.VerifyHash, verifyHash: { index, hash } },

@@ -33,6 +33,10 @@ export function handleRaftMessage(
     return;
   }
   if (message.extra !== undefined && fromPeer.id !== 0 && toPeer.id === peer.meta.id) {
+    if (message.extra.hash !== undefined) {
+      peer.context.consistency.hear(peer.regionId, fromPeer, message.extra.hash);
+      return;
+    }
     if (isFromStalePeer(peer, message)) return;
     const { MergeCheck, MergeReady } = raft_serverpb.ExtraMessageType;
     const isOfMerge = message.extra.type === MergeCheck || message.extra.type === MergeReady;

@@ -33,7 +33,7 @@ import { RaftStoreError } from '../store-error.ts';
 import { handleApplied } from './apply-follow-up.ts';
 import { handleCommand, proposeGathered } from './command-proposer.ts';
 import { CommitWatch } from './commit-watch.ts';
-import { handleHashComputed } from './consistency-check.ts';
+import { announceHash, beginComparison } from './consistency-check.ts';
 import { handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderWatch } from './leader-watch.ts';
@@ -235,8 +235,11 @@ export class Peer implements AppliedReplica {
       case 'gcSnapshot':
         this.#collectSnapshots(message.keys);
         return;
-      case 'hashComputed':
-        if (!this.isDestroying) handleHashComputed(this, message.index, message.hash);
+      case 'comparisonDue':
+        if (!this.isDestroying) beginComparison(this);
+        return;
+      case 'comparisonSettled':
+        if (!this.isDestroying) announceHash(this, message.index, message.hash);
         return;
       case 'noMember':
         if (hasSameStarts(this, message.starts)) handleNoMember(this, message.peerId, message.epoch);

@@ -1,6 +1,5 @@
 import { failed, outcomeUnknown } from '../region-error.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
-import { beginConsistencyCheck } from './consistency-check.ts';
 import { leaveJointSoon } from './joint-exit.ts';
 import { collectLog, proposeCompaction } from './log-compaction.ts';
 import { stallReason } from './log-proposal.ts';
@@ -27,10 +26,6 @@ export function doPeriodicDuties(peer: Replica): void {
     timetable.logGc.restart();
     collectLog(peer);
     if (peer.isLeader) proposeCompaction(peer);
-  }
-  if (timetable.consistencyCheck.pass()) {
-    timetable.consistencyCheck.restart();
-    beginConsistencyCheck(peer);
   }
   const isTurn = timetable.heartbeat.pass();
   if (isTurn) timetable.heartbeat.restart();

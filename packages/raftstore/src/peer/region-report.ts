@@ -54,7 +54,7 @@ export function regionStatusOf(peer: Replica): flotillapb.RegionStatus {
     appliedIndex: peer.appliedIndex,
     firstIndex: peer.storage.firstIndex(),
     lastIndex: peer.storage.lastIndex(),
-    isInconsistent: peer.context.consistency.isInconsistent(peer.regionId),
+    isInconsistent: peer.context.consistency.isInconsistent(peer.region),
     approximateSize: peer.sizeEstimate.size?.bytes ?? 0,
   });
 }

@@ -22,13 +22,16 @@ export interface SnapshotNeeds {
 export class SnapshotSource {
   readonly #regionId: number;
   readonly #schedule: (task: RegionTask) => boolean;
+  readonly #isDisputed: () => boolean;
   #isGenerating = false;
   #snapshot: Snapshot | undefined;
   #epoch: metapb.RegionEpoch = { confVer: 0, version: 0 };
 
-  constructor(regionId: number, schedule: (task: RegionTask) => boolean) {
+  /** While `isDisputed` says that the replica's data may be wrong, there is no snapshot. */
+  constructor(regionId: number, schedule: (task: RegionTask) => boolean, isDisputed: () => boolean = () => false) {
     this.#regionId = regionId;
     this.#schedule = schedule;
+    this.#isDisputed = isDisputed;
   }
 
   /** The index of the snapshot that may still be handed out; 0 is none. */
@@ -37,6 +40,10 @@ export class SnapshotSource {
   }
 
   get(needs: SnapshotNeeds): Snapshot | undefined {
+    if (this.#isDisputed()) {
+      this.forget();
+      return undefined;
+    }
     const current = this.#snapshot;
     if (
       current !== undefined &&

@@ -3,14 +3,13 @@ import { Countdown } from './countdown.ts';
 
 /**
  * When the periodic duties of one replica are due, in base ticks; `periodic-duties.ts` does them. Regions take turns by their
- * ids: heartbeats and consistency checks would otherwise all come at once.
+ * ids: heartbeats would otherwise all come at once.
  */
 export class Timetable {
   /** Asking again for the reads of a follower that have had no answer. */
   readonly readRetry: Countdown;
   /** Considering whether to compact the log. */
   readonly logGc: Countdown;
-  readonly consistencyCheck: Countdown;
   /** Telling the scheduler of the region. */
   readonly heartbeat: Countdown;
   /** Offering leadership to the next voter, while this replica cannot use it. */
@@ -29,11 +28,8 @@ export class Timetable {
 
   constructor(config: RaftStoreConfig, regionId: number) {
     const heartbeatTicks = ticksOf(config, config.regionHeartbeatIntervalMs);
-    const { consistencyCheckIntervalMs: checkMs } = config;
-    const checkTicks = checkMs === 0 ? Number.POSITIVE_INFINITY : ticksOf(config, checkMs);
     this.readRetry = new Countdown(config.heartbeatTicks, 1);
     this.logGc = new Countdown(ticksOf(config, config.logGcIntervalMs));
-    this.consistencyCheck = new Countdown(checkTicks, checkMs === 0 ? checkTicks : 1 + (regionId % checkTicks));
     this.heartbeat = new Countdown(heartbeatTicks, 1 + (regionId % heartbeatTicks));
     // The time in which a transfer is given up, and as much again in which leadership is not being transferred.
     this.stepAside = new Countdown(config.electionTicks * 2, 1);

@@ -45,8 +45,10 @@ export type PeerMessage =
   | { readonly type: 'applied'; readonly result: ApplyResult }
   /** The append that `message` asked for is durable. */
   | { readonly type: 'logPersisted'; readonly peerId: number; readonly message: Message }
-  /** The hash of the region's data, as they were at an entry of the log. */
-  | { readonly type: 'hashComputed'; readonly index: number; readonly hash: Uint8Array }
+  /** It is the replica's turn to be compared with the others. */
+  | { readonly type: 'comparisonDue' }
+  /** The replicas have compared their data at an entry of the log; the hash is the majority's, or else this replica's. */
+  | { readonly type: 'comparisonSettled'; readonly index: number; readonly hash: Uint8Array }
   /** The log has been replaced by the snapshot under way. */
   | { readonly type: 'logReset'; readonly peerId: number }
   /** The scheduler knows that the peer is a member no more as of `epoch`. */

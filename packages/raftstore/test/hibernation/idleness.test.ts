@@ -59,8 +59,6 @@ describe('Idleness', () => {
   it('has a follower look after ten intervals whether it is still a member', () => {
     const idleness = new Idleness(config);
     idleness.sleep(1000);
-    expect(idleness.visit(61_000)).toBe(60_000);
-    expect(idleness.visit(61_500)).toBe(500);
     expect(idleness.hasOverslept(600_999)).toBe(false);
     expect(idleness.hasOverslept(601_000)).toBe(true);
   });

@@ -46,7 +46,6 @@ describe('Timetable', () => {
   const config = resolveRaftStoreConfig({
     tickIntervalMs: 100,
     regionHeartbeatIntervalMs: 1000,
-    consistencyCheckIntervalMs: 500,
   });
 
   it('gives regions different turns', () => {
@@ -56,12 +55,6 @@ describe('Timetable', () => {
       [2, 12],
       [8, 18],
     ]);
-    expect(dueTicks(new Timetable(config, 22).consistencyCheck, 10)).toEqual([3, 8]);
-  });
-
-  it('never checks consistency where that is switched off', () => {
-    const off = { ...config, consistencyCheckIntervalMs: 0 };
-    expect(dueTicks(new Timetable(off, 22).consistencyCheck, 10_000)).toEqual([]);
   });
 
   it('does again what was put off, after as many ticks as were said', () => {

@@ -5,7 +5,7 @@ import type { TestCluster, TestNode } from './test-cluster.ts';
 const { RegionHashState } = flotillapb;
 
 /**
- * Has the replicas of a region on all running nodes hash their data and compare them with the leader's; resolves with each
+ * Has the replicas of a region on all running nodes hash their data and compare them with each other; resolves with each
  * node's hash once all of them have compared theirs. By default of the first region.
  */
 export async function checkConsistency(

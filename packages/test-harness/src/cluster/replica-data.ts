@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { dataRange } from '@flotilla/engine';
+import { DamageError, dataRange } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { checkRegionTiling } from '../checkers/check-region-tiling.ts';
 import { checkReplicaHashes, type ReplicaHash } from '../checkers/check-replica-hashes.ts';
@@ -23,7 +23,8 @@ export async function replicaHashes(
     for (const { storeId } of region.peers) {
       const node = cluster.nodeOf(storeId);
       const appliedIndex = node === undefined ? 0 : (cluster.statusOf(node, region.id)?.appliedIndex ?? 0);
-      const hash = node?.store === undefined ? 'no store' : await cluster.run(dataHash(node, region));
+      const hash =
+        node?.store === undefined ? 'no store' : await cluster.run(dataHash(node, region).catch(unreadable(node)));
       hashes.push({ regionId: region.id, storeId, appliedIndex, hash });
     }
   }
@@ -56,6 +57,14 @@ function checkKnownRegions(scheduler: RegionSource): Verdict {
       .regions()
       .map(({ region }) => ({ regionId: region.id, startKey: region.startKey, endKey: region.endKey })),
   );
+}
+
+/** A damaged replica equals no other. */
+function unreadable({ name }: TestNode): (error: unknown) => string {
+  return (error) => {
+    if (error instanceof DamageError) return `damaged on ${name}`;
+    throw error;
+  };
 }
 
 async function dataHash(node: TestNode, region: metapb.Region): Promise<string> {

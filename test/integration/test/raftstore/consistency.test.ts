@@ -1,7 +1,15 @@
-import { dataKey } from '@flotilla/engine';
-import { flotillapb } from '@flotilla/protocol';
-import { type Inconsistency, testRaftStoreConfig } from '@flotilla/raftstore';
-import { checkConsistency, errorOf, headerOf, putCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { dataKey, dataRanges } from '@flotilla/engine';
+import { flotillapb, metapb } from '@flotilla/protocol';
+import { defaultRaftStoreConfig, type Inconsistency, testRaftStoreConfig } from '@flotilla/raftstore';
+import {
+  cancelOrders,
+  checkConsistency,
+  errorOf,
+  headerOf,
+  putCommand,
+  TestCluster,
+  type TestNode,
+} from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
 
 const { Matched, Mismatched } = flotillapb.RegionHashState;
@@ -17,6 +25,13 @@ function inconsistenciesOf(nodes: readonly TestNode[]): Inconsistency[] {
   const found: Inconsistency[] = [];
   for (const node of nodes) node.store!.inconsistencies.subscribe((one) => found.push(one));
   return found;
+}
+
+/** The ranges that a node records as damaged from now on. */
+function condemnedOn(node: TestNode): unknown[] {
+  const ranges: unknown[] = [];
+  node.kvEngine.integrity!.onDamage(({ range }) => ranges.push(range));
+  return ranges;
 }
 
 describe('a consistency check', () => {
@@ -40,25 +55,55 @@ describe('a consistency check', () => {
     await cluster.close();
   });
 
-  it('says loudly which replica differs, and the store goes on', async () => {
+  it.each(['follower', 'leader'])('outvotes a %s that differs, and no other replica', async (role) => {
     const cluster = await TestCluster.start(3);
     await cluster.put('k', 'v');
     const leader = await cluster.awaitLeader();
-    const damaged = cluster.nodes.find((node) => node !== leader)!;
+    const damaged = role === 'leader' ? leader : cluster.nodes.find((node) => node !== leader)!;
+    const healthy = cluster.nodes.filter((node) => node !== damaged);
     const found = inconsistenciesOf(cluster.nodes);
+    const condemned = cluster.nodes.map(condemnedOn);
+    const peerId = cluster.statusOf(damaged)!.peer!.id;
     await corrupt(damaged, 'k');
     const hashes = await checkConsistency(cluster);
     for (const [node, { state }] of hashes) expect(state).toBe(node === damaged ? Mismatched : Matched);
-    const status = cluster.statusOf(damaged)!;
-    const { hash: expected, index } = hashes.get(leader)!;
-    const peerId = status.peer!.id;
+    const { hash: expected, index } = hashes.get(healthy[0]!)!;
     expect(found).toEqual([{ regionId: cluster.region.id, peerId, index, expected, found: hashes.get(damaged)!.hash }]);
-    expect(status.isInconsistent).toBe(true);
-    expect(cluster.statusOf(leader)!.isInconsistent).toBe(false);
+    const wholeRegion = dataRanges(cluster.region.startKey, cluster.region.endKey);
+    expect(condemned).toEqual(cluster.nodes.map((node) => (node === damaged ? wholeRegion : [])));
     expect(damaged.store!.metrics().inconsistencies).toBe(1);
-    expect(damaged.logger.messages('error')).toEqual(["a replica's data are not those of its leader"]);
-    await cluster.put('later', '1');
-    await cluster.until('the store goes on', () => cluster.valueOn(damaged, 'later') === '1');
+    expect(damaged.logger.messages('error')).toContain("a replica's data are not those of the majority of its region");
+    for (const node of healthy) {
+      expect(cluster.statusOf(node)!.isInconsistent).toBe(false);
+      expect(node.logger.messages('error')).toEqual([]);
+    }
+    await cluster.close();
+  });
+
+  it('condemns neither of two replicas that differ, and lets no snapshot out until one of them is removed', async () => {
+    const cluster = await TestCluster.start(2);
+    await cluster.put('k', 'v');
+    const leader = await cluster.awaitLeader();
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    await corrupt(follower, 'k');
+    await checkConsistency(cluster);
+    for (const node of cluster.nodes) {
+      expect(node.kvEngine.integrity!.damage).toEqual([]);
+      expect(node.store!.metrics().undecidedComparisons).toBe(1);
+      expect(node.logger.messages('error')).toEqual([expect.stringContaining('no majority says which is right')]);
+      expect(cluster.statusOf(node)!.isInconsistent).toBe(true);
+    }
+    const { scheduler, region } = cluster;
+    const third = await cluster.addNode();
+    const role = metapb.PeerRole.Learner;
+    scheduler.addLearner(region.id, { id: scheduler.allocId(), storeId: third.storeId, role });
+    await cluster.until('the learner is a member', () => cluster.region.peers.length === 3);
+    await cluster.sleep(5_000);
+    expect(cluster.valueOn(third, 'k')).toBeUndefined();
+    cancelOrders(cluster);
+    scheduler.removePeer(region.id, cluster.orders.peerOn(region.id, follower));
+    await cluster.until('the learner has the data', () => cluster.valueOn(third, 'k') === 'v');
+    expect(cluster.statusOf(leader)!.isInconsistent).toBe(false);
     await cluster.close();
   });
 
@@ -104,6 +149,30 @@ describe('a consistency check', () => {
       await cluster.close();
     }
     expect(testRaftStoreConfig.consistencyCheckIntervalMs).toBe(0);
+  });
+
+  it('runs by default soon after a start, also of a follower alone, and then rests', async () => {
+    const { consistencyCheckIntervalMs } = defaultRaftStoreConfig;
+    const cluster = await TestCluster.start(3, { config: { consistencyCheckIntervalMs, hibernateAfterMs: 500 } });
+    const checks = () => cluster.nodes.map((node) => node.store!.metrics().consistencyChecks);
+    await cluster.put('k', 'v');
+    await cluster.sleep(120_000);
+    expect(checks()).toEqual([1, 1, 1]);
+    const leader = await cluster.awaitLeader();
+    const follower = cluster.nodes.find((node) => node !== leader)!;
+    await corrupt(follower, 'k');
+    await cluster.stop(follower);
+    await cluster.restart(follower);
+    const condemned = condemnedOn(follower);
+    await cluster.until('the follower is outvoted', () => condemned.length > 0, 30_000);
+    await cluster.close();
+  });
+
+  it('leaves a region with one replica alone', async () => {
+    const cluster = await TestCluster.start(1, { config: { consistencyCheckIntervalMs: 500 } });
+    await cluster.sleep(5_000);
+    expect(cluster.nodes[0]!.store!.metrics().consistencyChecks).toBe(0);
+    await cluster.close();
   });
 
   it('raises no false alarm after a crash that lost some of the writes and kept others', async () => {

@@ -61,6 +61,8 @@ function drawStoreConfig(random: Random): RaftStoreConfig {
   const logLimit = random.integer(10, 60);
   return {
     ...defaultRaftStoreConfig,
+    // Healing would hide a bug that makes replicas differ.
+    consistencyCheckIntervalMs: 0,
     tickIntervalMs: 100 * timeScale,
     heartbeatTicks: 4,
     hibernateAfterMs: random.integer(60_000, 180_000),

@@ -114,8 +114,8 @@ describe('checks of consistency', () => {
       expect(count - before[number]!).toBeGreaterThanOrEqual(regions);
       expect(count - before[number]!).toBeLessThanOrEqual(2 * regions);
     }
-    // Regions' turns are by their ids, which follow each other: a tick apart here, and awake for ten.
-    expect(mostAwake).toBeLessThan(3 * regions);
+    // Each of three stores has two regions compared in a second, and each region stays awake for about half a second.
+    expect(mostAwake).toBeLessThanOrEqual(3 * 6);
     for (const node of cluster.nodes) expect(node.store!.metrics().consistencyChecksSkipped).toBe(0);
     await cluster.close();
   });
