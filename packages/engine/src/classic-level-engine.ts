@@ -12,6 +12,7 @@ import type {
   WriteOptions,
 } from './engine.ts';
 import { EngineError } from './engine-error.ts';
+import type { WriteFlow } from './flow/write-flow.ts';
 import type { ChecksumOptions } from './integrity/add-checksums.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import { toEngineError } from './level-failure.ts';
@@ -46,6 +47,8 @@ export interface ClassicLevelOptions {
   readonly cacheBytes?: number | undefined;
   /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. A larger one means fewer compactions and slower inserts. */
   readonly writeBufferBytes?: number | undefined;
+  /** Size of the tables that compactions write, default 8 MiB. Each compaction costs time for every table of the database. */
+  readonly tableBytes?: number | undefined;
 }
 
 /**
@@ -67,6 +70,7 @@ export async function openClassicLevelEngine(options: ClassicLevelOptions): Prom
         createIfMissing,
         cacheSize: options.cacheBytes ?? 64 * 1024 * 1024,
         writeBufferSize: options.writeBufferBytes ?? 32 * 1024 * 1024,
+        maxFileSize: options.tableBytes ?? 8 * 1024 * 1024,
       },
       checksums,
       verifyBytesAtOpen: options.verifyBytesAtOpen ?? 512 * 1024 * 1024,
@@ -105,6 +109,7 @@ async function requireDatabase(path: string): Promise<void> {
 /** An engine on LevelDB: one of the handles of this process on a database. Made by `openClassicLevelEngine`. */
 export class ClassicLevelEngine implements Engine {
   readonly path: string;
+  readonly flow?: WriteFlow | undefined;
   readonly integrity?: Integrity | undefined;
   readonly #database: OpenDatabase;
   readonly #readOnly: boolean;
@@ -113,6 +118,7 @@ export class ClassicLevelEngine implements Engine {
 
   constructor(database: OpenDatabase, owner: { readonly readOnly: boolean; readonly release: () => void }) {
     this.path = database.path;
+    this.flow = database.engine.flow;
     this.integrity = database.integrity;
     this.#database = database;
     this.#readOnly = owner.readOnly;

@@ -138,7 +138,7 @@ export class DatabaseHost {
         if (value === undefined) batch.delete(key);
         else batch.put(key, value);
       }
-      await this.#engine.write(batch, { sync });
+      await this.#engine.write(batch, { sync, isBulk: true });
       this.#answer(guest, { to: from, id });
     } catch (thrown) {
       const { code, message } = toEngineError(thrown, 'a write', this.#engine.path);

@@ -1,3 +1,4 @@
+import type { WriteFlow } from './flow/write-flow.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import type { KeyRange } from './key-range.ts';
 
@@ -73,6 +74,11 @@ export interface WriteOptions {
   readonly due?: Promise<void> | undefined;
   /** Whether the caller's thread has other work, and so should not wait for the disk itself, however quick the disk is. */
   readonly isBusy?: boolean | undefined;
+  /**
+   * Marks background work, such as taking in a snapshot. The batch is written at once, but the database's flow controller may delay
+   * the promise. The writes of `deleteRange`, and those of a thread that has joined another thread's database, are always bulk writes.
+   */
+  readonly isBulk?: boolean | undefined;
 }
 
 /**
@@ -83,6 +89,8 @@ export interface WriteOptions {
 export interface Engine extends EngineReader {
   /** Absent where the engine does not verify its files, as in a thread that has joined another thread's database. */
   readonly integrity?: Integrity | undefined;
+  /** Absent where the engine has no compactions, as in memory, and in a thread that has joined another thread's database. */
+  readonly flow?: WriteFlow | undefined;
   batch(): WriteBatch;
   /**
    * Applies a batch atomically; batches apply in the order of the calls on one engine object. An empty batch with `sync` still waits for earlier

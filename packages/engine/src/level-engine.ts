@@ -1,5 +1,6 @@
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
+import type { DebtMeter } from './flow/debt-meter.ts';
 import { DamageError } from './integrity/damage.ts';
 import type { ValueKeeper } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
@@ -21,14 +22,16 @@ import { OperationBatch } from './write-batch.ts';
 export class LevelEngine extends ViewEngine {
   /** Counts the open LevelDB snapshots of all threads. */
   readonly epochs = new SnapshotEpochs();
+  readonly flow: DebtMeter | undefined;
   readonly #pending = new PendingWrites();
   readonly #reader: LevelReader;
   readonly #queue: LevelWriteQueue;
   readonly #keepers = new Set<ValueKeeper>();
   #isClosing = false;
 
-  constructor(level: Level, files: LevelFiles) {
+  constructor(level: Level, files: LevelFiles, flow?: DebtMeter) {
     super(level);
+    this.flow = flow;
     this.#reader = new LevelReader(level, this.epochs);
     this.#queue = new LevelWriteQueue(level, files, {
       before: async (batches) => {
@@ -61,7 +64,8 @@ export class LevelEngine extends ViewEngine {
     this.#checkOpen();
     this.#queue.checkFailure();
     this.#pending.add(claimed);
-    await this.#queue.write(claimed, options);
+    const written = this.#queue.write(claimed, options);
+    await (this.flow?.follow(claimed, written, options.isBulk === true) ?? written);
   }
 
   override async close(): Promise<void> {

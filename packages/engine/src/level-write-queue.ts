@@ -127,6 +127,9 @@ export class LevelWriteQueue {
   async #writeGroup(group: readonly QueuedWrite[]): Promise<void> {
     const sync = group.some((write) => write.sync);
     const batches = group.map(({ batch }) => batch);
+    const isEmpty = batches.every(({ count }) => count === 0);
+    // An empty group claims nothing, so it can itself be the write that syncs the earlier ones.
+    if (sync && this.#hasUnsynced && isEmpty) return this.#syncEarlierWrites(batches);
     if (sync && this.#hasUnsynced) await this.#syncEarlierWrites();
     await this.#writeBatches(batches, sync);
     if (sync) await this.#files.flushDiskCache?.();
@@ -134,9 +137,9 @@ export class LevelWriteQueue {
     if (sync) await this.#files.noteSynced?.();
   }
 
-  async #syncEarlierWrites(): Promise<void> {
+  async #syncEarlierWrites(emptyBatches: readonly OperationBatch[] = []): Promise<void> {
     // This write may itself begin a new log file, so the older files come second.
-    await this.#writeBatches([], true);
+    await this.#writeBatches(emptyBatches, true);
     await this.#files.syncOlderLogs();
     await this.#files.flushDiskCache?.();
     await this.#files.noteSynced?.();

@@ -125,7 +125,7 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
   try {
     unlock = await lockDirectory(path);
     const checked = await openCheckedLevel(path, options);
-    const engine = new LevelEngine(checked.level, checked.files);
+    const engine = new LevelEngine(checked.level, checked.files, checked.flow);
     return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), checked, unlock });
   } catch (error) {
     unlock?.();

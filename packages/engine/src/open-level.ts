@@ -5,6 +5,7 @@ export interface LevelOptions {
   readonly createIfMissing: boolean;
   readonly cacheSize: number;
   readonly writeBufferSize: number;
+  readonly maxFileSize: number;
 }
 
 /** LevelDB with bytes for keys and values. */

@@ -75,7 +75,7 @@ export abstract class ViewEngine implements Engine {
       if (last === undefined) return;
       const batch = this.batch();
       for (const { key } of pairs) batch.delete(key);
-      await this.write(batch, { sync: false });
+      await this.write(batch, { sync: false, isBulk: true });
       next = last.key;
     }
   }

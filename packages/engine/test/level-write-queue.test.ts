@@ -118,6 +118,19 @@ test('an empty batch that asks for a sync gets one', async () => {
   expect(level.groups).toEqual([{ operations: ['delete '], sync: true }]);
 });
 
+test('an empty batch that syncs earlier writes costs one sync, and the older logs are synced after it', async () => {
+  const level = new ManualLevel();
+  const steps: string[] = [];
+  const syncOlderLogs = async () => void steps.push(`older logs after write ${level.groups.length}`);
+  const queue = new LevelWriteQueue(level as unknown as Level, { syncOlderLogs });
+  void queue.write(batchOf('a'), { sync: false });
+  await level.end();
+  void queue.write(new OperationBatch(), { sync: true }).then(() => steps.push('resolved'));
+  await level.end();
+  expect(level.groups.slice(1)).toEqual([{ operations: ['delete '], sync: true }]);
+  expect(steps).toEqual(['older logs after write 2', 'resolved']);
+});
+
 test('after a failure nothing is written again', async () => {
   const { level, queue } = setUp();
   const outcomes: unknown[] = [];

@@ -14,7 +14,7 @@ const versions = 20;
 test('no read is older than the last write, while snapshots are open and LevelDB compacts', async () => {
   const path = await makeTemporaryDirectory();
   onTestFinished(() => rm(path, { recursive: true, force: true }));
-  const engine = await openClassicLevelEngine({ path });
+  const engine = await openClassicLevelEngine({ path, tableBytes: 2 * 1024 * 1024 });
   const level = new ClassicLevel(path, { multithreading: true });
   await level.open();
   const write = async (version: number | undefined): Promise<void> => {

@@ -1,8 +1,9 @@
 import type { TaskWorkerStats } from '@flotilla/actor';
+import type { FlowFigures } from './flow/flow-control.ts';
 import { LatencyHistogram, type LatencySummary } from './latency-histogram.ts';
 
 /** Figures of one store since it was opened; plain data, for whoever publishes them. */
-export interface StoreMetricsSnapshot {
+export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly proposals: number;
   readonly refusedProposals: number;
   readonly reads: number;
@@ -78,6 +79,7 @@ export interface StoreMetricsSnapshot {
 }
 
 type Gauge =
+  | keyof FlowFigures
   | 'raftMailboxLength'
   | 'storeMailboxLength'
   | 'applyMailboxLength'

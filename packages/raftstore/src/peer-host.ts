@@ -51,9 +51,9 @@ type SharedServices = Pick<
 
 /** The parts of the store that its peers use. */
 export interface PeerHostOptions extends SharedServices {
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, 'send'>;
   readonly raftMailbox: Mailbox<RaftWorkerMessage>;
-  readonly applyMailbox: Mailbox<ApplyMessage>;
+  readonly applyMailbox: Pick<Mailbox<ApplyMessage>, 'send'>;
   readonly raftWorker: RaftWorker;
   readonly tasks: TaskWorkers;
   readonly pendingVotes: PendingVotes;

@@ -20,7 +20,7 @@ import type { Peer } from './peer/peer.ts';
 import { regionStatusOf } from './peer/region-report.ts';
 import type { RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 import { failed, regionNotFound, serverIsBusy } from './region-error.ts';
-import { replyOnce } from './reply.ts';
+import { type Reply, replyOnce } from './reply.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { countingReceiver } from './snapshot/snapshot-traffic.ts';
 import { toStoreError } from './store-error.ts';
@@ -81,6 +81,7 @@ export class RunningStore implements RaftStore {
     this.#startActor('store', wiring.storeMailbox, wiring.storeWorker, maxMessagesPerLoop);
     this.#startActor('scheduler', wiring.schedulerMailbox, wiring.schedulerWorker, maxMessagesPerLoop);
     for (const region of regions) wiring.host.addLoaded(region);
+    wiring.flow.start();
     wiring.ticks.start();
     this.#logger.info('the store is open', { clusterId: this.clusterId, regions: regions.length });
   }
@@ -96,6 +97,10 @@ export class RunningStore implements RaftStore {
       reply(failed(serverIsBusy(`the store is ${status}`)));
       return;
     }
+    this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
+  }
+
+  #route(request: raft_cmdpb.RaftCmdRequest, reply: Reply): void {
     const receivedAtMs = this.#options.runtime.clock.monotonicMs();
     const regionId = request.header?.regionId ?? 0;
     const message = { type: 'raftCommand', request, reply, receivedAtMs } as const;
@@ -194,6 +199,7 @@ export class RunningStore implements RaftStore {
     this.#wiring.ticks.stop();
     this.#wiring.machines.endSubscriptions();
     this.#wiring.schedulerWorker.close();
+    this.#wiring.flow.close();
     this.#writeGate.close();
     const reason = 'the store is closing';
     await this.#wiring.snapshots.close();
@@ -231,6 +237,7 @@ export class RunningStore implements RaftStore {
   }
 
   async #abandon(reason: string): Promise<void> {
+    this.#wiring.flow.close();
     this.#writeGate.close();
     this.#wiring.machines.endSubscriptions();
     for (const actor of this.#actors) failPending(await actor.stop(), reason);

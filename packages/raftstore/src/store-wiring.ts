@@ -12,6 +12,8 @@ import { ConsistencyChecker } from './consistency/consistency-checker.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import { DiskWatch } from './disk/disk-watch.ts';
 import { failPending } from './fail-pending.ts';
+import { BacklogGate } from './flow/backlog-gate.ts';
+import { FlowControl } from './flow/flow-control.ts';
 import { aliveMessage, StoreLiveness } from './hibernation/store-liveness.ts';
 import { RegionMachines } from './machine/region-machines.ts';
 import { StoreMetrics, type StoreMetricsSnapshot } from './metrics.ts';
@@ -82,6 +84,8 @@ export class StoreWiring {
   readonly tasks: TaskWorkers;
   readonly ticks: TickDriver;
   readonly host: PeerHost;
+  readonly flow: FlowControl;
+  readonly #backlog: BacklogGate;
   readonly #options: StoreWiringOptions;
   readonly #storeId: number;
   readonly #startTimeMs: number;
@@ -137,6 +141,8 @@ export class StoreWiring {
         this.raftWorker.complete([{ regionId: message.regionId, message: { type: 'raftMessage', message, members } }]);
       },
     });
+    this.flow = this.#createFlowControl();
+    this.#backlog = this.#createBacklogGate();
     this.ticks = this.#createTickDriver();
     this.host = this.#createHost();
     this.storeWorker = this.#createStoreWorker();
@@ -151,6 +157,7 @@ export class StoreWiring {
       return 'accepted';
     }
     this.#liveness.heard(fromStoreId);
+    this.flow.received(message);
     const outcome = this.host.router.send(message.regionId, { type: 'raftMessage', message });
     const final = outcome === 'notFound' ? this.storeMailbox.send({ type: 'storeRaftMessage', message }) : outcome;
     if (final !== 'accepted') this.metrics.raftMessagesDropped += 1;
@@ -189,6 +196,7 @@ export class StoreWiring {
       schedulerMailboxLength: this.schedulerMailbox.length,
       pendingLogBytes: this.logWriter.pendingBytes,
       applyQueueBytes: this.host.applyQueue.bytes,
+      ...this.flow.figures(),
       regionTasksPending: this.tasks.region.pending,
       diskFull: this.disk.isFull ? 1 : 0,
       snapshotsSending: this.snapshots.sending,
@@ -364,6 +372,31 @@ export class StoreWiring {
     });
   }
 
+  #createFlowControl(): FlowControl {
+    const { config, kvEngine, runtime } = this.#options;
+    return new FlowControl({
+      storeId: this.#storeId,
+      runtime,
+      flow: kvEngine.flow,
+      maxWaitingBytes: config.maxApplyQueueBytes,
+      membersOfLed: (regionId) => {
+        const peer = this.raftWorker.peers.get(regionId);
+        return peer?.isLeader === true ? peer.region.peers : undefined;
+      },
+    });
+  }
+
+  #createBacklogGate(): BacklogGate {
+    return new BacklogGate({
+      flow: this.#options.kvEngine.flow,
+      applyMailbox: this.applyMailbox,
+      isLeader: (regionId) => this.raftWorker.peers.get(regionId)?.isLeader === true,
+      onHeld: (bytes) => {
+        this.host.applyQueue.bytes -= bytes;
+      },
+    });
+  }
+
   #createTickDriver(): TickDriver {
     const { config, runtime } = this.#options;
     return new TickDriver({
@@ -373,6 +406,8 @@ export class StoreWiring {
         this.raftWorker.tick();
         this.slowWrites.kv.check();
         this.slowWrites.raft.check();
+        this.#options.kvEngine.flow?.refresh();
+        this.#backlog.review();
       },
       onStoreTick: (tick) => {
         this.storeMailbox.sendControl({ type: 'storeTick', tick });
@@ -390,7 +425,7 @@ export class StoreWiring {
       logger: this.#options.logger,
       kvEngine,
       logStore,
-      transport,
+      transport: { send: (message) => transport.send(this.flow.withLimit(message)) },
       logWriter: this.logWriter,
       metrics: this.metrics,
       snapshots: this.snapshots,
@@ -399,7 +434,7 @@ export class StoreWiring {
       disk: this.disk,
       machines: this.machines,
       raftMailbox: this.raftMailbox,
-      applyMailbox: this.applyMailbox,
+      applyMailbox: this.#backlog,
       raftWorker: this.raftWorker,
       tasks: this.tasks,
       pendingVotes: this.#pendingVotes,

@@ -11,6 +11,10 @@ type GaugeField =
   | 'diskFull'
   | 'pendingLogBytes'
   | 'applyQueueBytes'
+  | 'compactionDebtBytes'
+  | 'levelZeroTables'
+  | 'writeLimitBytesPerSecond'
+  | 'pacedWriteBytes'
   | 'hibernatingPeers';
 /** Fields that are reported separately, by region or by worker. */
 type ToldElsewhere = 'peers' | 'leaders' | 'regionTasksPending';
@@ -46,6 +50,7 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   splits: 'Splits of regions that this store led.',
   campaigns: 'Times that peers began to ask for votes because they missed a leader.',
   electionsWon: 'Elections won by peers of this store.',
+  pacedWrites: 'Write commands that had to wait because compactions lag behind, here or on a follower.',
   slowWrites: 'Writes to a database that took too long.',
   consistencyChecks: 'Hashes of regions that were computed.',
   consistencyChecksSkipped: 'Hashes left out because too much was being hashed, or their region was written too fast.',
@@ -62,6 +67,10 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   pendingLogBytes: 'Bytes gathered behind the write of the raft database that is under way.',
   hibernatingPeers: 'Peers of regions that hibernate.',
   applyQueueBytes: 'Bytes of committed entries that wait to be applied.',
+  compactionDebtBytes: 'Estimated bytes that compactions have to read until level 0 of the kv database is emptied.',
+  levelZeroTables: 'Tables in level 0 of the kv database; LevelDB stops all writes at 12.',
+  writeLimitBytesPerSecond: 'Bytes a second that flow control lets the kv database take; 0 while there is no limit.',
+  pacedWriteBytes: 'Bytes of the writes that flow control holds back now.',
   diskFull: '1 while the store takes no writes because its disk has no room.',
   snapshotsSending: 'Snapshots being sent.',
   snapshotsReceiving: 'Snapshots being received.',

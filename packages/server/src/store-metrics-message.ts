@@ -7,7 +7,7 @@ export function storeMetricsMessage(figures: StoreMetricsSnapshot): flotillapb.S
   return {
     latencies: storeLatencies.map(({ field, name }) => latencyMessage(name, figures[field])),
     counters: storeCounters.map(({ field, name }) => ({ name, value: figures[field] ?? 0 })),
-    gauges: storeGauges.map(({ field, name }) => ({ name, value: figures[field] })),
+    gauges: storeGauges.map(({ field, name }) => ({ name, value: figures[field] ?? 0 })),
     workers: Object.entries(figures.workers).map(([name, stats]) => flotillapb.WorkerStatus.create({ name, ...stats })),
   };
 }

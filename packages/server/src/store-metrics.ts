@@ -63,7 +63,7 @@ function registerStoreFigures(registry: Registry, read: () => StoreMetricsSnapsh
       name: `flotilla_store_${name}`,
       help,
       registers,
-      collect: () => metric.set(read()[field]),
+      collect: () => metric.set(read()[field] ?? 0),
     });
   }
   for (const { field, name, help } of storeLatencies) {

@@ -1,4 +1,5 @@
 import { EngineError } from '../engine-error.ts';
+import { DebtMeter } from '../flow/debt-meter.ts';
 import type { Level, LevelFiles } from '../level.ts';
 import { toEngineError } from '../level-failure.ts';
 import { levelFilesIn } from '../level-files.ts';
@@ -26,6 +27,7 @@ export interface CheckedDatabase {
   readonly level: Level;
   readonly files: LevelFiles;
   readonly integrity: Integrity;
+  readonly flow: DebtMeter;
   /** To be called when `level` is closed. */
   close(): Promise<void>;
 }
@@ -57,6 +59,7 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
       level: new CheckedLevel(level, integrity, isConverted),
       files: { ...levelFilesIn(path), noteSynced: () => writer.note() },
       integrity,
+      flow: new DebtMeter(level, options.level.writeBufferSize),
       close: () => integrity.close().finally(() => writer.close()),
     };
   } catch (error) {

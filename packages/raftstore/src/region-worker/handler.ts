@@ -150,7 +150,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     for await (const pairs of readPairs(this.#directory, familyFileName(key, family), chunkBytes)) {
       const batch = this.#engine.batch();
       for (const pair of pairs) batch.put(dataKey(family, pair.key), pair.value);
-      await this.#engine.write(batch, { sync: false });
+      await this.#engine.write(batch, { sync: false, isBulk: true });
     }
   }
 
