@@ -106,7 +106,7 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   regionMaxBytes: 144 * 1024 * 1024,
   regionSplitBytes: 96 * 1024 * 1024,
   splitCheckIntervalMs: 10_000,
-  snapshotGcIntervalMs: 60_000,
+  snapshotGcIntervalMs: 10_000,
   // A new store gets its first replica within this time of joining.
   regionHeartbeatIntervalMs: 3_000,
   // Ten reports: what the scheduler wants of a region that was woken for it is done before it sleeps again.

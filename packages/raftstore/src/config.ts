@@ -24,7 +24,7 @@ export interface RaftStoreConfig {
   readonly logGcIntervalMs: number;
   /** Applied entries that every replica holds are compacted once there are at least this many. */
   readonly logGcThreshold: number;
-  /** Entries kept for a slow follower; past this it is left to a snapshot. */
+  /** Entries kept for a slow follower; past this it is left to a snapshot. More are kept while it catches up from that snapshot. */
   readonly logGcMaxEntries: number;
   /**
    * How often a leader considers measuring its region. It measures once an eighth of `regionSplitBytes` has been
@@ -48,7 +48,7 @@ export interface RaftStoreConfig {
   readonly idleRegionHeartbeatIntervalMs: number;
   readonly storeHeartbeatIntervalMs: number;
   readonly snapshotGcIntervalMs: number;
-  /** Age at which a generated snapshot is collected although the log still reaches back to it. */
+  /** The files of a snapshot that has not been sent or installed for this long are collected, although the log still reaches back to it. */
   readonly sentSnapshotMaxAgeMs: number;
   /** A snapshot transfer that takes longer than this is given up. */
   readonly snapshotTransferTimeoutMs: number;
@@ -100,7 +100,7 @@ export interface RaftStoreConfig {
   readonly maxRaftMessageBytes: number;
   /** Append messages to one follower that may be unacknowledged. */
   readonly maxInflightMessages: number;
-  /** A peer that has been without a leader for so long asks the scheduler whether it is still a member. */
+  /** A peer without a leader asks the scheduler at this interval whether it is still a member. */
   readonly maxLeaderMissingMs: number;
   /** A member that its leader has not heard of for so long is reported to the scheduler as down. */
   readonly maxPeerDownMs: number;
@@ -175,8 +175,8 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   hibernateAfterMs: 0,
   idleRegionHeartbeatIntervalMs: 60_000,
   storeHeartbeatIntervalMs: 10_000,
-  snapshotGcIntervalMs: 60_000,
-  sentSnapshotMaxAgeMs: 4 * 3_600_000,
+  snapshotGcIntervalMs: 10_000,
+  sentSnapshotMaxAgeMs: 15_000,
   snapshotTransferTimeoutMs: 600_000,
   maxSendingSnapshots: 32,
   maxReceivingSnapshots: 32,
@@ -203,7 +203,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   entryCacheBytes: 8 * mib,
   maxRaftMessageBytes: mib,
   maxInflightMessages: 256,
-  maxLeaderMissingMs: 600_000,
+  maxLeaderMissingMs: 10_000,
   maxPeerDownMs: 600_000,
   maxTransferLagEntries: 1024,
   allowUnsafeMemberChanges: false,

@@ -68,6 +68,8 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly snapshotsSending: number;
   readonly snapshotsReceiving: number;
   readonly snapshotsApplying: number;
+  /** Ranges that are reserved for a snapshot, or until the data of a removed replica can be deleted. */
+  readonly claimedRanges?: number;
   readonly peers: number;
   readonly leaders: number;
   /** Peers of regions that hibernate. */
@@ -91,6 +93,7 @@ type Gauge =
   | 'snapshotsSending'
   | 'snapshotsReceiving'
   | 'snapshotsApplying'
+  | 'claimedRanges'
   | 'peers'
   | 'leaders'
   | 'hibernatingPeers'

@@ -131,10 +131,8 @@ export class StoreWiring {
       runtime,
       logger,
       onDismissed: (cause) => options.onFailure('the scheduler knows this store no more', cause),
-      onCommand: (request) => this.command(request),
+      onOrder: (order) => this.host.router.send(order.regionId, { type: 'order', order }),
       onSplit: (request, reply) => this.route(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply }),
-      onSplitOrder: (regionId, regionEpoch, splitKeys) =>
-        this.route(regionId, { type: 'splitRegion', regionEpoch, splitKeys, reply: ignoreReply }),
       onNoMember: ({ regionId, peerId, starts }, epoch) =>
         this.raftWorker.complete([{ regionId, message: { type: 'noMember', peerId, epoch, starts } }]),
       onVouched: (message, members) => {
@@ -202,6 +200,7 @@ export class StoreWiring {
       snapshotsSending: this.snapshots.sending,
       snapshotsReceiving: this.snapshots.receiving,
       snapshotsApplying: this.snapshots.applying,
+      claimedRanges: this.host.claimedRegions.size,
       hibernatingPeers: this.raftWorker.sleepers,
       peerTicks: this.raftWorker.peerTicks,
       peers: peers.length,
@@ -341,6 +340,7 @@ export class StoreWiring {
       gcSnapshots: (regionId, keys) => {
         this.host.router.sendControl(regionId, { type: 'gcSnapshot', keys });
       },
+      regionWorkerStats: () => this.tasks.region.stats,
       disk: this.disk,
       storeHeartbeat: () => {
         this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() });

@@ -78,6 +78,7 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
           type: 'failed',
           regionId: task.regionId,
           task: task.type,
+          index: task.type === 'apply' ? task.index : undefined,
           code: codeOf(cause) ?? code,
           message,
         });

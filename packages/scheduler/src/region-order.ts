@@ -1,6 +1,6 @@
 import { metapb } from '@flotilla/protocol';
-import { compareKeys, epochOf, isStrictlyWithin } from '@flotilla/region';
-import { type OperatorStep, SchedulerError } from '@flotilla/scheduler-client';
+import { compareKeys, epochOf, isStrictlyWithin, mayBeBound } from '@flotilla/region';
+import { maxSplitCount, type OperatorStep, SchedulerError } from '@flotilla/scheduler-client';
 import { additionOf } from './operator/operator-plan.ts';
 import type { StoreView } from './store-registry.ts';
 import type { RegionView } from './view/region-view.ts';
@@ -96,7 +96,7 @@ function selectPeer(selector: PeerSelector, { region }: RegionView): metapb.Peer
   );
 }
 
-/** Refuses a removal after which too few voters would be there; the leader would not carry it out, and could not say so. */
+/** Refuses a removal after which too few voters would be there, which the leader would not carry out. */
 function refuseLossOfMajority(peer: metapb.Peer, { downPeers, pendingPeers, region }: RegionView): void {
   const remaining = region.peers.filter(({ id, role }) => id !== peer.id && role === metapb.PeerRole.Voter);
   const name = `peer ${peer.id} on store ${peer.storeId}`;
@@ -128,11 +128,24 @@ function refuseSilentStore(storeId: number, find: FindStore): void {
   );
 }
 
-function checkSplitKeys(keys: readonly Uint8Array[], { region }: RegionView): void {
+function checkSplitKeys(keys: readonly Uint8Array[], { neverMerges, region }: RegionView): void {
+  if (neverMerges === true) {
+    throw impossible(
+      `region ${region.id} cannot be split: it holds the data of a state machine, such as coordination, which stay in one region`,
+    );
+  }
+  if (keys.length > maxSplitCount) {
+    throw new SchedulerError(
+      'invalidArgument',
+      `keys: a split takes at most ${maxSplitCount} keys, not ${keys.length}`,
+    );
+  }
   for (const [position, key] of keys.entries()) {
     if (!isStrictlyWithin(key, region)) {
       throw impossible(`keys[${position}] is not within region ${region.id}, or is its first key`);
     }
+    if (!mayBeBound(key))
+      throw impossible(`keys[${position}] lies between the versions of a transactional key, which stay in one region`);
     const previous = keys[position - 1];
     if (previous !== undefined && compareKeys(previous, key) >= 0) {
       throw new SchedulerError('invalidArgument', `keys[${position}]: keys must be distinct and in order`);

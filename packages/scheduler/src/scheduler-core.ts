@@ -329,7 +329,7 @@ export class SchedulerCore {
     this.#refusedLeaders.accepted(report.region.id);
     const { heat, operators } = this.placement;
     heat.observe(report.region.id, report.flow);
-    let request = operators.advance(report);
+    let request = operators.advance(report, heartbeat.refusedOrder);
     for (const regionId of displaced) operators.forgetRegion(regionId);
     if (Object.keys(request).length === 0 || operators.nextAddition(report) !== undefined) {
       this.placement.coordinator.consider(report);
@@ -609,10 +609,11 @@ export class SchedulerCore {
     return this.placement.operators.latest(plan.regionId) as OperatorRecord;
   }
 
-  /** Whether a manual order for the region ended recently. The scheduler does not undo such an order at once. */
+  /** Whether a manual order that concerns the region's replicas ended recently. The scheduler does not undo such an order at once. */
   #isHeld(regionId: number): boolean {
     const latest = this.placement.operators.latest(regionId);
     if (latest?.operator.kind !== 'admin' || latest.endedAtMs === undefined) return false;
+    if (latest.operator.steps.every(({ type }) => type === 'splitRegion' || type === 'transferLeader')) return false;
     return this.#runtime.clock.monotonicMs() - latest.endedAtMs < this.#config.adminHoldMs;
   }
 }

@@ -8,6 +8,7 @@ type NumberField = FieldOf<number>;
 type GaugeField =
   | `${'raft' | 'store' | 'apply' | 'scheduler'}MailboxLength`
   | `snapshots${'Sending' | 'Receiving' | 'Applying'}`
+  | 'claimedRanges'
   | 'diskFull'
   | 'pendingLogBytes'
   | 'applyQueueBytes'
@@ -75,6 +76,7 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   snapshotsSending: 'Snapshots being sent.',
   snapshotsReceiving: 'Snapshots being received.',
   snapshotsApplying: 'Snapshots being taken in.',
+  claimedRanges: 'Key ranges reserved for a snapshot, or until the data of a removed replica can be deleted.',
 });
 
 /** The stages that commands go through, and what they are made of. */

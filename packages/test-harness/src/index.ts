@@ -12,6 +12,7 @@ export { checkReplicaHashes, type ReplicaHash, type ReplicaHashOptions } from '.
 export { checkSet } from './checkers/check-set.ts';
 export { checkSnapshotIsolation, type ListStep } from './checkers/check-snapshot-isolation.ts';
 export { checkWatch, type WatchChange, type WatchRecord } from './checkers/check-watch.ts';
+export { type ClusterActivity, findUnrest, type StoreActivity } from './checkers/find-unrest.ts';
 export { RaftMessageChecker } from './checkers/raft-message-checker.ts';
 export { describeVerdict, isPassed, type Verdict, type Violation } from './checkers/verdict.ts';
 export { checkConsistency } from './cluster/check-consistency.ts';

@@ -6,6 +6,7 @@ import { fileMutants } from './mutants/file-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
+import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
 import { schedulingMutants } from './mutants/scheduling-mutants.ts';
 import { storageMutants } from './mutants/storage-mutants.ts';
@@ -24,6 +25,7 @@ export const mutants: readonly Mutant[] = [
   ...transactionMutants,
   ...memberMutants,
   ...clientMutants,
+  ...recoveryMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

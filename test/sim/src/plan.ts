@@ -58,6 +58,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   schedulers: [],
   /** Clients that outlive every node that they first met. The profile draws a plan of its own. */
   turnover: [],
+  /** Setbacks that may leave something stuck, at the pace of the defaults. The profile draws a plan of its own. */
+  recovery: [],
   reads: ['leaseReads', 'hibernation', 'clockJumps', 'clockDrift', 'pauses', 'partitions', 'transfers', 'rivals'],
 };
 
@@ -124,14 +126,15 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
     regionHeartbeatIntervalMs: scaled(1_000),
     storeHeartbeatIntervalMs: scaled(5_000),
     logGcIntervalMs: scaled(random.integer(500, 3_000)),
-    snapshotGcIntervalMs: scaled(random.integer(2_000, 20_000)),
+    snapshotGcIntervalMs: scaled(random.integer(1_000, 5_000)),
+    sentSnapshotMaxAgeMs: scaled(3_000),
     snapshotTransferTimeoutMs: scaled(10_000),
     // The scheduler of the simulation adds voters at once.
     allowBlankSecondVoter: true,
     leaseReads: active.has('leaseReads'),
     hibernateAfterMs: active.has('hibernation') ? scaled(random.integer(2_000, 8_000)) : 0,
     idleRegionHeartbeatIntervalMs: scaled(4_000),
-    maxLeaderMissingMs: scaled(20_000),
+    maxLeaderMissingMs: scaled(defaultRaftStoreConfig.maxLeaderMissingMs),
     maxPeerDownMs: scaled(30_000),
     // Healing would hide a bug that makes replicas differ. The profile `healing` compares in the background.
     consistencyCheckIntervalMs: 0,

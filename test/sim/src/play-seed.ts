@@ -2,6 +2,7 @@ import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
+import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
 import { simulateScheduling } from './scheduling-simulation.ts';
 import { type SimulationOutcome, simulate } from './simulation.ts';
 import { describeTurnover, simulateTurnover } from './turnover/turnover-simulation.ts';
@@ -18,6 +19,9 @@ const balancingProfile = 'balancing';
 /** The profile whose seeds replace every node under long-lived clients. */
 const turnoverProfile = 'turnover';
 
+/** The profile whose seeds play one setback each. */
+const recoveryProfile = 'recovery';
+
 /** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
 function addsTurnover(seed: number, profile: string): boolean {
   return profile === 'swarm' && seed % 10 === 0;
@@ -26,6 +30,7 @@ function addsTurnover(seed: number, profile: string): boolean {
 /** The plan of a seed in one line, for people. */
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
+  if (profile === recoveryProfile) return setbackOf(seed).description;
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
@@ -34,6 +39,7 @@ export function describeSeed(seed: number, profile: string): string {
 export async function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === turnoverProfile) return simulateTurnover(seed);
+  if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

@@ -32,6 +32,7 @@ import { letValueRot } from './silent-rot.ts';
 import { type Histories, SimClient } from './sim-client.ts';
 import { TxnAnswers } from './txn-answers.ts';
 import { TxnClient, transactionalBank } from './txn-client.ts';
+import { awaitNoUnrest, restWithinMs, unrestOf } from './unrest.ts';
 import { ViolationError } from './violation-error.ts';
 
 /** An election timeout with ticks of 100 ms. */
@@ -141,7 +142,9 @@ class Simulation {
     const repairing = context.losses.repair(context, () => areReplicasEqual);
     await this.#busyPhase(context, observer.regionStarts);
     await calm(context);
+    const restByMs = cluster.world.nowMs + restWithinMs * this.#plan.timeScale;
     await this.#quietPhase();
+    await awaitNoUnrest(cluster, restByMs, () => this.#unrest());
     this.#require(await awaitEqualReplicas(cluster, convergenceMs * this.#plan.timeScale));
     await this.#letValueRot();
     areReplicasEqual = true;
@@ -256,6 +259,13 @@ class Simulation {
     await cluster.run(Promise.all(probes), limitMs + 10_000);
     await client.close();
     await cluster.run(transactions.close(), limitMs);
+  }
+
+  #unrest(): string[] {
+    const { scheduler } = this.#cluster;
+    const regions = scheduler.regions().map(({ region }) => region);
+    const operators = regions.filter(({ id }) => !scheduler.isSettled(id)).map(({ id }) => `in region ${id}`);
+    return unrestOf(this.#cluster, { regions, operators });
   }
 
   /** In plans with disk damage, also corrupts a value silently, which only the comparison of replicas finds. */

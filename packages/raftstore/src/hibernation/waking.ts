@@ -23,6 +23,9 @@ export function wakeFor(peer: Replica, message: PeerMessage): void {
       // Anything else a follower refuses, asleep or not.
       if (peer.isLeader || message.request.header?.replicaRead === true) wake(peer);
       return;
+    case 'order':
+      if (peer.isLeader) wake(peer);
+      return;
     case 'raftMessage':
       if (isWaking(peer, message.message)) wake(peer);
       return;

@@ -6,12 +6,14 @@ import type { RegionStart } from './region-start.ts';
 /**
  * The keys at which a peer's region may begin by now, if the region still exists and the peer is still a member. A split leaves the
  * first key alone. Only a merge of the left neighbour moves that key, and every member's store prepares such a merge beforehand. So once
- * later regions hold all these keys, the peer is left over. A peer without a range has no such keys.
+ * later regions hold all these keys, the peer is left over. A peer without a range has the key that members told it: nothing
+ * merges into a region while one of its members has no data.
  */
 export function possibleStarts(peer: Replica): RegionStart[] {
   const { context, regionId } = peer;
+  if (!peer.isInitialized) return peer.introducedStart === undefined ? [] : [peer.introducedStart];
   const starts: RegionStart[] = [];
-  let region: metapb.Region | undefined = peer.isInitialized ? peer.region : undefined;
+  let region: metapb.Region | undefined = peer.region;
   while (region !== undefined) {
     starts.push({ key: region.startKey, version: epochOf(region).version });
     const left: metapb.Region | undefined = context.regions.findPrevious(region.startKey)?.region;

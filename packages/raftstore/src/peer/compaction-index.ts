@@ -7,9 +7,17 @@ export interface KeptLog {
   readonly bytes: number;
   /** The last index that each member is known to have, and for how long nothing has been heard of it. */
   readonly members: readonly { readonly match: number; readonly silentMs: number }[];
+  /** The least index that a member has, or is being sent in a snapshot, of the members that catch up from snapshots. */
+  readonly catchUpIndex?: number | undefined;
 }
 
-type Limits = Pick<RaftStoreConfig, 'logGcThreshold' | 'logGcMaxEntries' | 'logGcMaxBytes' | 'maxPeerDownMs'>;
+/** The entries that are kept beyond `logGcMaxEntries` for a member that catches up. They bound the memory of the log's index. */
+const maxCatchUpEntries = 500_000;
+
+type Limits = Pick<
+  RaftStoreConfig,
+  'logGcThreshold' | 'logGcMaxEntries' | 'logGcMaxBytes' | 'maxPeerDownMs' | 'regionMaxBytes'
+>;
 
 /** Whether the log exceeds the limits on what is kept for a slow follower. */
 export function isLogTooLong(entries: number, bytes: number, limits: Limits): boolean {
@@ -21,16 +29,20 @@ export function isLogTooLong(entries: number, bytes: number, limits: Limits): bo
  * would be kept for the slowest member, half of what is kept goes nevertheless, and that member gets a snapshot. So does one that
  * has been silent for `maxPeerDownMs`, which is not waited for. `undefined` when there is nothing to do.
  *
+ * A member that catches up from a snapshot needs the entries behind it, or it would need one snapshot after the other. They are kept until
+ * the log exceeds its limits by the size of a whole region: from there on, a new snapshot is cheaper than the log.
+ *
  * Invariant: below the applied index, so that the entry after it is there to be compared with.
  */
 export function compactionIndexOf(log: KeptLog, limits: Limits): number | undefined {
-  const { appliedIndex, bytes, firstIndex, members } = log;
+  const { appliedIndex, bytes, catchUpIndex = appliedIndex, firstIndex, members } = log;
   const waitedFor = members.filter(({ silentMs }) => silentMs < limits.maxPeerDownMs);
   const held = Math.min(appliedIndex, ...waitedFor.map(({ match }) => match));
   const kept = appliedIndex - firstIndex;
   const isTooLong = isLogTooLong(kept, bytes, limits);
   const wanted = isTooLong ? Math.max(firstIndex + Math.floor(kept / 2), held) : held;
   const isWorthIt = isTooLong || held - firstIndex >= limits.logGcThreshold;
-  const index = Math.min(wanted, appliedIndex) - 1;
+  const isFarTooLong = isLogTooLong(kept - maxCatchUpEntries, bytes - limits.regionMaxBytes, limits);
+  const index = Math.min(wanted, appliedIndex, isFarTooLong ? appliedIndex : catchUpIndex) - 1;
   return isWorthIt && index >= firstIndex ? index : undefined;
 }

@@ -64,7 +64,7 @@ export function handleRaftMessage(
     return;
   }
   if (peer.context.disk.isFull && needsRoom(message.message)) return;
-  peer.noteConfVer(message.regionEpoch?.confVer ?? 0);
+  peer.noteIntroduction(message);
   const raftMessage = readRaftMessage(peer, message.message);
   if (raftMessage === undefined) return;
   if (raftMessage.type === 'MsgReadIndex' && peer.lease !== undefined) {
@@ -126,6 +126,11 @@ function isFromStalePeer(peer: Replica, message: raft_serverpb.RaftMessage): boo
     peer.context.send(tombstoneNotice(message, peer.region.regionEpoch));
   }
   return true;
+}
+
+/** Whether the message is of a kind that names its region's range. */
+export function carriesRange({ message }: raft_serverpb.RaftMessage): boolean {
+  return message !== undefined && (isVoteRequest(message) || message.msgType === eraftpb.MessageType.MsgHeartbeat);
 }
 
 /** Whether the sender asks for a vote, or whether it would get one. */

@@ -12,6 +12,7 @@ export class LeaderWatch {
   readonly #limitTicks: number;
   readonly #patientTicks: number;
   #missingTicks = 0;
+  #hasAsked = false;
   #ticksSinceAsk = Number.POSITIVE_INFINITY;
   /** How often to ask again, because somebody has said that the peer is no member. */
   #doubts = 0;
@@ -24,6 +25,11 @@ export class LeaderWatch {
   /** Ticks without a leader since there was one, or since the scheduler was asked. */
   get missingTicks(): number {
     return this.#missingTicks;
+  }
+
+  /** Whether the scheduler has been asked since the peer last had a leader. */
+  get hasAsked(): boolean {
+    return this.#hasAsked;
   }
 
   /** Whether the last ask is at least an election timeout ago. */
@@ -39,6 +45,7 @@ export class LeaderWatch {
   /** A tick has passed; says whether the scheduler is to be asked. */
   tick(hasLeader: boolean): boolean {
     this.#ticksSinceAsk += 1;
+    if (hasLeader) this.#hasAsked = false;
     this.#missingTicks = hasLeader ? 0 : this.#missingTicks + 1;
     return this.#missingTicks >= this.#limitTicks || (this.#doubts > 0 && this.mayAsk);
   }
@@ -46,6 +53,7 @@ export class LeaderWatch {
   /** The scheduler has been asked. */
   noteAsked(): void {
     this.#missingTicks = 0;
+    this.#hasAsked = true;
     this.#ticksSinceAsk = 0;
     this.#doubts = Math.max(0, this.#doubts - 1);
   }

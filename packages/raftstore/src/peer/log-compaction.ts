@@ -1,6 +1,7 @@
 import { raft_cmdpb } from '@flotilla/protocol';
 import { adminCommand } from '../admin-command.ts';
 import { ignoreReply } from '../reply.ts';
+import { followCatchingUp } from './catching-up.ts';
 import { handleCommand } from './command-proposer.ts';
 import { compactionIndexOf, isLogTooLong } from './compaction-index.ts';
 import type { Replica } from './replica.ts';
@@ -19,12 +20,14 @@ export function compactBeforeSleep(peer: Replica): boolean {
 export function proposeCompaction(peer: Replica): void {
   const { meta, node, storage } = peer;
   const { config } = peer.context;
-  const members = node.status().progress.map(({ id, match, inactiveTicks }) => ({
+  const { progress } = node.status();
+  const members = progress.map(({ id, match, inactiveTicks }) => ({
     match,
     silentMs: id === meta.id ? 0 : inactiveTicks * config.tickIntervalMs,
   }));
   const { appliedIndex } = peer;
-  const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes: storage.logBytes, members };
+  const catchUpIndex = followCatchingUp(peer, progress);
+  const log = { firstIndex: storage.firstIndex(), appliedIndex, bytes: storage.logBytes, members, catchUpIndex };
   const compactIndex = compactionIndexOf(log, config);
   if (compactIndex === undefined) return;
   const compactTerm = storage.term(compactIndex);

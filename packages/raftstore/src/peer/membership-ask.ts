@@ -27,10 +27,14 @@ function hasLeader(peer: Replica): boolean {
 
 function ask(peer: Replica): void {
   const { context, leaderWatch, meta, regionId } = peer;
-  const { missingTicks } = leaderWatch;
+  const { hasAsked, missingTicks } = leaderWatch;
   leaderWatch.noteAsked();
   const confVer = peer.isInitialized ? epochOf(peer.region).confVer : peer.introducedConfVer;
-  peer.logger.warn('asking the scheduler whether this is still a member', { confVer, missingTicks });
+  // A store that is cut off asks about each of its regions for as long as that lasts.
+  peer.logger[hasAsked ? 'debug' : 'warn']('asking the scheduler whether this is still a member', {
+    confVer,
+    missingTicks,
+  });
   const ask = { regionId, peerId: meta.id, confVer, starts: possibleStarts(peer) };
   context.scheduler.send({ type: 'askMembership', ask });
 }

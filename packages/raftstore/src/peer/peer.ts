@@ -9,7 +9,7 @@ import {
   type Role,
   toWireMessage,
 } from '@flotilla/raft';
-import { findPeer, isInitialized } from '@flotilla/region';
+import { epochOf, findPeer, isInitialized } from '@flotilla/region';
 import { type Logger, unreachable } from '@flotilla/runtime';
 import type { ApplyResult } from '../apply/message.ts';
 import { considerSleep } from '../hibernation/hibernation.ts';
@@ -19,6 +19,7 @@ import type { MachineLeadership } from '../machine/region-machine.ts';
 import { tickMerge } from '../merge/merge-driver.ts';
 import { MergeProgress } from '../merge/merge-progress.ts';
 import { hasSameStarts } from '../merge/possible-starts.ts';
+import type { RegionStart } from '../merge/region-start.ts';
 import type { PeerMessage } from '../raft-worker/message.ts';
 import { epochNotMatch, failed, outcomeUnknown, regionNotFound, serverIsBusy } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
@@ -34,7 +35,7 @@ import { handleApplied } from './apply-follow-up.ts';
 import { handleCommand, proposeGathered } from './command-proposer.ts';
 import { CommitWatch } from './commit-watch.ts';
 import { announceHash, beginComparison } from './consistency-check.ts';
-import { handleNoMember, handleRaftMessage } from './incoming-message.ts';
+import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askWhetherMember } from './membership-ask.ts';
@@ -48,8 +49,16 @@ import { runRead } from './read-command.ts';
 import { ReadQueue } from './read-queue.ts';
 import { RegionFlow } from './region-flow.ts';
 import type { AppliedReplica } from './replica.ts';
+import { followOrder } from './scheduler-order.ts';
 import type { SnapshotInstall } from './snapshot-install.ts';
-import { advanceInstall, beginInstall, discardInstall, failInstall, resumeInstall } from './snapshot-installer.ts';
+import {
+  abandonInstall,
+  advanceInstall,
+  beginInstall,
+  discardInstall,
+  failInstall,
+  resumeInstall,
+} from './snapshot-installer.ts';
 import { askForSnapshot } from './snapshot-request.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 import { Timetable } from './timetable.ts';
@@ -94,6 +103,7 @@ export class Peer implements AppliedReplica {
   readonly introduced = new Map<number, metapb.Peer>();
   /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   introducedConfVer = 0;
+  introducedStart: RegionStart | undefined;
   appliedIndex: number;
   /** The term of the entry applied last since the start; 0 before the first. */
   appliedTerm = 0;
@@ -188,8 +198,13 @@ export class Peer implements AppliedReplica {
     }
   }
 
-  noteConfVer(confVer: number): void {
-    if (!this.isInitialized) this.introducedConfVer = Math.max(this.introducedConfVer, confVer);
+  noteIntroduction(message: raft_serverpb.RaftMessage): void {
+    if (this.isInitialized) return;
+    const { confVer, version } = epochOf(message);
+    this.introducedConfVer = Math.max(this.introducedConfVer, confVer);
+    if (carriesRange(message) && version > (this.introducedStart?.version ?? 0)) {
+      this.introducedStart = { key: Uint8Array.from(message.startKey), version };
+    }
   }
 
   handle(message: PeerMessage): void {
@@ -221,12 +236,16 @@ export class Peer implements AppliedReplica {
       case 'splitRegion':
         prepareSplit(this, message.regionEpoch, message.splitKeys, message.reply);
         return;
+      case 'order':
+        if (!this.isDestroying) followOrder(this, message.order);
+        return;
       case 'splitCheckDone':
         if (!this.isDestroying) followSplitCheck(this, message.result);
         return;
       case 'snapshotStatus':
         // Its files are of no use to anybody: the next one who needs a snapshot has one generated.
         if (message.outcome === 'damaged') this.snapshotSource.forget();
+        if (message.outcome === 'delivered') this.snapshotSource.catchingUp.push(message.toPeerId);
         this.node.reportSnapshot(message.toPeerId, message.outcome === 'delivered' ? 'finished' : 'failed');
         return;
       case 'unreachable':
@@ -341,7 +360,7 @@ export class Peer implements AppliedReplica {
     // Until its deletion is queued, nothing may put other data there.
     if (this.isInitialized) this.context.claimedRegions.set(this.regionId, this.region);
     else this.context.claimedRegions.delete(this.regionId);
-    this.install = undefined;
+    abandonInstall(this);
     this.context.apply({
       type: 'destroy',
       regionId: this.regionId,
@@ -360,13 +379,17 @@ export class Peer implements AppliedReplica {
     for (const read of this.reads.drain()) read.reply(failed(epochNotMatch([merged])));
     for (const { reply } of this.proposals.drain()) reply(failed(outcomeUnknown('the region was merged')));
     abandonSplit(this);
-    this.outstanding.end();
+    abandonInstall(this);
     this.context.regions.delete(this.regionId);
     this.#destroyLog();
   }
 
   #collectSnapshots(keys: readonly SnapshotKey[]): void {
-    const useless = this.context.snapshots.useless(keys, this.storage.truncated.index);
+    const useless = this.context.snapshots.useless(
+      keys,
+      this.storage.truncated.index,
+      this.snapshotSource.isGenerating,
+    );
     if (useless.some((key) => key.direction === 'gen' && key.index === this.snapshotSource.index)) {
       this.snapshotSource.forget();
     }
@@ -489,6 +512,8 @@ export class Peer implements AppliedReplica {
   }
 
   #destroyLog(): void {
+    // The apply worker has forgotten the region, and does not answer for entries that reached it afterwards.
+    this.outstanding.end();
     const effect = { type: 'logDestroyed', peerId: this.meta.id } as const;
     this.context.logWriter.add({ regionId: this.regionId, message: effect }, true, (batch) =>
       this.storage.destroy(batch),

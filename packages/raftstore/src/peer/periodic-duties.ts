@@ -1,5 +1,6 @@
 import { failed, outcomeUnknown } from '../region-error.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
+import { followCatchingUp } from './catching-up.ts';
 import { leaveJointSoon } from './joint-exit.ts';
 import { collectLog, proposeCompaction } from './log-compaction.ts';
 import { stallReason } from './log-proposal.ts';
@@ -22,6 +23,7 @@ export function doPeriodicDuties(peer: Replica): void {
   if (boundaries.tick()) splitAtBoundaries(peer);
   tickMachine(peer);
   stepAside(peer);
+  if (peer.snapshotSource.catchingUp.length > 0) followCatchingUp(peer, peer.node.status().progress);
   if (timetable.logGc.pass()) {
     timetable.logGc.restart();
     collectLog(peer);
@@ -39,6 +41,7 @@ export function heartbeat(peer: Replica): void {
   peer.timetable.hasReportedPending = false;
   if (!peer.isLeader || !peer.isInitialized) return;
   const request = regionHeartbeatOf(peer);
+  peer.timetable.refusedOrder = undefined;
   peer.timetable.hasReportedPending = request.pendingPeers.length > 0;
   peer.context.scheduler.send({ type: 'regionHeartbeat', request });
   leaveJointSoon(peer);

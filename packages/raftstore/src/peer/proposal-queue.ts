@@ -21,8 +21,10 @@ export interface Proposal {
  * term before it, is applied. The same term at its index means that it is the command's own entry, another term that the
  * command can never take effect.
  *
- * Invariant: indexes rise along the queue, so an index that is proposed again overwrites every entry from there on, and
- * what waits at those indexes can be answered at once.
+ * That holds for an entry that this peer has overwritten too: with five voters, another peer may still have the entry, be elected
+ * and commit it (figure 8 of the Raft paper). So an index that is proposed again has several proposals.
+ *
+ * Invariant: the queue is ordered by index, then by term.
  */
 export class ProposalQueue {
   /** Places before `#head` are empty: a busy queue seldom runs dry, and would keep applied commands in memory until then. */
@@ -34,8 +36,13 @@ export class ProposalQueue {
   }
 
   push(proposal: Proposal): void {
-    this.#failFrom(proposal.index, proposal.term);
-    this.#waiting.push(proposal);
+    const { index, term } = proposal;
+    let position = this.#waiting.length;
+    while (position > this.#head && (this.#waiting[position - 1]?.index ?? 0) > index) position -= 1;
+    const before = position > this.#head ? this.#waiting[position - 1] : undefined;
+    if (before?.index === index) assert(before.term < term, 'one term proposes an index once', { index, term });
+    if (position === this.#waiting.length) this.#waiting.push(proposal);
+    else this.#waiting.splice(position, 0, proposal);
   }
 
   /** Takes the proposals of `entries`, aligned with them; proposals whose place another entry took are answered. */
@@ -67,15 +74,6 @@ export class ProposalQueue {
     this.#waiting = left.slice(drained.length);
     this.#head = 0;
     return drained;
-  }
-
-  #failFrom(index: number, term: number): void {
-    for (let last = this.#waiting.at(-1); this.length > 0 && last !== undefined; last = this.#waiting.at(-1)) {
-      if (last.index < index) break;
-      assert(last.term < term, 'one term proposes an index once', { index, term });
-      this.#waiting.pop();
-      last.reply(failed(staleCommand(), term));
-    }
   }
 
   #shrink(): void {

@@ -16,6 +16,7 @@ export function regionHeartbeatOf(peer: Replica): schedulerpb.RegionHeartbeatReq
     approximateKeys: size?.keys ?? 0,
     term: peer.term,
     neverMerges: peer.context.machines.kinds.overlaps(peer.region),
+    refusedOrder: peer.timetable.refusedOrder,
     flow: peer.flow.take(peer.context.runtime.clock.monotonicMs()),
   });
 }

@@ -4,6 +4,7 @@ import type { Logger } from '@flotilla/runtime';
 import type { Idleness } from '../hibernation/idleness.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';
 import type { MergeProgress } from '../merge/merge-progress.ts';
+import type { RegionStart } from '../merge/region-start.ts';
 import type { BoundaryWatch } from '../split/boundary-watch.ts';
 import type { SizeEstimate } from '../split/size-estimate.ts';
 import type { CommitWatch } from './commit-watch.ts';
@@ -73,14 +74,16 @@ export interface Replica {
   readonly introduced: Map<number, metapb.Peer>;
   /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   readonly introducedConfVer: number;
+  /** The region's first key, according to messages received while the region was unknown here. */
+  readonly introducedStart: RegionStart | undefined;
   /** Whether nobody else has a vote: without this replica the region's data are gone. */
   readonly isSoleVoter: boolean;
   /** A member of the region, as it is applied here or as the scheduler told. */
   findPeer(peerId: number): metapb.Peer | undefined;
   /** Remembers members that the scheduler knows and the region does not list here yet. */
   introduce(members: readonly metapb.Peer[]): void;
-  /** Remembers, while the region is not known, the conf_ver in which a member wrote to this peer. */
-  noteConfVer(confVer: number): void;
+  /** Remembers, while the region is not known, what a member's message says of its epoch and its first key. */
+  noteIntroduction(message: raft_serverpb.RaftMessage): void;
   /** Hands the core a response that was waiting for storage, or sends it to the peer it is for. */
   deliver(message: Message): void;
   /** Sends to another peer of the region; a message to one that nobody knows is dropped. */

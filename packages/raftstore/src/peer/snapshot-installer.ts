@@ -2,6 +2,7 @@ import type { metapb } from '@flotilla/protocol';
 import type { Message } from '@flotilla/raft';
 import { epochOf, isInitialized } from '@flotilla/region';
 import { assert, unreachable } from '@flotilla/runtime';
+import { covers } from '../merge/merge-plan.ts';
 import { failed, outcomeUnknown } from '../region-error.ts';
 import type { RegionTaskResult } from '../region-worker/message.ts';
 import { decodeSnapshotContent } from '../snapshot/snapshot-content.ts';
@@ -80,7 +81,7 @@ export function advanceInstall(peer: AppliedReplica, done: InstallStep): void {
 /** The data could not be put in place, though the files may be good: the region is neither old nor new until it works. */
 export function failInstall(peer: AppliedReplica, result: Extract<RegionTaskResult, { type: 'failed' }>): void {
   const { install } = peer;
-  if (install?.step !== 'replaceData' || install.needsNewFiles) return;
+  if (install?.step !== 'replaceData' || install.index !== result.index || install.needsNewFiles) return;
   const { code, message: reason } = result;
   peer.logger.error('a snapshot could not be applied; the region is out of service until it can', { code, reason });
   peer.timetable.retryAfter(peer.context.config.electionTicks, () => {
@@ -91,12 +92,29 @@ export function failInstall(peer: AppliedReplica, result: Extract<RegionTaskResu
 /** Handles damaged files, before any data were deleted: discards the files, and what the core holds back behind them. */
 export function discardInstall(peer: AppliedReplica, result: Extract<RegionTaskResult, { type: 'damaged' }>): void {
   const { install, context, regionId } = peer;
-  const { index, term, code, message: reason } = result;
+  const { index, code, message: reason } = result;
   if (install?.step !== 'replaceData' || install.index !== index || install.needsNewFiles) return;
   peer.logger.error('a received snapshot is damaged; another one is asked for', { index, code, reason });
   context.metrics.snapshotsDamaged += 1;
-  context.snapshots.endApply({ direction: 'rev', regionId, term, index });
+  context.snapshots.endApply({ regionId });
   context.reloadPeer(peer.regionId, { ...install, needsNewFiles: true, message: undefined, held: [] });
+}
+
+/**
+ * Gives up the installation of a peer that ends: its files go, and so do the data in the snapshot's range, which no region will
+ * own. The region worker keeps order, so it deletes them after it has written them and before it takes in another snapshot.
+ */
+export function abandonInstall(peer: AppliedReplica): void {
+  const { install, context, regionId } = peer;
+  if (install === undefined) return;
+  peer.install = undefined;
+  context.snapshots.endApply({ regionId });
+  const { region, step } = install;
+  // The peer's own range is deleted once its tombstone is durable.
+  if (step === 'drain' || step === 'begin' || (peer.isInitialized && covers(peer.region, region))) return;
+  if (context.scheduleRegionTask({ type: 'destroy', regionId, startKey: region.startKey, endKey: region.endKey }))
+    return;
+  peer.logger.warn('the data of a snapshot that was given up were left behind');
 }
 
 function begin(peer: AppliedReplica, install: SnapshotInstall): void {
@@ -163,7 +181,7 @@ function finish(peer: AppliedReplica, install: SnapshotInstall): void {
   );
   deleteGivenUp(peer, before, region);
   if (isInitialized(before) && epochOf(before).version !== epochOf(region).version) peer.sizeEstimate.forget();
-  context.snapshots.endApply({ direction: 'rev', regionId, term, index });
+  context.snapshots.endApply({ regionId });
   context.metrics.snapshotsApplied += 1;
   context.feeds.snapshots.add({ type: 'applied', regionId, index });
   peer.logger.info('the data of a snapshot are in place', { index, term });

@@ -20,6 +20,8 @@ export interface SnapshotNeeds {
  * or the membership has moved on.
  */
 export class SnapshotSource {
+  /** The members that needed a snapshot and have not caught up since. The log is kept for them: see `catching-up.ts`. */
+  catchingUp: number[] = [];
   readonly #regionId: number;
   readonly #schedule: (task: RegionTask) => boolean;
   readonly #isDisputed: () => boolean;
@@ -37,6 +39,10 @@ export class SnapshotSource {
   /** The index of the snapshot that may still be handed out; 0 is none. */
   get index(): number {
     return this.#snapshot?.metadata.index ?? 0;
+  }
+
+  get isGenerating(): boolean {
+    return this.#isGenerating;
   }
 
   get(needs: SnapshotNeeds): Snapshot | undefined {

@@ -1,3 +1,4 @@
+import type { schedulerpb } from '@flotilla/protocol';
 import { type RaftStoreConfig, ticksOf } from '../config.ts';
 import { Countdown } from './countdown.ts';
 
@@ -18,6 +19,8 @@ export class Timetable {
   isHeartbeatWanted = false;
   /** Whether the last heartbeat named members that are behind: the scheduler waits to hear that they are not. */
   hasReportedPending = false;
+  /** The refusal that the next heartbeat reports. */
+  refusedOrder: schedulerpb.RefusedOrder | undefined;
   /** The voter that leadership was offered to last. */
   lastSuccessor = 0;
   /** For how long a region with a state machine has had no leader. */

@@ -1,4 +1,4 @@
-import type { metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
+import type { metapb, raft_cmdpb, raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import type { Message } from '@flotilla/raft';
 import type { ApplyResult } from '../apply/message.ts';
 import type { RegionStart } from '../merge/region-start.ts';
@@ -34,6 +34,8 @@ export type PeerMessage =
       readonly splitKeys: readonly Uint8Array[];
       readonly reply: Reply;
     }
+  /** A step of an operator, from the scheduler. */
+  | { readonly type: 'order'; readonly order: schedulerpb.RegionHeartbeatResponse }
   | { readonly type: 'splitCheckDone'; readonly result: SplitCheckResult }
   /** A snapshot that this peer sent has arrived, or has not. */
   | { readonly type: 'snapshotStatus'; readonly toPeerId: number; readonly outcome: SnapshotSendOutcome }

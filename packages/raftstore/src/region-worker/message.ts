@@ -46,6 +46,8 @@ export type RegionTaskResult =
       readonly type: 'failed';
       readonly regionId: number;
       readonly task: RegionTask['type'];
+      /** The index of the snapshot that could not be applied. */
+      readonly index?: number | undefined;
       /** Stable code of what went wrong, with a message for people; an Error does not cross a thread whole. */
       readonly code: string;
       readonly message: string;

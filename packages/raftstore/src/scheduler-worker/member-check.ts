@@ -31,15 +31,25 @@ const maxAsks = 16;
 export class MemberCheck {
   readonly #options: MemberCheckOptions;
   readonly #underWay = new Set<AbortController>();
+  /** The latest ask of each region that waits for its turn. Peers that start together ask together, each time. */
+  readonly #waiting = new Map<number, MemberAsk>();
   #isClosed = false;
 
   constructor(options: MemberCheckOptions) {
     this.#options = options;
   }
 
-  /** Asks the scheduler, unless too many requests are under way. Failures do no harm, since the peer asks again later. */
+  /** Asks the scheduler, at once or when fewer requests are under way. Failures do no harm, since the peer asks again later. */
   async ask(ask: MemberAsk): Promise<void> {
-    if (this.#isClosed || this.#underWay.size >= maxAsks) return;
+    this.#waiting.set(ask.regionId, ask);
+    for (const [regionId, next] of this.#waiting) {
+      if (this.#isClosed || this.#underWay.size >= maxAsks) return;
+      this.#waiting.delete(regionId);
+      await this.#ask(next);
+    }
+  }
+
+  async #ask(ask: MemberAsk): Promise<void> {
     const { client, onNoMember, runtime } = this.#options;
     const controller = new AbortController();
     this.#underWay.add(controller);

@@ -1,9 +1,9 @@
 import type { ActorHandler } from '@flotilla/actor';
-import { type metapb, raft_cmdpb, type raft_serverpb, type schedulerpb } from '@flotilla/protocol';
+import type { metapb, raft_cmdpb, raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import { type Logger, type Runtime, unreachable } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { Subscription } from 'rxjs';
-import { adminCommand } from '../admin-command.ts';
+import { isOrder } from '../peer/scheduler-order.ts';
 import type { Reply } from '../reply.ts';
 import { SplitAsker } from '../split/split-asker.ts';
 import type { StoreLineage } from '../store-lineage.ts';
@@ -21,12 +21,10 @@ export interface SchedulerWorkerOptions {
   readonly logger: Logger;
   /** Called when the store was removed, or runs elsewhere: this process must stop acting as that store. */
   readonly onDismissed: (cause: SchedulerError) => void;
-  /** Gives a command to this store's peer; nobody waits for the answer, the scheduler asks again until it sees it done. */
-  readonly onCommand: (request: raft_cmdpb.RaftCmdRequest) => void;
+  /** Gives an order to this store's peer of its region. The order may be lost: the scheduler repeats it. */
+  readonly onOrder: (order: schedulerpb.RegionHeartbeatResponse) => void;
   /** Gives a split to the peer that asked for its ids, with whoever waits for its outcome. */
   readonly onSplit: (request: raft_cmdpb.RaftCmdRequest, reply: Reply) => void;
-  /** Has this store's peer split its region at the keys, in the middle without any. */
-  readonly onSplitOrder: (regionId: number, epoch: metapb.RegionEpoch | undefined, keys: readonly Uint8Array[]) => void;
   /** Called for a peer of this store that is a member no more as of `epoch`. */
   readonly onNoMember: (ask: MemberAsk, epoch: metapb.RegionEpoch) => void;
   /** Takes a raft message again whose sender the scheduler knows as one of `members`. */
@@ -39,7 +37,7 @@ const heartbeatTimeoutMs = 5000;
 /** Codes of refusals by the scheduler that are final for this store. */
 const dismissals: ReadonlySet<SchedulerErrorCode> = new Set(['storeOutdated', 'storeTombstone']);
 
-/** Talks to the scheduler for a store: heartbeats go out, what it asks for comes back as admin commands. */
+/** Talks to the scheduler for a store: heartbeats go out, what it asks for comes back as orders. */
 export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
   readonly #options: SchedulerWorkerOptions;
   readonly #subscription: Subscription;
@@ -55,10 +53,7 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
     this.#members = new MemberCheck(options);
     this.#senders = new SenderCheck(options);
     this.#subscription = options.client.regionHeartbeatResponses.subscribe((response) => {
-      const request = toCommand(response);
-      if (request !== undefined) options.onCommand(request);
-      const { regionEpoch, regionId, splitRegion } = response;
-      if (splitRegion !== undefined) options.onSplitOrder(regionId, regionEpoch, splitRegion.keys);
+      if (isOrder(response)) options.onOrder(response);
     });
   }
 
@@ -119,23 +114,4 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
       this.#isStoreHeartbeatUnderWay = false;
     }
   }
-}
-
-/** The admin command that an answer asks for; `undefined` when it asks for nothing. */
-export function toCommand(response: schedulerpb.RegionHeartbeatResponse): raft_cmdpb.RaftCmdRequest | undefined {
-  const admin = adminRequestOf(response);
-  const { regionId, regionEpoch, targetPeer } = response;
-  return admin === undefined ? undefined : adminCommand({ regionId, regionEpoch, peer: targetPeer }, admin);
-}
-
-function adminRequestOf(response: schedulerpb.RegionHeartbeatResponse): Partial<raft_cmdpb.AdminRequest> | undefined {
-  const { AdminCmdType } = raft_cmdpb;
-  const { changePeer, changePeerV2, mergeRegion, transferLeader } = response;
-  if (changePeer?.peer !== undefined) return { cmdType: AdminCmdType.ChangePeer, changePeer };
-  if (changePeerV2 !== undefined) return { cmdType: AdminCmdType.ChangePeerV2, changePeerV2 };
-  if (transferLeader?.peer !== undefined) return { cmdType: AdminCmdType.TransferLeader, transferLeader };
-  if (mergeRegion?.target !== undefined) {
-    return { cmdType: AdminCmdType.PrepareMerge, prepareMerge: { target: mergeRegion.target } };
-  }
-  return undefined;
 }

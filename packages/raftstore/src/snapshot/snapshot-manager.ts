@@ -21,8 +21,10 @@ export class SnapshotManager {
   readonly #received = new Set<string>();
   readonly #sender: SnapshotSender;
   readonly #receives = new Set<IncomingSnapshot>();
-  readonly #modifiedMs = new Map<string, number>();
-  #applying = 0;
+  /** When the collection first found each snapshot unused, by the monotonic clock. */
+  #idleSinceMs = new Map<string, number>();
+  /** The snapshot that each region installs. A region installs one at a time, so no count can outlive its installation. */
+  readonly #applying = new Map<number, SnapshotKey>();
   #isClosed = false;
 
   constructor(options: SnapshotManagerOptions) {
@@ -43,12 +45,17 @@ export class SnapshotManager {
     return this.#sender.isSending(regionId, toPeerId);
   }
 
+  /** Whether a snapshot for that peer could not be sent, and waits for its next attempt. */
+  isSendingPaused(regionId: number, toPeerId: number): boolean {
+    return this.#sender.isPaused(regionId, toPeerId);
+  }
+
   get receiving(): number {
     return this.#receives.size;
   }
 
   get applying(): number {
-    return this.#applying;
+    return this.#applying.size;
   }
 
   /** Streams the files of a `MsgSnapshot` to its peer's store; `onSent` follows, always. */
@@ -98,13 +105,16 @@ export class SnapshotManager {
 
   /** Keeps the files of a snapshot while its data are put in place. */
   beginApply(key: SnapshotKey): void {
-    this.#applying += 1;
     this.#hold(snapshotName(key));
+    this.endApply(key);
+    this.#applying.set(key.regionId, key);
   }
 
-  /** The data are in place: the files may go. */
-  endApply(key: SnapshotKey): void {
-    this.#applying -= 1;
+  /** Ends a region's installation, if it has one, whether the data are in place or not: the files may go. */
+  endApply({ regionId }: Pick<SnapshotKey, 'regionId'>): void {
+    const key = this.#applying.get(regionId);
+    if (key === undefined) return;
+    this.#applying.delete(regionId);
     this.#letGo(snapshotName(key));
     this.#discard(key);
   }
@@ -118,33 +128,58 @@ export class SnapshotManager {
 
   /** Snapshots on disk that nobody uses, by region. */
   async idleSnapshots(): Promise<Map<number, SnapshotKey[]>> {
+    const { directory, runtime } = this.#options;
     const byRegion = new Map<number, SnapshotKey[]>();
-    const seen = new Set<string>();
-    for (const { name, modifiedMs } of await this.#options.directory.list()) {
+    const idleSinceMs = new Map<string, number>();
+    for (const { name } of await directory.list()) {
       const key = parseSnapshotFileName(name);
       if (key === undefined) continue;
       const snapshot = snapshotName(key);
-      this.#modifiedMs.set(snapshot, modifiedMs);
-      if (seen.has(snapshot) || this.#inUse.has(snapshot)) continue;
-      seen.add(snapshot);
+      if (idleSinceMs.has(snapshot) || this.#inUse.has(snapshot)) continue;
+      idleSinceMs.set(snapshot, this.#idleSinceMs.get(snapshot) ?? runtime.clock.monotonicMs());
       byRegion.set(key.regionId, [...(byRegion.get(key.regionId) ?? []), key]);
     }
+    this.#idleSinceMs = idleSinceMs;
     return byRegion;
   }
 
-  /** The idle snapshots of a region that are no longer needed now that its log begins after `truncatedIndex`. */
-  useless(keys: readonly SnapshotKey[], truncatedIndex: number): SnapshotKey[] {
+  /**
+   * The idle snapshots of a region that are no longer needed: its log, which begins after `truncatedIndex`, has passed them, or they
+   * have been idle for long. The log of a region that nobody writes to passes nothing.
+   */
+  useless(keys: readonly SnapshotKey[], truncatedIndex: number, isGenerating: boolean): SnapshotKey[] {
     const { config, runtime } = this.#options;
-    const oldestMs = runtime.clock.wallMs() - config.sentSnapshotMaxAgeMs;
+    const nowMs = runtime.clock.monotonicMs();
     return keys.filter((key) => {
-      if (key.direction === 'rev') return key.index <= truncatedIndex || !this.isReceived(key);
-      return key.index < truncatedIndex || (this.#modifiedMs.get(snapshotName(key)) ?? 0) < oldestMs;
+      const name = snapshotName(key);
+      // The first files of a snapshot that is being generated wait for the others, however long those take.
+      if (key.direction === 'gen' && isGenerating) this.#idleSinceMs.delete(name);
+      if (nowMs - (this.#idleSinceMs.get(name) ?? nowMs) >= config.sentSnapshotMaxAgeMs) return true;
+      return key.direction === 'rev'
+        ? key.index <= truncatedIndex || !this.isReceived(key)
+        : key.index < truncatedIndex;
     });
   }
 
   /** Removes snapshots unless somebody has begun to use them. */
   collect(keys: readonly SnapshotKey[]): void {
     for (const key of keys) this.#discard(key);
+  }
+
+  /**
+   * Removes the half-written files that a region worker has left when it died. Returns false when that has to wait, because they
+   * cannot be told from the files of a snapshot that is being received.
+   */
+  async removeUnfinished(): Promise<boolean> {
+    const { directory, logger } = this.#options;
+    if (this.#receives.size > 0) return false;
+    try {
+      await directory.removeUncommitted();
+      return true;
+    } catch (error) {
+      logger.warn('unfinished snapshot files could not be removed', { error });
+      return false;
+    }
   }
 
   /** Gives up what is on its way. */
@@ -158,7 +193,6 @@ export class SnapshotManager {
     const name = snapshotName(key);
     this.#received.delete(name);
     if (this.#inUse.has(name)) return;
-    this.#modifiedMs.delete(name);
     // Until it is gone: another of the same name that arrives meanwhile would lose files.
     this.#hold(name);
     void this.#remove(key).then(() => this.#letGo(name));
@@ -176,6 +210,7 @@ export class SnapshotManager {
   }
 
   #hold(name: string): void {
+    this.#idleSinceMs.delete(name);
     this.#inUse.set(name, (this.#inUse.get(name) ?? 0) + 1);
   }
 

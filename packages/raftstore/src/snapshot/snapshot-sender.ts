@@ -34,6 +34,8 @@ export class SnapshotSender {
   readonly #limiter: RateLimiter;
   /** Receivers for which something is being done, by region and peer. */
   readonly #receivers = new Set<string>();
+  /** Those of them whose last attempt has failed, and whose next has not begun. */
+  readonly #paused = new Set<string>();
   readonly #closing = new AbortController();
   #sending = 0;
 
@@ -49,6 +51,10 @@ export class SnapshotSender {
 
   isSending(regionId: number, toPeerId: number): boolean {
     return this.#receivers.has(`${regionId} ${toPeerId}`);
+  }
+
+  isPaused(regionId: number, toPeerId: number): boolean {
+    return this.#paused.has(`${regionId} ${toPeerId}`);
   }
 
   /** Sends the files of a `MsgSnapshot`; `onSent` follows, always. */
@@ -67,7 +73,7 @@ export class SnapshotSender {
     const receiver = `${regionId} ${toPeerId}`;
     this.#receivers.add(receiver);
     hold(key);
-    const outcome = await this.#attempt(message, key, content.meta.cfFiles);
+    const outcome = await this.#attempt(message, receiver, key, content.meta.cfFiles);
     letGo(key);
     this.#receivers.delete(receiver);
     onSent(regionId, toPeerId, outcome);
@@ -80,6 +86,7 @@ export class SnapshotSender {
 
   async #attempt(
     message: raft_serverpb.RaftMessage,
+    receiver: string,
     key: SnapshotKey,
     files: readonly raft_serverpb.SnapshotCFFile[],
   ): Promise<SnapshotSendOutcome> {
@@ -107,7 +114,9 @@ export class SnapshotSender {
       const backoffMs = Math.min(config.snapshotRetryBackoffMs * 2 ** (attempt - 1), maxBackoffMs);
       // Half of it by chance: receivers that refused many at once are not asked by all of them at once again.
       const pauseMs = backoffMs * (0.5 + runtime.random.fraction() / 2);
+      this.#paused.add(receiver);
       await runtime.timers.sleep(pauseMs, signal).catch(() => {});
+      this.#paused.delete(receiver);
     }
   }
 

@@ -1,4 +1,4 @@
-import type { ActorHandler } from '@flotilla/actor';
+import type { ActorHandler, TaskWorkerStats } from '@flotilla/actor';
 import { type Engine, readRegionState } from '@flotilla/engine';
 import { eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, type RegionTree } from '@flotilla/region';
@@ -30,6 +30,7 @@ export interface StoreWorkerOptions {
   /** Tells a region's peer that another region wants a part of its range. */
   readonly wantRange: (regionId: number) => void;
   readonly gcSnapshots: (regionId: number, keys: readonly SnapshotKey[]) => void;
+  readonly regionWorkerStats: () => TaskWorkerStats;
   readonly storeHeartbeat: () => void;
   readonly disk: DiskWatch;
 }
@@ -37,6 +38,8 @@ export interface StoreWorkerOptions {
 /** Handles what concerns the store: messages for regions it does not have, and its own ticks. */
 export class StoreWorker implements ActorHandler<StoreMessage> {
   readonly #options: StoreWorkerOptions;
+  /** The failed attempts of the region worker whose files have been removed. */
+  #sweptFailures = 0;
 
   constructor(options: StoreWorkerOptions) {
     this.#options = options;
@@ -136,5 +139,8 @@ export class StoreWorker implements ActorHandler<StoreMessage> {
       if (hasPeer(regionId)) gcSnapshots(regionId, keys);
       else snapshots.collect(keys);
     }
+    const { failed, pending, retried } = this.#options.regionWorkerStats();
+    if (failed + retried === this.#sweptFailures || pending > 0) return;
+    if (await snapshots.removeUnfinished()) this.#sweptFailures = failed + retried;
   }
 }

@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { compactionIndexOf, type KeptLog } from '../../src/peer/compaction-index.ts';
 
-const limits = { logGcThreshold: 50, logGcMaxEntries: 1000, logGcMaxBytes: 1_000_000, maxPeerDownMs: 60_000 };
+const limits = {
+  logGcThreshold: 50,
+  logGcMaxEntries: 1000,
+  logGcMaxBytes: 1_000_000,
+  maxPeerDownMs: 60_000,
+  regionMaxBytes: 2_000_000,
+};
 
 /** A log that begins at entry 100 and is applied up to 200, of which all members have everything. */
 function compacted(log: Partial<KeptLog>): number | undefined {
@@ -33,6 +39,14 @@ describe('compactionIndexOf', () => {
     expect(compacted({ appliedIndex: 1100, members })).toBe(599);
     expect(compacted({ bytes: 1_000_000, members })).toBe(149);
     expect(compacted({ bytes: 1_000_000, members: [{ match: 180, silentMs: 0 }] })).toBe(179);
+  });
+
+  it('keeps a log that is too long for a member that catches up from a snapshot, up to the size of a region more', () => {
+    const log = { appliedIndex: 1100, members: [{ match: 0, silentMs: 0 }] };
+    expect(compacted({ ...log, catchUpIndex: 300, bytes: 2_999_999 })).toBe(299);
+    expect(compacted({ ...log, catchUpIndex: 0 })).toBeUndefined();
+    expect(compacted({ ...log, catchUpIndex: 300, bytes: 3_000_000 })).toBe(599);
+    expect(compacted({ ...log, catchUpIndex: 300, appliedIndex: 501_100 })).toBe(250_599);
   });
 
   it('does nothing where nothing is applied yet', () => {

@@ -51,14 +51,26 @@ describe('ProposalQueue', () => {
     expect(queue.length).toBe(1);
   });
 
-  it('answers at once what a newer term proposes over', () => {
+  it('waits with what a newer term proposes over, which another leader may still commit', () => {
     const { queue, answers, push } = watched();
     push(6, 2);
     push(7, 2);
     push(8, 2);
     push(7, 5);
-    expect([...answers.keys()].sort()).toEqual(['7/2', '8/2']);
-    expect(queue.drain().map((proposal) => `${proposal.index}/${proposal.term}`)).toEqual(['6/2', '7/5']);
+    expect(answers.size).toBe(0);
+    const taken = queue.take([entry(6, 2), entry(7, 2), entry(8, 2)]);
+    expect(taken?.map((proposal) => `${proposal?.index}/${proposal?.term}`)).toEqual(['6/2', '7/2', '8/2']);
+    expect([...answers]).toEqual([['7/5', 'stale']]);
+    expect(queue.length).toBe(0);
+  });
+
+  it('fails what a newer term has proposed over once that is committed', () => {
+    const { queue, answers, push } = watched();
+    push(7, 2);
+    push(8, 2);
+    push(7, 5);
+    expect(queue.take([entry(7, 5)])?.[0]?.term).toBe(5);
+    expect([...answers.keys()]).toEqual(['7/2', '8/2']);
     expect(queue.length).toBe(0);
   });
 

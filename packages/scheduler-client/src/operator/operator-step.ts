@@ -42,7 +42,7 @@ export type StepProgress = 'running' | 'finished' | { readonly impossible: strin
 export type StepRequest = Partial<
   Pick<
     schedulerpb.RegionHeartbeatResponse,
-    'changePeer' | 'transferLeader' | 'changePeerV2' | 'splitRegion' | 'mergeRegion'
+    'changePeer' | 'transferLeader' | 'changePeerV2' | 'splitRegion' | 'mergeRegion' | 'operatorId' | 'operatorStep'
   >
 >;
 

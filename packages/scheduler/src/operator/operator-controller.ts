@@ -14,6 +14,7 @@ import type { Influence, OperatorKind, OperatorsUnderWay } from '../view/cluster
 import type { RegionView } from '../view/region-view.ts';
 import { changesOf, InfluenceLedger } from './influence-ledger.ts';
 import { type OperatorPlan, type Priority, withPeerIds } from './operator-plan.ts';
+import { RefusalPauses } from './refusal-pauses.ts';
 import {
   hopelessness,
   isOvertaken,
@@ -72,6 +73,7 @@ export class OperatorController implements OperatorsUnderWay {
   readonly #counts = new Map<OperatorKind, number>();
   readonly #influence = new InfluenceLedger();
   readonly #limits: StoreLimits;
+  readonly #pauses: RefusalPauses;
   readonly #ended = new OperatorHistory();
   /** Overdue operators that were given up before their regions reported, by region. */
   readonly #unjudged = new Map<number, RunningOperator>();
@@ -79,6 +81,7 @@ export class OperatorController implements OperatorsUnderWay {
   constructor(options: OperatorControllerOptions) {
     this.#options = options;
     this.#limits = new StoreLimits(options.runtime.clock, () => options.settings().storeLimitPerMin);
+    this.#pauses = new RefusalPauses(options.runtime.clock, () => this.#quickStepMs());
   }
 
   has(regionId: number): boolean {
@@ -146,12 +149,12 @@ export class OperatorController implements OperatorsUnderWay {
     else this.#start(operator);
   }
 
-  /** Judges a region's operator by its leader's report, and says what to ask the leader for. */
-  advance(report: RegionReport): StepRequest {
+  /** Judges a region's operator by its leader's report, which may name an order that it has refused, and says what to ask the leader for. */
+  advance(report: RegionReport, refused?: schedulerpb.RefusedOrder): StepRequest {
     const regionId = report.region.id;
     this.#judgeLate(report);
     for (let running = this.#running.get(regionId); running !== undefined; running = this.#running.get(regionId)) {
-      const ending = this.#judge(running, report);
+      const ending = this.#judge(running, report) ?? this.#judgeRefusal(running, refused);
       if (ending === undefined) return this.#ask(running, report);
       this.#end(running, ...ending);
     }
@@ -264,10 +267,11 @@ export class OperatorController implements OperatorsUnderWay {
     return this.#ended.recent();
   }
 
-  #refusal({ regionId, epoch, priority, steps }: OperatorPlan): string | undefined {
+  #refusal({ regionId, epoch, priority, source, steps }: OperatorPlan): string | undefined {
     const region = this.#options.regionById(regionId);
     if (region === undefined) return `region ${regionId} is unknown`;
     if (!isSameEpoch(epochOf(region.region), epoch)) return `region ${regionId} has changed meanwhile`;
+    if (this.#pauses.has(regionId, source)) return `the leader of region ${regionId} has just refused such an operator`;
     const running = this.#running.get(regionId)?.operator;
     if (running !== undefined && ranks[running.priority] >= ranks[priority]) {
       return `region ${regionId} has operator ${running.id} under way`;
@@ -333,10 +337,30 @@ export class OperatorController implements OperatorsUnderWay {
       : undefined;
   }
 
+  /** Ends an operator whose present step the leader refuses for good, or goes on refusing: it keeps all others from the region. */
+  #judgeRefusal(
+    running: RunningOperator,
+    refused: schedulerpb.RefusedOrder | undefined,
+  ): [schedulerpb.OperatorStatus, string] | undefined {
+    const { finishedSteps: step, operator } = running;
+    if (refused?.operatorId !== operator.id || refused.operatorStep !== step) return undefined;
+    if (running.refusedSince?.step !== step) running.refusedSince = { step, atMs: this.#nowMs() };
+    if (!refused.isFinal && this.#nowMs() - running.refusedSince.atMs < 2 * this.#quickStepMs()) return undefined;
+    if (operator.kind !== 'admin') this.#pauses.begin(operator.regionId, operator.source);
+    return [CANCEL, `the leader of region ${operator.regionId} refused: ${refused.reason}`];
+  }
+
+  /** The time for a step that moves no data. */
+  #quickStepMs(): number {
+    return this.#options.settings().leaderOperatorTimeoutSec * 1000;
+  }
+
   #ask(running: RunningOperator, report: RegionReport): StepRequest {
     const step = running.operator.steps[running.finishedSteps];
     running.askedAtMs = this.#nowMs();
-    return step === undefined ? {} : requestFor(step, report, this.#options);
+    const request = step === undefined ? {} : requestFor(step, report, this.#options);
+    if (Object.keys(request).length === 0) return request;
+    return { ...request, operatorId: running.operator.id, operatorStep: running.finishedSteps };
   }
 
   /** Ends an operator, and with it the other half of a merge; the region's next queued operator starts. */

@@ -33,6 +33,8 @@ export interface RunningOperator {
   finishedSteps: number;
   /** When the region's leader was last asked for the present step. */
   askedAtMs: number;
+  /** When the leader first refused a step for a reason that may pass, and which step that was. */
+  refusedSince?: { readonly step: number; readonly atMs: number };
   /** The influence of the unfinished steps. */
   changes: Changes;
   /** The other half of a merge. */

@@ -1,6 +1,7 @@
 import { metapb } from '@flotilla/protocol';
 import { describeOperator, type OperatorRecord } from '@flotilla/scheduler-client';
 import { storedPeers, type TestCluster } from '@flotilla/test-harness';
+import { unrestOf } from '../unrest.ts';
 import { ViolationError } from '../violation-error.ts';
 import { replicas } from './balancing-plan.ts';
 import { describeRegion } from './placement-watch.ts';
@@ -27,7 +28,7 @@ export async function awaitRest(cluster: TestCluster, scheduler: SchedulerProces
     const [latest] = scheduler.core.listOperators();
     const isBusy = latest !== undefined && latest.operator.id !== lastEndedId;
     if (latest?.endedAtMs !== undefined) lastEndedId = latest.operator.id;
-    const unrest = isBusy ? describeWork(latest) : findFlaw(cluster, scheduler);
+    const unrest = isBusy ? describeWork(latest) : (findFlaw(cluster, scheduler) ?? unrestUnder(cluster, scheduler)[0]);
     if (unrest === undefined) continue;
     restingSinceMs = world.nowMs;
     if (restingSinceMs > deadlineMs) throw new ViolationError(`rest: the cluster does not come to rest: ${unrest}`);
@@ -35,19 +36,25 @@ export async function awaitRest(cluster: TestCluster, scheduler: SchedulerProces
 }
 
 /** Names work that the scheduler has left undone: a store that is still leaving, or a region that is not whole. */
-export function findFlaw(cluster: TestCluster, scheduler: SchedulerProcess): string | undefined {
+export function findFlaw(cluster: TestCluster, scheduler: SchedulerProcess, voters = replicas): string | undefined {
   const { core } = scheduler;
   const isSound = ({ role, storeId }: metapb.Peer): boolean =>
     role === metapb.PeerRole.Voter &&
     cluster.nodeOf(storeId) !== undefined &&
     core.getStore(storeId)?.store.state === metapb.StoreState.Up;
   for (const { region, leader, pendingPeers, downPeers } of scheduler.regions()) {
-    if (region.peers.length !== replicas || !region.peers.every(isSound)) return describeRegion(region);
+    if (region.peers.length !== voters || !region.peers.every(isSound)) return describeRegion(region);
     if (leader === undefined) return `no leader reports: ${describeRegion(region)}`;
     if (pendingPeers.length + downPeers.length > 0) return `a replica lags or is down: ${describeRegion(region)}`;
   }
   const leaving = core.getAllStores().find(({ store }) => store.state === metapb.StoreState.Offline);
   return leaving === undefined ? undefined : `store ${leaving.store.id} is still leaving`;
+}
+
+/** Names all that is not at rest in a cluster under the real scheduler. */
+export function unrestUnder(cluster: TestCluster, scheduler: SchedulerProcess): string[] {
+  const regions = scheduler.regions().map(({ region }) => region);
+  return unrestOf(cluster, { regions, operators: scheduler.core.placement.operators.unended().map(describeWork) });
 }
 
 /** @throws {ViolationError} when a store keeps a replica of a region that has left the store or was merged away. */

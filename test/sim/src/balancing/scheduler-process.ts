@@ -8,8 +8,7 @@ import type { BalancingPlan } from './balancing-plan.ts';
 
 const noKey = new Uint8Array(0);
 
-/** The scheduler's periodic work is slowed by this factor, because the stores' ticks are slow too. */
-const roundScale = 30;
+type SchedulerPlan = Pick<BalancingPlan, 'schedulerConfig' | 'syncMs' | 'timeScale'>;
 
 /** The real scheduler as a process that crashes and starts again from its simulated disk. A crash fails the calls under way. */
 export class SchedulerProcess {
@@ -20,7 +19,7 @@ export class SchedulerProcess {
   lossRate = 0;
   clusterId = 0;
   readonly #world: SimulatedWorld;
-  readonly #plan: BalancingPlan;
+  readonly #plan: SchedulerPlan;
   readonly #random: Random;
   readonly #disk = new MemoryDisk();
   readonly #underWay = new Set<(error: SchedulerError) => void>();
@@ -28,7 +27,7 @@ export class SchedulerProcess {
   #run: { readonly core: SchedulerCore; readonly runtime: SimulatedRuntime } | undefined;
   #starts = 0;
 
-  constructor(world: SimulatedWorld, plan: BalancingPlan) {
+  constructor(world: SimulatedWorld, plan: SchedulerPlan) {
     this.#world = world;
     this.#plan = plan;
     this.#random = world.random.fork('scheduler process');
@@ -55,7 +54,7 @@ export class SchedulerProcess {
     const engine = new SimulatedEngine(this.#disk);
     const core = await SchedulerCore.open({
       engine,
-      runtime: withSlowRounds(runtime),
+      runtime: withSlowRounds(runtime, Math.ceil(this.#plan.timeScale / 2)),
       config: this.#plan.schedulerConfig,
     });
     core.orders.subscribe((order) => this.orders.next(order));
@@ -134,7 +133,8 @@ export class SchedulerProcess {
   }
 }
 
-function withSlowRounds(runtime: Runtime): Runtime {
+/** Slows the scheduler's periodic work by a factor, for stores whose ticks are slow too. */
+function withSlowRounds(runtime: Runtime, roundScale: number): Runtime {
   const { timers } = runtime;
   return {
     ...runtime,

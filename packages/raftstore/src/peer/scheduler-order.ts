@@ -1,0 +1,56 @@
+import { type errorpb, raft_cmdpb, type schedulerpb } from '@flotilla/protocol';
+import { epochOf, isSameEpoch } from '@flotilla/region';
+import { adminCommand } from '../admin-command.ts';
+import type { Reply } from '../reply.ts';
+import { prepareSplit } from '../split/split-preparation.ts';
+import { handleCommand } from './command-proposer.ts';
+import type { Replica } from './replica.ts';
+
+/*
+ * The scheduler repeats an order until a heartbeat shows it done, and does nothing else with the region meanwhile. So a leader
+ * that refuses an order says so in its next heartbeat.
+ */
+
+/** Whether an answer of the scheduler asks for anything. */
+export function isOrder(response: schedulerpb.RegionHeartbeatResponse): boolean {
+  return response.splitRegion !== undefined || adminRequestOf(response) !== undefined;
+}
+
+/** Carries out an order of the scheduler, or notes why not. */
+export function followOrder(peer: Replica, order: schedulerpb.RegionHeartbeatResponse): void {
+  const { regionId, regionEpoch, splitRegion, targetPeer } = order;
+  const reply: Reply = ({ response }) => {
+    const error = response.header?.error;
+    if (error !== undefined) noteRefusal(peer, order, error);
+  };
+  const admin = adminRequestOf(order);
+  if (admin !== undefined) handleCommand(peer, adminCommand({ regionId, regionEpoch, peer: targetPeer }, admin), reply);
+  else if (splitRegion !== undefined) prepareSplit(peer, regionEpoch, splitRegion.keys, reply);
+}
+
+function noteRefusal(peer: Replica, order: schedulerpb.RegionHeartbeatResponse, error: errorpb.Error): void {
+  const { operatorId = 0, operatorStep = 0 } = order;
+  // A scheduler of an earlier version names no operator, and would answer each heartbeat with the same order.
+  if (operatorId === 0 || error.outcomeUnknown !== undefined || !isCurrent(peer, order)) return;
+  const isFinal = (error.invalidRequest ?? error.keyNotInRegion ?? error.raftEntryTooLarge) !== undefined;
+  const reason = error.invalidRequest?.reason ?? error.serverIsBusy?.reason ?? error.message;
+  peer.timetable.refusedOrder = { operatorId, operatorStep, reason, isFinal };
+  if (isFinal) peer.timetable.heartbeatSoon();
+}
+
+/** Whether the order was given to the leader and for the region of now. Otherwise the next heartbeat corrects the scheduler. */
+function isCurrent(peer: Replica, order: schedulerpb.RegionHeartbeatResponse): boolean {
+  return peer.isLeader && order.targetPeer?.id === peer.meta.id && isSameEpoch(epochOf(order), epochOf(peer.region));
+}
+
+function adminRequestOf(response: schedulerpb.RegionHeartbeatResponse): Partial<raft_cmdpb.AdminRequest> | undefined {
+  const { AdminCmdType } = raft_cmdpb;
+  const { changePeer, changePeerV2, mergeRegion, transferLeader } = response;
+  if (changePeer?.peer !== undefined) return { cmdType: AdminCmdType.ChangePeer, changePeer };
+  if (changePeerV2 !== undefined) return { cmdType: AdminCmdType.ChangePeerV2, changePeerV2 };
+  if (transferLeader?.peer !== undefined) return { cmdType: AdminCmdType.TransferLeader, transferLeader };
+  if (mergeRegion?.target !== undefined) {
+    return { cmdType: AdminCmdType.PrepareMerge, prepareMerge: { target: mergeRegion.target } };
+  }
+  return undefined;
+}
