@@ -20,7 +20,12 @@ export { type CompactionDebt, type FlowController, operationOverheadBytes, type 
 export type { ChecksumOptions } from './integrity/add-checksums.ts';
 export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';
 export { DamageList } from './integrity/damage-list.ts';
-export type { Integrity, IntegrityStats, ScrubOptions } from './integrity/integrity.ts';
+export {
+  defaultScrubBytesPerSecond,
+  type Integrity,
+  type IntegrityStats,
+  type ScrubOptions,
+} from './integrity/integrity.ts';
 export type { MemoryIntegrity } from './integrity/memory-integrity.ts';
 export { acceptLevelDamage, type CheckOptions, checkLevelDatabase, copyLevelDatabase } from './integrity/offline.ts';
 export {

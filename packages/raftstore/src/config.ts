@@ -1,3 +1,4 @@
+import { defaultScrubBytesPerSecond } from '@flotilla/engine';
 import { ConfigError, checkConfig } from '@flotilla/runtime';
 
 /** How a store behaves. Every interval is a multiple of `tickIntervalMs`, rounded up. */
@@ -116,6 +117,8 @@ export interface RaftStoreConfig {
   /** Free bytes on its disks below which a store takes no more writes; 0 turns that off. */
   readonly minFreeDiskBytes: number;
   readonly diskCheckIntervalMs: number;
+  /** The rate at which the tables of the kv database are verified again and again; 0 turns that off. */
+  readonly scrubBytesPerSecond?: number;
   /**
    * Lets a region with one voter add a second voter that has not caught up. If the new voter's store is dead, the
    * region is stuck, so this is only for tests whose scheduler adds voters directly.
@@ -209,6 +212,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   allowUnsafeMemberChanges: false,
   minFreeDiskBytes: 128 * mib,
   diskCheckIntervalMs: 1_000,
+  scrubBytesPerSecond: defaultScrubBytesPerSecond,
   allowBlankSecondVoter: false,
   consistencyCheckIntervalMs: 6 * 3_600_000,
   ...defaultConsistencyRates,
@@ -255,6 +259,7 @@ const refuse = (violations: readonly string[]) => new RaftStoreConfigError(viola
 const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'consistencyCheckIntervalMs',
   'minFreeDiskBytes',
+  'scrubBytesPerSecond',
   'hibernateAfterMs',
 ]);
 

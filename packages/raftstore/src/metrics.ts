@@ -29,6 +29,15 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly inconsistencies: number;
   /** Comparisons in which a replica here differed from another, and no hash had a majority. */
   readonly undecidedComparisons?: number;
+  /** Key ranges of the kv database that are damaged and have not been repaired. */
+  readonly damagedRanges?: number;
+  /** Replicas with damaged data, those that are being rebuilt included. */
+  readonly damagedReplicas?: number;
+  /** Damaged replicas that were rebuilt from a snapshot. */
+  readonly replicasRebuilt?: number;
+  /** Bytes of tables that the scrub has verified, and the times that it has come through all of them. */
+  readonly scrubbedBytes?: number;
+  readonly scrubPasses?: number;
   /** Splits of regions that this store led. */
   readonly splits: number;
   /** Times that peers of this store began to ask for votes because they missed a leader. */
@@ -90,6 +99,10 @@ type Gauge =
   | 'applyQueueBytes'
   | 'regionTasksPending'
   | 'diskFull'
+  | 'damagedRanges'
+  | 'damagedReplicas'
+  | 'scrubbedBytes'
+  | 'scrubPasses'
   | 'snapshotsSending'
   | 'snapshotsReceiving'
   | 'snapshotsApplying'
@@ -118,6 +131,7 @@ export class StoreMetrics {
   consistencyChecksSkipped = 0;
   inconsistencies = 0;
   undecidedComparisons = 0;
+  replicasRebuilt = 0;
   splits = 0;
   campaigns = 0;
   electionsWon = 0;
@@ -174,6 +188,7 @@ export class StoreMetrics {
       consistencyChecksSkipped: this.consistencyChecksSkipped,
       inconsistencies: this.inconsistencies,
       undecidedComparisons: this.undecidedComparisons,
+      replicasRebuilt: this.replicasRebuilt,
       splits: this.splits,
       campaigns: this.campaigns,
       electionsWon: this.electionsWon,

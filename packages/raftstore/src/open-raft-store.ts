@@ -1,8 +1,10 @@
 import { RaftLogStore } from '@flotilla/engine';
 import { bootstrapStore } from './bootstrap.ts';
 import { resolveRaftStoreConfig } from './config.ts';
+import { settleDamage, verifyOwnRecords } from './damage/damage-at-start.ts';
 import { type DiskSpace, NodeDiskSpace } from './disk/disk-space.ts';
 import { loadRegions } from './load-regions.ts';
+import { MachineKinds } from './machine/machine-kinds.ts';
 import type { OpenRaftStoreOptions, RaftStore } from './raft-store.ts';
 import { RunningStore } from './running-store.ts';
 import { NodeSnapshotDirectory } from './snapshot/node-snapshot-directory.ts';
@@ -14,6 +16,7 @@ import { deleteUnownedData } from './unowned-data.ts';
  *
  * @throws {RaftStoreError} with code `clusterMismatch`, `notEmpty` or `corrupted`.
  * @throws {CorruptedRecordError} naming the place of a damaged log record.
+ * @throws {DamageError} if the store's own records are damaged, or the region of a state machine.
  * @throws {RaftStoreConfigError} with code `invalidConfig`.
  * @throws {SchedulerError} when the scheduler cannot be reached.
  */
@@ -21,6 +24,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
   const config = resolveRaftStoreConfig(options.config);
   const { kvEngine, schedulerClient, snapshotDirectory, storeAddress, firstData, signal } = options;
   const logStore = new RaftLogStore(options.raftEngine);
+  await verifyOwnRecords(kvEngine);
   const bootstrapped = await bootstrapStore({
     kvEngine,
     logStore,
@@ -38,6 +42,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
     kvEngine,
     regions.map(({ region }) => region),
   );
+  await settleDamage(kvEngine, regions, new MachineKinds(options.machines ?? []));
   const diskSpace = options.diskSpace ?? diskSpaceOf(options);
   const store = new RunningStore({ ...options, ...bootstrapped, config, logStore, directory, diskSpace });
   await store.checkDisk();

@@ -89,7 +89,7 @@ function createPeer(
   const snapshotSource: SnapshotSource = new SnapshotSource(
     region.id,
     (task) => !context.disk.isFull && context.scheduleRegionTask(task),
-    () => context.consistency.isDisputed(peer.region),
+    () => peer.isDamaged || context.consistency.isDisputed(peer.region),
   );
   const logger = context.logger.child({ regionId: region.id, peerId: meta.id });
   const storage: PeerStorage = new PeerStorage({

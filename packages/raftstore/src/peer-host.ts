@@ -7,6 +7,7 @@ import type { ApplyMessage } from './apply/message.ts';
 import type { ChangeFeeds } from './change-feeds.ts';
 import type { RaftStoreConfig } from './config.ts';
 import type { ConsistencyChecker } from './consistency/consistency-checker.ts';
+import type { StoreDamage } from './damage/store-damage.ts';
 import type { DiskWatch } from './disk/disk-watch.ts';
 import type { StoreLiveness } from './hibernation/store-liveness.ts';
 import type { LoadedRegion } from './load-regions.ts';
@@ -44,6 +45,7 @@ type SharedServices = Pick<
   | 'liveness'
   | 'consistency'
   | 'disk'
+  | 'damage'
   | 'machines'
   | 'scheduler'
   | 'feeds'
@@ -78,6 +80,7 @@ export class PeerHost implements PartHost {
   readonly liveness: StoreLiveness;
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
+  readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   readonly scheduler: Pick<Mailbox<SchedulerMessage>, 'send'>;
   readonly feeds: ChangeFeeds;
@@ -106,6 +109,7 @@ export class PeerHost implements PartHost {
     this.regionSnapshots = new RegionSnapshots(options.kvEngine, options.runtime, options.config);
     this.consistency = options.consistency;
     this.disk = options.disk;
+    this.damage = options.damage;
     this.machines = options.machines;
     this.scheduler = options.scheduler;
     this.feeds = options.feeds;

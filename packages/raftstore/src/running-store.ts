@@ -82,6 +82,7 @@ export class RunningStore implements RaftStore {
     this.#startActor('scheduler', wiring.schedulerMailbox, wiring.schedulerWorker, maxMessagesPerLoop);
     for (const region of regions) wiring.host.addLoaded(region);
     wiring.flow.start();
+    wiring.damage.start();
     wiring.ticks.start();
     this.#logger.info('the store is open', { clusterId: this.clusterId, regions: regions.length });
   }
@@ -197,6 +198,7 @@ export class RunningStore implements RaftStore {
     const hasFailed = this.health.value.status === 'failed';
     if (!hasFailed) this.health.next({ status: 'closing' });
     this.#wiring.ticks.stop();
+    this.#wiring.damage.stop();
     this.#wiring.machines.endSubscriptions();
     this.#wiring.schedulerWorker.close();
     this.#wiring.flow.close();

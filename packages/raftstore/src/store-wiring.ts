@@ -10,6 +10,7 @@ import type { CommandResult } from './command-result.ts';
 import type { RaftStoreConfig } from './config.ts';
 import { ConsistencyChecker } from './consistency/consistency-checker.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
+import { StoreDamage } from './damage/store-damage.ts';
 import { DiskWatch } from './disk/disk-watch.ts';
 import { failPending } from './fail-pending.ts';
 import { BacklogGate } from './flow/backlog-gate.ts';
@@ -79,6 +80,7 @@ export class StoreWiring {
   readonly snapshots: SnapshotManager;
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
+  readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   readonly inconsistencies: Subject<Inconsistency> = new Subject<Inconsistency>();
   readonly tasks: TaskWorkers;
@@ -114,6 +116,7 @@ export class StoreWiring {
     this.#liveness = this.#createLiveness();
     this.raftWorker = this.#createRaftWorker();
     this.disk = new DiskWatch(options.diskSpace, config, logger);
+    this.damage = this.#watchDamage();
     this.consistency = this.#createConsistencyChecker();
     this.machines = new RegionMachines({
       kinds: options.machines ?? [],
@@ -197,6 +200,8 @@ export class StoreWiring {
       ...this.flow.figures(),
       regionTasksPending: this.tasks.region.pending,
       diskFull: this.disk.isFull ? 1 : 0,
+      ...this.damage.figures,
+      damagedReplicas: peers.filter((peer) => peer.isDamaged).length,
       snapshotsSending: this.snapshots.sending,
       snapshotsReceiving: this.snapshots.receiving,
       snapshotsApplying: this.snapshots.applying,
@@ -212,6 +217,22 @@ export class StoreWiring {
   #watchWrites(database: 'kv' | 'raft'): SlowWriteWatch {
     const { config, logger, runtime } = this.#options;
     return new SlowWriteWatch({ database, config, clock: runtime.clock, logger, metrics: this.metrics });
+  }
+
+  #watchDamage(): StoreDamage {
+    const { config, kvEngine, logger, runtime } = this.#options;
+    return new StoreDamage({
+      kvEngine,
+      logger,
+      metrics: this.metrics,
+      runtime,
+      scrubBytesPerSecond: config.scrubBytesPerSecond ?? 0,
+      regionOf: (regionId) => this.host.regions.getById(regionId)?.region,
+      onFound: () => this.raftWorker.wakeDamaged(),
+      onResult: (result) => {
+        this.raftWorker.complete([{ regionId: result.regionId, message: { type: 'regionTaskDone', result } }]);
+      },
+    });
   }
 
   #createLiveness(): StoreLiveness {
@@ -366,9 +387,7 @@ export class StoreWiring {
       onSplitCheckResult: (result) => {
         this.raftWorker.complete([{ regionId: result.regionId, message: { type: 'splitCheckDone', result } }]);
       },
-      onRegionResult: (result) => {
-        this.raftWorker.complete([{ regionId: result.regionId, message: { type: 'regionTaskDone', result } }]);
-      },
+      onRegionResult: (result) => this.damage.screen(result),
     });
   }
 
@@ -432,6 +451,7 @@ export class StoreWiring {
       liveness: this.#liveness,
       consistency: this.consistency,
       disk: this.disk,
+      damage: this.damage,
       machines: this.machines,
       raftMailbox: this.raftMailbox,
       applyMailbox: this.#backlog,

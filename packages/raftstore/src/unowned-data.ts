@@ -11,7 +11,7 @@ interface Gap {
 const noKey = new Uint8Array(0);
 
 /** The ranges that none of the regions has, in key order. Invariant: the regions do not overlap. */
-export function gapsBetween(regions: readonly metapb.Region[]): Gap[] {
+export function gapsBetween(regions: readonly Gap[]): Gap[] {
   const inOrder = [...regions].sort((left, right) => compareKeys(left.startKey, right.startKey));
   const gaps: Gap[] = [];
   let startKey: Uint8Array = noKey;

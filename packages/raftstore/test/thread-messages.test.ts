@@ -30,9 +30,9 @@ const regionTasks: Samples<RegionTask> = {
 };
 const regionResults: Samples<RegionTaskResult> = {
   generated: { type: 'generated', regionId, region, index: 6, term: 5, meta, totalBytes: 2 ** 40 },
-  applied: { type: 'applied', regionId, index: 6, term: 5 },
+  applied: { type: 'applied', regionId, index: 6, term: 5, startKey, endKey },
   damaged: { type: 'damaged', regionId, index: 6, term: 5, code, message },
-  destroyed: { type: 'destroyed', regionId },
+  destroyed: { type: 'destroyed', regionId, startKey, endKey },
   failed: { type: 'failed', regionId, task: 'apply', code, message },
 };
 const splitCheckResults: Samples<SplitCheckResult> = {

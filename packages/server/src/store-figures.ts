@@ -10,6 +10,7 @@ type GaugeField =
   | `snapshots${'Sending' | 'Receiving' | 'Applying'}`
   | 'claimedRanges'
   | 'diskFull'
+  | `damaged${'Ranges' | 'Replicas'}`
   | 'pendingLogBytes'
   | 'applyQueueBytes'
   | 'compactionDebtBytes'
@@ -43,6 +44,9 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   snapshotsDamaged: 'Received snapshots that were damaged; others were asked for.',
   snapshotBytesSent: 'Bytes of snapshots sent.',
   snapshotBytesReceived: 'Bytes of snapshots received.',
+  replicasRebuilt: 'Damaged replicas that were rebuilt from a healthy one.',
+  scrubbedBytes: 'Bytes of tables that the scrub has verified.',
+  scrubPasses: 'Times that the scrub has verified every table.',
   logCompactions: 'Compactions of a raft log.',
   logBytes: 'Bytes written to raft logs.',
   logAppends: 'Appends of peers that synced writes held together.',
@@ -73,6 +77,8 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   writeLimitBytesPerSecond: 'Bytes a second that flow control lets the kv database take; 0 while there is no limit.',
   pacedWriteBytes: 'Bytes of the writes that flow control holds back now.',
   diskFull: '1 while the store takes no writes because its disk has no room.',
+  damagedRanges: 'Key ranges that are damaged on this store and have not been repaired.',
+  damagedReplicas: 'Replicas with damaged data, those that are being rebuilt included.',
   snapshotsSending: 'Snapshots being sent.',
   snapshotsReceiving: 'Snapshots being received.',
   snapshotsApplying: 'Snapshots being taken in.',

@@ -2,6 +2,9 @@ import type { Runtime } from '@flotilla/runtime';
 import type { KeyRange } from '../key-range.ts';
 import type { Damage } from './damage.ts';
 
+/** A scrub at this rate reads 10 GiB in 43 minutes. */
+export const defaultScrubBytesPerSecond: number = 4 * 1024 * 1024;
+
 /** How a database is scrubbed. */
 export interface ScrubOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'logger'>;

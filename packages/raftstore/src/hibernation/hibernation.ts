@@ -107,6 +107,7 @@ function isAtRest(peer: Replica): boolean {
   return (
     peer.isInitialized &&
     !peer.isDestroying &&
+    (!peer.isDamaged || peer.region.peers.length === 1) &&
     peer.install === undefined &&
     peer.merge === undefined &&
     peer.reads.isEmpty &&

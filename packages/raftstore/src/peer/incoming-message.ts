@@ -1,11 +1,12 @@
 import { eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, isInitialized } from '@flotilla/region';
+import { screenForRebuild } from '../damage/replica-rebuild.ts';
 import { handleSleepMessage } from '../hibernation/hibernation.ts';
 import { handleMergeMessage } from '../merge/merge-driver.ts';
 import { isAwaitedByTarget } from '../merge/target-check.ts';
 import { doubtMembership } from './membership-ask.ts';
-import type { Replica } from './replica.ts';
+import type { AppliedReplica, Replica } from './replica.ts';
 import { claimRange } from './snapshot-claim.ts';
 import { answerSnapshotRequest, takeReplacement } from './snapshot-request.ts';
 import { tombstoneNotice } from './tombstone-notice.ts';
@@ -18,7 +19,7 @@ import { tombstoneNotice } from './tombstone-notice.ts';
  * that is said to replace this one.
  */
 export function handleRaftMessage(
-  peer: Replica,
+  peer: AppliedReplica,
   message: raft_serverpb.RaftMessage,
   members?: readonly metapb.Peer[],
 ): void {
@@ -57,6 +58,8 @@ export function handleRaftMessage(
     peer.context.scheduler.send({ type: 'askSender', message });
     return;
   }
+  if (message.isDamaged) peer.damagedMembers.add(fromPeer.id);
+  else peer.damagedMembers.delete(fromPeer.id);
   if (peer.isResuming) {
     if (!takeReplacement(peer, message)) return;
   } else if (message.message.msgType === eraftpb.MessageType.MsgSnapshot && !claimRange(peer, message.message)) {
@@ -65,7 +68,8 @@ export function handleRaftMessage(
   }
   if (peer.context.disk.isFull && needsRoom(message.message)) return;
   peer.noteIntroduction(message);
-  const raftMessage = readRaftMessage(peer, message.message);
+  const read = readRaftMessage(peer, message.message);
+  const raftMessage = read && screenForRebuild(peer, read);
   if (raftMessage === undefined) return;
   if (raftMessage.type === 'MsgReadIndex' && peer.lease !== undefined) {
     peer.node.stepReadRequest(raftMessage, peer.lease.isHeld(peer.node, peer.context.leaseNowMs()));

@@ -45,7 +45,7 @@ function successorsOf(peer: Replica): ProgressStatus[] {
   return peer.node.status().progress.filter((progress) => {
     const member = findPeer(peer.region, progress.id);
     if (member === undefined || member.id === peer.meta.id || !mayLead(member)) return false;
-    return isAlive(peer, progress) && !needsSnapshot(peer, progress);
+    return isAlive(peer, progress) && !needsSnapshot(peer, progress) && !peer.damagedMembers.has(progress.id);
   });
 }
 
@@ -59,6 +59,7 @@ function checkTarget(peer: Replica, targetId: number): errorpb.Error | undefined
     return serverIsBusy(`peer ${targetId} is not among the members that this leader replicates to yet`);
   if (!isAlive(peer, progress)) return serverIsBusy(`peer ${targetId} has not been heard of lately`);
   if (needsSnapshot(peer, progress)) return serverIsBusy(`peer ${targetId} needs a snapshot first`);
+  if (peer.damagedMembers.has(targetId)) return serverIsBusy(`peer ${targetId} is damaged and has to be rebuilt first`);
   const lag = peer.node.lastIndex - progress.match;
   if (lag <= peer.context.config.maxTransferLagEntries) return undefined;
   return serverIsBusy(`peer ${targetId} is ${lag} entries behind`);

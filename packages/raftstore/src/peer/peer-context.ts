@@ -7,6 +7,7 @@ import type { ApplyMessage } from '../apply/message.ts';
 import type { ChangeFeeds } from '../change-feeds.ts';
 import type { RaftStoreConfig } from '../config.ts';
 import type { ConsistencyChecker } from '../consistency/consistency-checker.ts';
+import type { StoreDamage } from '../damage/store-damage.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import type { StoreLiveness } from '../hibernation/store-liveness.ts';
 import type { LogGcTask } from '../log-gc-worker/message.ts';
@@ -50,6 +51,7 @@ export interface PeerContext {
   readonly regionSnapshots: RegionSnapshots;
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
+  readonly damage: StoreDamage;
   readonly machines: RegionMachines;
   /** The mailbox of the scheduler worker, which talks to the scheduler. */
   readonly scheduler: Pick<Mailbox<SchedulerMessage>, 'send'>;

@@ -101,6 +101,7 @@ export class Peer implements AppliedReplica {
   readonly snapshotSource: SnapshotSource;
   /** Other members that the scheduler has told of, before the region lists them here. */
   readonly introduced = new Map<number, metapb.Peer>();
+  readonly damagedMembers = new Set<number>();
   /** The latest conf_ver in messages received while the region was unknown here. This peer is a member as of that conf_ver. */
   introducedConfVer = 0;
   introducedStart: RegionStart | undefined;
@@ -165,6 +166,10 @@ export class Peer implements AppliedReplica {
 
   get isInitialized(): boolean {
     return isInitialized(this.region);
+  }
+
+  get isDamaged(): boolean {
+    return this.context.damage.affects(this.#region);
   }
 
   get isLeader(): boolean {
@@ -338,6 +343,7 @@ export class Peer implements AppliedReplica {
       endKey: introduces ? this.region.endKey : noKey,
       extra: undefined,
       joinsCalls: true,
+      isDamaged: this.isDamaged,
     };
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);

@@ -1,4 +1,4 @@
-import { dataKey, type Engine } from '@flotilla/engine';
+import { DamageError, dataKey, type Engine } from '@flotilla/engine';
 import { type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RegionTree } from '@flotilla/region';
 import type { CommandResult, RegionSnapshot } from '../command-result.ts';
@@ -6,7 +6,7 @@ import { callResponse } from '../machine/call-answer.ts';
 import type { MachineLeadership } from '../machine/region-machine.ts';
 import type { RegionMachines } from '../machine/region-machines.ts';
 import { mergeUnderWay } from '../merge/merge-plan.ts';
-import { failed, serverIsBusy } from '../region-error.ts';
+import { dataDamaged, failed, serverIsBusy } from '../region-error.ts';
 import type { RegionSnapshots } from '../region-snapshot.ts';
 import { checkEpoch, checkKeys } from './command-check.ts';
 import type { PendingRead } from './read-queue.ts';
@@ -49,7 +49,11 @@ export function runRead(
   const responses: raft_cmdpb.Response[] = [];
   for (const operation of operations) {
     if (operation.type === 'get') {
-      const value = store.kvEngine.getSync(dataKey(operation.family, operation.key));
+      const value = readKey(store.kvEngine, dataKey(operation.family, operation.key));
+      if (value instanceof DamageError) {
+        void snapshot?.close();
+        return failed(dataDamaged(value, region), term);
+      }
       flow.noteRead(operation.key.length + (value?.length ?? 0), 1);
       responses.push(getResponse(value));
     } else if (operation.type === 'snap') {
@@ -66,6 +70,15 @@ export function runRead(
   }
   const header = raft_cmdpb.RaftResponseHeader.create({ currentTerm: term });
   return { response: raft_cmdpb.RaftCmdResponse.create({ header, responses }), snapshot };
+}
+
+function readKey(engine: Engine, key: Uint8Array): Uint8Array | DamageError | undefined {
+  try {
+    return engine.getSync(key);
+  } catch (error) {
+    if (error instanceof DamageError) return error;
+    throw error;
+  }
 }
 
 /** An absent key has no `get` in its response, so that an empty value stays a value. */

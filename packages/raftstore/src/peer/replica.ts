@@ -53,6 +53,10 @@ export interface Replica {
   readonly isResuming: boolean;
   /** Whether the peer is to go: then it takes part in nothing any more. */
   readonly isDestroying: boolean;
+  /** Whether some of the region's data are damaged on this store. */
+  readonly isDamaged: boolean;
+  /** The other members whose last message said that their data are damaged. */
+  readonly damagedMembers: Set<number>;
   readonly node: RawNode;
   readonly storage: PeerStorage;
   readonly proposals: ProposalQueue;

@@ -28,6 +28,8 @@ export interface SnapshotInstall {
   readonly message: Message | undefined;
   /** Whether the files turned out to be damaged: then others are asked for. */
   needsNewFiles: boolean;
+  /** Whether there never were any files, because the replica has given up its damaged data. */
+  readonly isRebuild?: boolean;
   /** Appends that followed it. */
   readonly held: Message[];
 }

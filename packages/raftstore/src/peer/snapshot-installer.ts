@@ -37,6 +37,29 @@ export function beginInstall(peer: AppliedReplica, message: Message): void {
 }
 
 /**
+ * Gives up the log and the data of a replica that has applied all of its log. The replica takes the first steps of an installation at
+ * its own applied index, and then asks for the files.
+ */
+export function beginRebuild(peer: AppliedReplica): void {
+  const { appliedIndex: index, region, storage } = peer;
+  const term = storage.term(index);
+  assert(typeof term === 'number', 'the log has its last entry', { regionId: peer.regionId, index });
+  const { hardState } = storage;
+  peer.install = {
+    step: 'drain',
+    region,
+    index,
+    term,
+    hardState,
+    message: undefined,
+    needsNewFiles: false,
+    isRebuild: true,
+    held: [],
+  };
+  advanceInstall(peer, 'drain');
+}
+
+/**
  * Resumes a snapshot installation that the end of the process interrupted, at the step `replaceData`: the log was
  * emptied when the region was loaded.
  */
@@ -64,7 +87,8 @@ export function advanceInstall(peer: AppliedReplica, done: InstallStep): void {
       return;
     case 'resetLog':
       install.step = 'replaceData';
-      replaceData(peer, install);
+      if (install.isRebuild === true) awaitFiles(peer, install);
+      else replaceData(peer, install);
       return;
     case 'replaceData':
       install.step = 'finish';
@@ -97,7 +121,11 @@ export function discardInstall(peer: AppliedReplica, result: Extract<RegionTaskR
   peer.logger.error('a received snapshot is damaged; another one is asked for', { index, code, reason });
   context.metrics.snapshotsDamaged += 1;
   context.snapshots.endApply({ regionId });
-  context.reloadPeer(peer.regionId, { ...install, needsNewFiles: true, message: undefined, held: [] });
+  awaitFiles(peer, install);
+}
+
+function awaitFiles({ context, regionId }: AppliedReplica, install: SnapshotInstall): void {
+  context.reloadPeer(regionId, { ...install, needsNewFiles: true, message: undefined, held: [] });
 }
 
 /**

@@ -143,6 +143,11 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     this.#wakeWhere((peer) => hasLaggardOn(peer, storeId));
   }
 
+  /** Wakes the replicas whose data are damaged, so that they give up leadership and are rebuilt. */
+  wakeDamaged(): void {
+    this.#wakeWhere((peer) => peer.isDamaged);
+  }
+
   #wakeWhere(matches: (peer: Peer) => boolean, isLeaderLost: (peer: Peer) => boolean = () => false): void {
     for (const peer of [...this.#ticking.asleep]) {
       if (!matches(peer)) continue;

@@ -136,7 +136,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
       if (meta.cfFiles.some((file) => file.cf === family)) await this.#ingest(key, family);
     }
     await this.#engine.write(this.#engine.batch(), { sync: true });
-    emit({ type: 'applied', regionId, index, term });
+    emit({ type: 'applied', regionId, index, term, startKey: region.startKey, endKey: region.endKey });
   }
 
   async #check(key: SnapshotKey, file: raft_serverpb.SnapshotCFFile): Promise<void> {
@@ -154,9 +154,9 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     }
   }
 
-  async #destroy(task: DestroyTask, emit: Emit): Promise<void> {
-    await this.#deleteData(task.startKey, task.endKey);
-    emit({ type: 'destroyed', regionId: task.regionId });
+  async #destroy({ regionId, startKey, endKey }: DestroyTask, emit: Emit): Promise<void> {
+    await this.#deleteData(startKey, endKey);
+    emit({ type: 'destroyed', regionId, startKey, endKey });
   }
 
   async #deleteData(startKey: Uint8Array, endKey: Uint8Array): Promise<void> {

@@ -1,4 +1,5 @@
 import type { metapb, raft_serverpb } from '@flotilla/protocol';
+import type { KeyRange } from '@flotilla/region';
 
 /** Work on a region's data that takes long; each task is plain data and can be done again from its beginning. */
 export type RegionTask =
@@ -31,7 +32,7 @@ export type RegionTaskResult =
       readonly meta: raft_serverpb.SnapshotMeta;
       readonly totalBytes: number;
     }
-  | { readonly type: 'applied'; readonly regionId: number; readonly index: number; readonly term: number }
+  | ({ readonly type: 'applied'; readonly regionId: number; readonly index: number; readonly term: number } & KeyRange)
   /** A received file is not what was sent, or is missing; nothing was deleted. */
   | {
       readonly type: 'damaged';
@@ -41,7 +42,7 @@ export type RegionTaskResult =
       readonly code: string;
       readonly message: string;
     }
-  | { readonly type: 'destroyed'; readonly regionId: number }
+  | ({ readonly type: 'destroyed'; readonly regionId: number } & KeyRange)
   | {
       readonly type: 'failed';
       readonly regionId: number;
