@@ -4,6 +4,7 @@ import { runCoordinationSuite } from './coordination/suite.ts';
 import { runDiscoverySuite } from './discovery/suite.ts';
 import { runEtcdSuite } from './etcd/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
+import { runLargeSuite } from './large/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
@@ -20,6 +21,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['etcd', runEtcdSuite],
   ['discovery', runDiscoverySuite],
   ['idle-regions', runIdleRegionsSuite],
+  ['large', runLargeSuite],
   ['pauses', runPausesSuite],
   ['raft', runRaftSuite],
   ['transactions', runTransactionsSuite],

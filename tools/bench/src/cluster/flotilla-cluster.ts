@@ -28,17 +28,20 @@ export interface FlotillaClusterOptions {
   /** Spreads the `keys` of transactions over this many regions, which never split; with 0, regions split by size. */
   readonly regions?: number;
   readonly keys?: number;
+  /** The nodes listen on this port and the next two; on free ports unless given. */
+  readonly firstPort?: number | undefined;
 }
 
 /** Starts the nodes, and waits until every region has three replicas. */
 export async function startFlotilla(
   workshop: Workshop,
   timers: Timers,
-  { certs, keys = 0, profileDirectory, regions = 0 }: FlotillaClusterOptions,
+  { certs, firstPort, keys = 0, profileDirectory, regions = 0 }: FlotillaClusterOptions,
 ): Promise<FlotillaCluster> {
   const kind = certs === undefined ? '' : 'tls-';
   const secured = certs === undefined ? [] : [certs];
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const ports = firstPort === undefined ? await freePorts(3) : [firstPort, firstPort + 1, firstPort + 2];
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const schedulerAddress = addresses[0] as string;
   const startNode = async (index: number): Promise<Child> => {
     const name = `${kind}node-${index + 1}`;

@@ -1,3 +1,4 @@
+import type { PhasePlan, PhaseProgress } from '../large/phase.ts';
 import type { OperationName } from './options.ts';
 import type { Slot } from './timeline.ts';
 
@@ -52,6 +53,9 @@ export type BenchRequest =
   /** Has a storage node hand leadership of what it leads to another store. */
   | { readonly type: 'handOver'; readonly toStoreId: number }
   | { readonly type: 'split'; readonly position: number }
+  /** Has the driver of the large suite begin a phase, and asks how far that phase has come. */
+  | { readonly type: 'beginPhase'; readonly plan: PhasePlan }
+  | { readonly type: 'progress' }
   | { readonly type: 'stop' };
 
 /** The state that a storage node reports. */
@@ -77,4 +81,5 @@ export type BenchReply =
   | { readonly type: 'state'; readonly state: NodeState }
   | { readonly type: 'handedOver' }
   | { readonly type: 'split' }
+  | { readonly type: 'progress'; readonly progress: PhaseProgress }
   | { readonly type: 'failed'; readonly reason: string };

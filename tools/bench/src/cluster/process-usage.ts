@@ -6,6 +6,10 @@ export interface ProcessUsage {
   readonly cpuSeconds: number;
   /** The most memory it ever held, in bytes. */
   readonly peakBytes: number;
+  /** The memory that it holds now, without the pages of mapped files, which the system can take back. */
+  readonly anonymousBytes: number;
+  /** Bytes that it has had written to a disk; absent where the system does not count them. */
+  readonly writtenBytes?: number | undefined;
 }
 
 /** Clock ticks a second in `/proc`; the same on every Linux. */
@@ -16,7 +20,15 @@ export function readProcessUsage(pid: number): ProcessUsage | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-    return parseProcessUsage(stat, status);
+    return { ...parseProcessUsage(stat, status), writtenBytes: readWrittenBytes(pid) };
+  } catch {
+    return undefined;
+  }
+}
+
+function readWrittenBytes(pid: number): number | undefined {
+  try {
+    return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
   } catch {
     return undefined;
   }
@@ -28,5 +40,6 @@ export function parseProcessUsage(stat: string, status: string): ProcessUsage {
   // Fields 14 and 15, of which the first two are cut off.
   const ticks = Number(fields[11]) + Number(fields[12]);
   const peakKib = Number(/^VmHWM:\s*(\d+) kB/m.exec(status)?.[1] ?? 0);
-  return { cpuSeconds: ticks / ticksPerSecond, peakBytes: peakKib * 1024 };
+  const anonymousKib = Number(/^RssAnon:\s*(\d+) kB/m.exec(status)?.[1] ?? 0);
+  return { cpuSeconds: ticks / ticksPerSecond, peakBytes: peakKib * 1024, anonymousBytes: anonymousKib * 1024 };
 }

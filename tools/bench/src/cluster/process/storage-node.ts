@@ -57,6 +57,9 @@ serveRequests(async (request, reply) => {
       return;
     case 'probe':
       throw new Error('failover cannot be measured from inside the node that is killed');
+    case 'beginPhase':
+    case 'progress':
+      throw new Error('the large suite drives a cluster from a process of its own');
     case 'stop':
       await store.close();
       await node.close();
