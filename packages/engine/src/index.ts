@@ -15,7 +15,8 @@ export type {
   WriteOptions,
 } from './engine.ts';
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
-export { DebtMeter, type MeasuredLevel } from './flow/debt-meter.ts';
+export { DebtMeter } from './flow/debt-meter.ts';
+export type { LevelSizes, LevelSource } from './flow/level-sizes.ts';
 export { type CompactionDebt, type FlowController, operationOverheadBytes, type WriteFlow } from './flow/write-flow.ts';
 export type { ChecksumOptions } from './integrity/add-checksums.ts';
 export { type Damage, DamageError, describeDamage } from './integrity/damage.ts';

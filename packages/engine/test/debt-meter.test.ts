@@ -2,32 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
-import { debtOf, parseLevelStats } from '../src/flow/level-sizes.ts';
+import { debtOf } from '../src/flow/level-sizes.ts';
 import type { CompactionDebt } from '../src/flow/write-flow.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 const mib = 1024 * 1024;
 
-test("reads LevelDB's table of levels, which leaves out those that were never used", () => {
-  const stats = [
-    '                               Compactions',
-    'Level  Files Size(MB) Time(sec) Read(MB) Write(MB)',
-    '--------------------------------------------------',
-    '  0        5      320         3        0       960',
-    '  2       13      101        12     1500      1490',
-    '  3      130     1000       100 1234567890 1234567890',
-    '',
-  ].join('\n');
-  expect(parseLevelStats(stats)).toEqual({
-    levelZeroTables: 5,
-    bytes: [320, 0, 101, 1000, 0, 0, 0].map((size) => size * mib),
-    compactedBytes: (1500 + 1234567890) * mib,
-    flushedBytes: 960 * mib,
-  });
-});
-
 test.each([
-  ['nothing while no level is due', 3, [192, 10, 100, 1000, 5000], 0],
+  ['nothing while no level is due', 3, [192, 9, 99, 999, 5000], 0],
   ['levels 0 and 1 when level 0 is next', 4, [256, 10, 100, 1000, 5000], 266],
   // At 12 tables a level may have three times its target. Half of level 2 has to go, and rewrites half of level 3.
   ['also the levels that come before level 0', 12, [768, 0, 600, 1000, 5000], 768 + 300 + 500],
@@ -59,6 +41,8 @@ async function openControlled() {
 test('writes cause measurements, in which the room shrinks until LevelDB compacts', async () => {
   const { debts, put } = await openControlled();
   for (let number = 0; !debts.some(({ compactedBytes }) => compactedBytes > 0); number += 1) await put(`${number % 4}`);
+  // Level 0 is compacted from four tables on.
+  expect(debts.at(-1)?.compactedBytes).toBeGreaterThan(2 * mib);
   expect(debts[0]?.roomBytes).toBeGreaterThan(12 * mib);
   expect(Math.min(...debts.map(({ roomBytes }) => roomBytes))).toBeLessThan(10 * mib);
   expect(Math.max(...debts.map(({ levelZeroTables }) => levelZeroTables))).toBeGreaterThanOrEqual(3);

@@ -22,6 +22,9 @@ import {
 } from '@flotilla/engine';
 import { type Clock, makeDirectoryDurably, replaceFileDurably } from '@flotilla/runtime';
 
+/** As in a storage node: twice the engine's default, with which compactions of a large database have much less to rewrite. */
+const kvWriteBufferBytes = 64 * 1024 * 1024;
+
 const markerName = 'COORDINATION';
 const formatVersion = 2;
 
@@ -52,7 +55,13 @@ export async function openLocalDirectory(
     throw new EngineError('formatVersionMismatch', advice, path);
   }
   const openLevel = async (name: string, createIfMissing: boolean): Promise<Engine> => {
-    const engine = await openClassicLevelEngine({ path: join(path, name), createIfMissing, exclusive: true });
+    const writeBufferBytes = name === 'kv' ? kvWriteBufferBytes : undefined;
+    const engine = await openClassicLevelEngine({
+      path: join(path, name),
+      createIfMissing,
+      exclusive: true,
+      writeBufferBytes,
+    });
     onOpen(engine);
     return engine;
   };

@@ -3,9 +3,8 @@
 // size divided by its target, which is 10 MiB for level 1 and ten times as much for each further level. So level 0 is emptied only
 // after every deeper level has come down to the score of level 0. Meanwhile each full write buffer adds a table to level 0.
 
-const mib = 1024 * 1024;
 const compactionTrigger = 4;
-const levelOneBytes = 10 * mib;
+const levelOneBytes = 10 * 1024 * 1024;
 /** Tables in level 0 at which a write that finds the write buffer full waits for a compaction. */
 export const stopTrigger = 12;
 /**
@@ -14,29 +13,21 @@ export const stopTrigger = 12;
  */
 const plannedTables = 9;
 
-/** The state of LevelDB's levels. Sizes are accurate to a mebibyte. */
+/** The state of LevelDB's levels. */
 export interface LevelSizes {
   readonly levelZeroTables: number;
   /** Bytes of each level, from level 0 on. */
   readonly bytes: readonly number[];
   /** Bytes that compactions have read since the database was opened. */
   readonly compactedBytes: number;
-  /** Bytes of the tables that were made from write buffers and put into level 0. */
-  readonly flushedBytes: number;
+  /** Of the oldest write-ahead log that is still needed. It rises when a write buffer has become a table. */
+  readonly logNumber: number;
 }
 
-/** Reads the property `leveldb.stats`: a row for each level in use, with level, tables, size, seconds, MiB read and MiB written. */
-export function parseLevelStats(stats: string): LevelSizes {
-  const bytes = new Array<number>(7).fill(0);
-  const sizes = { levelZeroTables: 0, bytes, compactedBytes: 0, flushedBytes: 0 };
-  for (const [, level, tables, size, read, written] of stats.matchAll(/^ *(\d) +(\d+) +(\d+) +\d+ +(\d+) +(\d+)$/gm)) {
-    bytes[Number(level)] = Number(size) * mib;
-    sizes.compactedBytes += Number(read) * mib;
-    if (level !== '0') continue;
-    sizes.levelZeroTables = Number(tables);
-    sizes.flushedBytes = Number(written) * mib;
-  }
-  return sizes;
+/** Tells the state of LevelDB's levels without waiting for LevelDB. */
+export interface LevelSource {
+  /** `undefined` when the state cannot be read, as after the database is closed. */
+  read(): LevelSizes | undefined;
 }
 
 /**
@@ -44,7 +35,6 @@ export function parseLevelStats(stats: string): LevelSizes {
  * scattered, which is the worst case: moving a part of a level down rewrites the same part of the next level.
  */
 export function debtOf({ bytes, levelZeroTables }: Pick<LevelSizes, 'bytes' | 'levelZeroTables'>): number {
-  // Sizes are rounded, so a level that shows its target size may well be below it.
   const isDue = bytes.some((size, level) =>
     level === 0 ? levelZeroTables >= compactionTrigger : size > targetOf(level),
   );
@@ -57,8 +47,7 @@ export function debtOf({ bytes, levelZeroTables }: Pick<LevelSizes, 'bytes' | 'l
     moved = Math.max(0, size - score * targetOf(level));
     if (moved > 0) debt += moved + ((bytes[level + 1] ?? 0) * moved) / size;
   }
-  // Tables of data that compress very well are rounded to nothing.
-  return Math.max(mib, Math.round(debt));
+  return Math.round(debt);
 }
 
 function targetOf(level: number): number {

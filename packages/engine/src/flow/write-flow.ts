@@ -27,7 +27,7 @@ export interface WriteFlow {
   /** Sets the database's one controller, or removes it. Nothing is measured without a controller. */
   control(controller: FlowController | undefined): void;
   /**
-   * Begins a measurement if the debt may have changed. Writes cause measurements too, but compactions do not, so the controller calls
+   * Takes a measurement if the debt may have changed. Writes cause measurements too, but compactions do not, so the controller calls
    * this periodically.
    */
   refresh(): void;

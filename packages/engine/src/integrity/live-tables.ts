@@ -15,6 +15,11 @@ export class LiveTables {
     return this.#manifest.lastSequence;
   }
 
+  /** The oldest write-ahead log that was needed at the last `read`. */
+  get logNumber(): number {
+    return this.#manifest.logNumber ?? 0;
+  }
+
   /** The tables that the database has now. The map changes with the next call. */
   read(): ReadonlyMap<number, TableFile> {
     const manifest = this.#manifest;

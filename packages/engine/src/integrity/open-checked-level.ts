@@ -1,5 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import { DebtMeter } from '../flow/debt-meter.ts';
+import { ManifestLevels } from '../flow/manifest-levels.ts';
 import type { Level, LevelFiles } from '../level.ts';
 import { toEngineError } from '../level-failure.ts';
 import { levelFilesIn } from '../level-files.ts';
@@ -54,13 +55,17 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
     const isConverted = await addChecksums(level, paths, checksums);
     const writer = new SyncedLogWriter(paths);
     syncedLog = writer;
+    const levels = new ManifestLevels(manifestPath);
     const integrity = new LevelIntegrity(paths, manifestPath, inspection);
     return {
       level: new CheckedLevel(level, integrity, isConverted),
       files: { ...levelFilesIn(path), noteSynced: () => writer.note() },
       integrity,
-      flow: new DebtMeter(level, options.level.writeBufferSize),
-      close: () => integrity.close().finally(() => writer.close()),
+      flow: new DebtMeter(levels, options.level.writeBufferSize),
+      close() {
+        levels.close();
+        return integrity.close().finally(() => writer.close());
+      },
     };
   } catch (error) {
     syncedLog?.close();

@@ -1,6 +1,6 @@
 // LevelDB's levels under scattered keys, in virtual time: the write buffers, the choice of compactions, the one background thread,
 // and the two conditions under which a write waits. A level is the bytes that it has in each slice of the key space.
-import { DebtMeter, type WriteBatch } from '@flotilla/engine';
+import { DebtMeter, type LevelSizes, type WriteBatch } from '@flotilla/engine';
 import type { Timers } from '@flotilla/runtime';
 
 export const mib = 1024 * 1024;
@@ -26,6 +26,7 @@ export class LevelModel {
   readonly #queued: { readonly bytes: number; readonly resolve: () => void }[] = [];
   #bufferedBytes = 0;
   #compactedBytes = 0;
+  #flushes = 0;
   #flush: Job | undefined;
   #compaction: Job | undefined;
 
@@ -42,17 +43,10 @@ export class LevelModel {
     return this.meter.follow({ byteLength: bytes, count: 0 } as WriteBatch, written, isBulk);
   }
 
-  async approximateSize(): Promise<number> {
-    return 0;
-  }
-
-  getProperty(): string {
-    const rows = this.#levels.map((_, level) => {
-      const size = Math.round(this.#sizeOf(level) / mib);
-      const read = level === 1 ? Math.round(this.#compactedBytes / mib) : 0;
-      return `  ${level} ${level === 0 ? this.levelZeroTables : 1} ${size} 0 ${read} 0`;
-    });
-    return rows.join('\n');
+  read(): LevelSizes {
+    const bytes = this.#levels.map((_, level) => this.#sizeOf(level));
+    const { levelZeroTables } = this;
+    return { levelZeroTables, bytes, compactedBytes: this.#compactedBytes, logNumber: this.#flushes };
   }
 
   #sizeOf(level: number): number {
@@ -64,12 +58,17 @@ export class LevelModel {
       if (this.#bufferedBytes >= bufferBytes) {
         if (this.#flush !== undefined || this.levelZeroTables >= 12) return;
         this.#bufferedBytes = 0;
-        this.#flush = { leftBytes: bufferBytes, end: () => (this.levelZeroTables += 1) };
+        this.#flush = { leftBytes: bufferBytes, end: () => this.#addTable() };
       }
       const { bytes, resolve } = this.#queued.shift()!;
       this.#bufferedBytes += bytes;
       resolve();
     }
+  }
+
+  #addTable(): void {
+    this.levelZeroTables += 1;
+    this.#flushes += 1;
   }
 
   #step(): void {
