@@ -7,7 +7,7 @@ import { StartError } from './start-error.ts';
 const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp)|lost)$/;
 
 /** Names that the engine gives its files beside them. */
-const engineFile = /^((LAST-SAFE-MANIFEST|CHECKSUMS|DAMAGE).*|SYNCED-LOG|verify|damaged|\d+\.ldb\.tmp)$/;
+const engineFile = /^((LAST-SAFE-MANIFEST|CHECKSUMS|DAMAGE).*|SYNCED-LOG|UNVERIFIED|verify|damaged|\d+\.ldb\.tmp)$/;
 
 /** Files that macOS and Windows put into any directory, for example when a user looks at it in the file manager. */
 const desktopFile = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;

@@ -3,6 +3,7 @@
 //   SYNCED-LOG     how much of the write-ahead log is durable                           synced-log.ts
 //   CHECKSUMS      empty; says that every value ends with a checksum                    value-checksums.ts
 //   DAMAGE         the damaged key ranges, while there are any                          damage-file.ts
+//   UNVERIFIED     empty; says that LevelDB was given tables that were not verified      inspection.ts
 //   verify/        hard links that keep tables until they are verified                  table-links.ts
 //   damaged/       damaged files as they were found, until their ranges are repaired    table-repair.ts
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ export class DatabasePaths {
   readonly syncedLog: string;
   readonly checksums: string;
   readonly damage: string;
+  readonly unverified: string;
   readonly links: string;
   readonly originals: string;
 
@@ -24,6 +26,7 @@ export class DatabasePaths {
     this.syncedLog = join(directory, 'SYNCED-LOG');
     this.checksums = join(directory, 'CHECKSUMS');
     this.damage = join(directory, 'DAMAGE');
+    this.unverified = join(directory, 'UNVERIFIED');
     this.links = join(directory, 'verify');
     this.originals = join(directory, 'damaged');
   }

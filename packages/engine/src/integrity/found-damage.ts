@@ -40,11 +40,10 @@ export class FoundDamage {
     const passing = damageOf(file, faults.filter(isFilter));
     for (const damage of passing) this.#passing.add(damage);
     const lost = faults.filter((fault) => !isFilter(fault));
-    // A compaction may be reading the table now. Where that would spread the damage, the evidence has to stay.
-    const harmless = lost.filter((fault) => fault.part === 'data' && fault.isContained);
+    const blocks = lost.filter(({ part }) => part === 'data');
     return this.inFile([...passing, ...damageOf(file, lost)], async () => {
       await keepOriginal(this.#paths, file);
-      if (harmless.length > 0) await emptyDamagedParts(file, table.size, harmless);
+      if (blocks.length > 0) await emptyDamagedParts(file, table.size, blocks);
     });
   }
 

@@ -1,6 +1,7 @@
 // What happens before LevelDB opens a database: its structure is verified, then as many tables as a quick start allows, and each damaged
 // table is made harmless.
-import { rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 import { renameDurably } from '@flotilla/runtime';
 import { fileNumbers, type Manifest, type TableFile } from '../level-format/manifest.ts';
 import { type Damage, DamageError } from './damage.ts';
@@ -25,6 +26,9 @@ export interface Inspection {
  * Verifies a database that is locked and not open. Tables are verified from the top level down, where compactions begin, until
  * `budgetBytes` have been read.
  *
+ * LevelDB aborts the process when it meets keys out of order. So that this cannot happen at every start, all tables are verified if the
+ * process before ended with unverified tables, and without closing the database.
+ *
  * @throws {DamageError} if any key may be affected; nothing has been changed then.
  */
 export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: Pace): Promise<Inspection> {
@@ -39,7 +43,7 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
 
   const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));
   const unverified: TableFile[] = [];
-  let leftBytes = budgetBytes;
+  let leftBytes = existsSync(paths.unverified) ? Number.POSITIVE_INFINITY : budgetBytes;
   for (const table of [...manifest.tables.values()].sort((a, b) => a.level - b.level)) {
     leftBytes -= table.size;
     if (leftBytes < 0 && table.level > 0 && !suspects.has(table.number)) unverified.push(table);
@@ -53,6 +57,7 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   );
   for (const number of linked) needsLink.delete(number);
   await linkTables(paths, [...needsLink]);
+  await (unverified.length > 0 ? writeFile(paths.unverified, '') : rm(paths.unverified, { force: true }));
   return { damage, unverified };
 }
 

@@ -118,8 +118,7 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   async close(): Promise<void> {
     this.#closing.abort(new EngineError('engineClosed', 'the engine is closed', this.#paths.directory));
     await Promise.allSettled(this.#underWay);
-    await this.#found.settled();
-    await this.#tables.close();
+    await this.#tables.close().finally(() => this.#found.settled());
   }
 
   #verifyRest(): Promise<void> {

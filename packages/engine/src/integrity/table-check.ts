@@ -106,8 +106,8 @@ export function* checkBlocks(
 }
 
 /**
- * A compaction trusts that its input is sorted. One key out of order unsorts its output, and a sequence number from the future would
- * override later writes. A block that cannot be decoded at all stops the compaction before it has any effect.
+ * A compaction trusts that its input is sorted. A key outside the block's range may hide keys of others, and a sequence number from the
+ * future would override later writes. A block that cannot be decoded at all stops the compaction before it has any effect.
  */
 function isContained(block: Buffer, { start, end }: KeyRange, lastSequence: number): boolean {
   let before = start;

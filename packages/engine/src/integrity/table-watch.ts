@@ -1,8 +1,10 @@
+import { rm } from 'node:fs/promises';
 import { type KeyRange, rangesOverlap } from '../key-range.ts';
 import type { TableFile } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import type { FoundDamage } from './found-damage.ts';
 import { LiveTables } from './live-tables.ts';
+import { StrayWrites } from './stray-writes.ts';
 import { checkTable, type TableFault } from './table-check.ts';
 import { linkTables, unlinkTables } from './table-links.ts';
 import { type Pace, readTable, readTableSync } from './table-reads.ts';
@@ -26,10 +28,12 @@ export class TableWatch {
   readonly #unverified: UnverifiedTables;
   /** The tables that are verified once more when a compaction has replaced them. */
   readonly #linked: Map<number, TableFile>;
+  readonly #strayWrites: StrayWrites;
 
   constructor({ paths, manifestPath, found, unverified }: TableWatchOptions) {
     this.#paths = paths;
     this.#found = found;
+    this.#strayWrites = new StrayWrites(paths);
     this.#live = new LiveTables(manifestPath);
     this.#live.read();
     this.#unverified = new UnverifiedTables(paths, unverified, this.#live.lastSequence);
@@ -47,10 +51,7 @@ export class TableWatch {
 
   /** Verifies what a read of the range depends on, on the caller's thread. For a read that has met a sign of damage. */
   verifySync(range: KeyRange): void {
-    for (const table of this.#holding([range])) {
-      const faults = readTableSync(this.#filesOf(table), checkTable(table, this.#live.lastSequence, [range]));
-      this.#reportUnawaited(table, faults ?? []);
-    }
+    for (const table of this.#holding([range])) this.#verifyTableSync(table, range);
   }
 
   /** Verifies what reads of the ranges have depended on: the blocks that hold them now, and those that these were made from. */
@@ -65,6 +66,7 @@ export class TableWatch {
       this.#unverified.delete(table.number);
       if (!keepsLinks()) await this.#unlink(table);
     }
+    await rm(this.#paths.unverified, { force: true });
   }
 
   /** Verifies each table that the database has now, unless a compaction comes first. */
@@ -78,7 +80,7 @@ export class TableWatch {
     }
   }
 
-  /** Links the tables that are new. */
+  /** Links the tables that are new, and watches them. */
   async linkNew(): Promise<void> {
     const fresh = [...this.#live.read().values()].filter(({ number }) => !this.#linked.has(number));
     for (const table of fresh) this.#linked.set(table.number, table);
@@ -86,6 +88,7 @@ export class TableWatch {
       this.#paths,
       fresh.map(({ number }) => number),
     );
+    for (const table of this.#live.read().values()) this.#watch(table);
   }
 
   /** Verifies the tables that compactions have replaced, and lets go of them. */
@@ -100,8 +103,10 @@ export class TableWatch {
 
   /** To be called when LevelDB is closed. The links of compacted tables stay, and the next opening verifies those. */
   async close(): Promise<void> {
+    this.#strayWrites.close();
     const live = this.#live.read();
     this.#live.close();
+    await rm(this.#paths.unverified, { force: true });
     await unlinkTables(
       this.#paths,
       [...this.#linked.keys()].filter((number) => live.has(number)),
@@ -113,7 +118,18 @@ export class TableWatch {
     await this.#report(table, faults ?? []);
   }
 
+  #verifyTableSync(table: TableFile, range: KeyRange): void {
+    const faults = readTableSync(this.#filesOf(table), checkTable(table, this.#live.lastSequence, [range]));
+    this.#reportUnawaited(table, faults ?? []);
+  }
+
+  #watch(table: TableFile): void {
+    if (!this.#linked.has(table.number)) return;
+    this.#strayWrites.watch(table.number, table.size, () => this.#verifyTableSync(table, table.range));
+  }
+
   async #unlink({ number }: TableFile): Promise<void> {
+    this.#strayWrites.forget(number);
     await unlinkTables(this.#paths, [number]);
     this.#linked.delete(number);
   }
