@@ -220,7 +220,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     regionMaxBytes: config.regionMaxBytes,
     regionSplitBytes: config.regionSplitBytes,
     splitCheckIntervalMs: config.splitCheckIntervalMs,
-    snapshotGcIntervalMs: config.snapshotGcIntervalMs ?? defaultStorageNodeConfig.snapshotGcIntervalMs,
+    ...snapshotCollection(config.snapshotGcIntervalMs ?? defaultStorageNodeConfig.snapshotGcIntervalMs),
     regionHeartbeatIntervalMs: config.regionHeartbeatIntervalMs,
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
@@ -234,4 +234,9 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     maxKeyBytes: maxRecordKeyBytes,
     maxValueBytes,
   };
+}
+
+/** Unused snapshot files are kept for one and a half intervals, and at least until a leader has had time to send them. */
+function snapshotCollection(snapshotGcIntervalMs: number) {
+  return { snapshotGcIntervalMs, sentSnapshotMaxAgeMs: Math.max(3_000, Math.ceil(1.5 * snapshotGcIntervalMs)) };
 }

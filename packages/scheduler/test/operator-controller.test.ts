@@ -245,3 +245,41 @@ describe('a person’s order', () => {
     expect(asked.splitRegion?.keys).toEqual([key('e'), key('f')]);
   });
 });
+
+describe('an order that the leader refuses', () => {
+  /** The heartbeat that refuses what `order` asks for. */
+  function refusing(of: metapb.Region, order: schedulerpb.RegionHeartbeatResponse, isFinal: boolean) {
+    const { operatorId = 0, operatorStep = 0 } = order;
+    return { ...report(of), refusedOrder: { operatorId, operatorStep, reason: 'it is Sunday', isFinal } };
+  }
+
+  test('ends at once if the refusal is final, and does not hold up a repair', async () => {
+    const core = await clusterOf(2);
+    const first = answer(core, report(region()));
+    const { operator } = await core.orderOperator(100, { type: 'splitRegion', keys: [] });
+    // The refusal of the operator that the order has replaced.
+    const order = answer(core, refusing(region(), first, true));
+    expect(order.splitRegion).toBeDefined();
+    expect(answer(core, refusing(region(), order, true)).changePeer?.peer?.storeId).toBe(2);
+    const reason = 'the leader of region 100 refused: it is Sunday';
+    expect(core.getOperatorById(operator.id)).toMatchObject({ status: CANCEL, reason });
+  });
+
+  test('ends when the refusals last, and is planned again only after a pause', async () => {
+    const core = await clusterOf(2);
+    const order = answer(core, report(region()));
+    const after = async (ms: number, heartbeat: schedulerpb.RegionHeartbeatRequest) => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+        await world.advance(100);
+        hear(core, 1, 2);
+      }
+      return answer(core, heartbeat).operatorId;
+    };
+    const refusal = refusing(region(), order, false);
+    expect(await after(0, refusal)).toBe(order.operatorId);
+    expect(await after(3_900, refusal)).toBe(order.operatorId);
+    expect(await after(200, refusal)).toBe(0);
+    expect(await after(1_900, report(region()))).toBe(0);
+    expect(await after(200, report(region()))).toBeGreaterThan(order.operatorId!);
+  });
+});

@@ -7,10 +7,12 @@ import { makeFault } from './fault/make-fault.ts';
 import { Members } from './fault/members.ts';
 import { seconds } from './fault/process-fault.ts';
 import { compareReplicas } from './judge/replica-hashes.ts';
+import { awaitRest } from './judge/rest.ts';
 import type { RunRecord } from './judge/run-record.ts';
 import type { FaultWindow } from './judge/unavailability.ts';
 import type { ChaosOptions } from './options.ts';
 import { programs } from './programs.ts';
+import { missingReshapes, Reshaping } from './reshaping.ts';
 import { wallMs } from './workload/message.ts';
 import { WorkloadProcess } from './workload/workload-process.ts';
 import type { World } from './world/world.ts';
@@ -22,14 +24,16 @@ const quickly = [
   ...['--snapshot-gc-interval-ms', '1000'],
 ];
 /** The split size grows by this much for each minute of the run: long runs have more data, not many more regions. */
-const regionBytesPerMinute = 48 * 1024;
-const leastRegionBytes = 64 * 1024;
+const regionBytesPerMinute = 16 * 1024;
+const leastRegionBytes = 16 * 1024;
 const clients = 8;
 /** Operations per second: a rate that two cores manage beside the cluster, and that the checkers can judge. */
 const rate = 200;
 const startLimitMs = 120_000;
-/** How long a cluster may take to be whole and writable again after the end of a fault. */
+/** How long a cluster may take to be whole and writable again after the end of a fault, and at rest after the last. */
 const recoveryLimitMs = 60_000;
+/** How long a short run goes on after its last fault, if it has seen no merge or no move yet. */
+const reshapeLimitMs = 30_000;
 /** A fault is held for no more than this share of the run. */
 const longestShare = 1 / 10;
 
@@ -72,16 +76,19 @@ export class ChaosRun {
     });
     const members = new Members(cluster, (text) => this.#blame('process', text));
     let workload: WorkloadProcess | undefined;
+    let reshaping: Reshaping | undefined;
     try {
       this.#say(`starting ${nodes} nodes and a scheduler in ${this.#world.directory}`);
       for (const member of cluster.members) members.ensureRunning(member);
       await this.#unlessAborted(cluster.startAll(startLimitMs));
       const started = await this.#startClients(cluster);
       workload = started.workload;
+      reshaping = await Reshaping.begin(cluster.schedulerAddress, nodes, this.#runtime);
       await this.#makeFaults(members, workload);
-      return await this.#finish(cluster, workload, started.originMs);
+      return await this.#finish(cluster, workload, reshaping, started.originMs);
     } finally {
       workload?.kill();
+      await reshaping?.close();
       await members.close();
     }
   }
@@ -164,11 +171,24 @@ export class ChaosRun {
     }
   }
 
-  async #finish(cluster: ProcessCluster, workload: WorkloadProcess, originMs: number): Promise<RunRecord> {
-    const isWhole = !this.#signal.aborted && this.#violations.recovery.length === 0;
-    this.#say(isWhole ? 'reading everything once more, and comparing replicas' : 'ending');
+  async #finish(
+    cluster: ProcessCluster,
+    workload: WorkloadProcess,
+    reshaping: Reshaping,
+    originMs: number,
+  ): Promise<RunRecord> {
+    const restByMs = wallMs() + recoveryLimitMs;
+    const isCutShort = (): boolean => this.#signal.aborted || this.#violations.recovery.length > 0;
+    const hasReshaped = async (): Promise<boolean> => isCutShort() || missingReshapes(reshaping.counts).length === 0;
+    await waitUntil('a merge and a move', hasReshaped, reshapeLimitMs).catch(() => {});
+    const isWhole = !isCutShort();
+    if (isWhole) await reshaping.end();
+    this.#say(isWhole ? 'reading everything once more, waiting for rest, and comparing replicas' : 'ending');
     const complaint = await workload.finish(isWhole);
     if (complaint !== undefined) this.#blame('recovery', complaint);
+    const unrest = isWhole
+      ? await awaitRest(cluster, reshaping, Math.max(1, restByMs - wallMs()), this.#signal)
+      : undefined;
     const regions = new Set(
       (await cluster.statuses()).flatMap(({ status }) => status.regions).map(({ region }) => region.id),
     );
@@ -184,6 +204,8 @@ export class ChaosRun {
       recoveryViolations: this.#violations.recovery,
       clientViolations: this.#violations.client,
       regions: regions.size === 0 ? undefined : regions.size,
+      reshapes: reshaping.counts,
+      unrest,
       originMs,
       isRead: isWhole && complaint === undefined,
       replicas,

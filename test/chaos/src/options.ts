@@ -38,7 +38,7 @@ Runs a scheduler and storage nodes as processes, lets clients write, read and sc
 judges what the clients saw. The last line is "N passed, M failed". Ctrl-C ends the run early, with the verdict so far.
 
   --minutes M        how long there are faults, 0.1 to 120 (2)
-  --nodes N          storage nodes, 3 to 5 (3)
+  --nodes N          storage nodes, 3 to 5; replicas move only among 4 or more (4)
   --seed S           draws the faults and what the clients do (a new one, which is printed)
   --faults LIST      kinds of faults, by commas (all that this machine allows)
   --history FILE     where the history goes, as NDJSON (a file in the temporary directory)
@@ -60,7 +60,7 @@ export function parseOptions(args: readonly string[], defaults: OptionDefaults):
       args: [...args],
       options: {
         minutes: { type: 'string', default: '2' },
-        nodes: { type: 'string', default: '3' },
+        nodes: { type: 'string', default: '4' },
         seed: { type: 'string', default: String(defaults.seed) },
         faults: { type: 'string', default: allFaultKinds.join(',') },
         history: { type: 'string' },

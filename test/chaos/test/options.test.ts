@@ -15,10 +15,10 @@ function complaints(...args: readonly string[]): readonly string[] {
   return parsed.type === 'invalid' ? parsed.complaints : [];
 }
 
-it('runs two minutes of three nodes with every fault unless told otherwise', () => {
+it('runs two minutes of four nodes with every fault unless told otherwise', () => {
   expect(options()).toEqual({
     minutes: 2,
-    nodes: 3,
+    nodes: 4,
     seed: 99,
     faults: allFaultKinds,
     isKept: false,

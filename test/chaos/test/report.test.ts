@@ -15,6 +15,8 @@ const clean: RunRecord = {
   recoveryViolations: [],
   clientViolations: [],
   regions: 4,
+  reshapes: { merges: 5, moves: 2 },
+  unrest: [],
   originMs: 5_000,
   isRead: true,
   replicas: { checker: 'replica hashes', outcome: 'valid', steps: 3 },
@@ -52,11 +54,11 @@ function endingWith(value: string | null, elements: number[]): Operation[] {
 
 it('passes what is clean, and tells what there was', () => {
   const { passed, failed, lines } = reportRun(clean, endingWith('a', [1, 2]));
-  expect({ passed, failed }).toEqual({ passed: 9, failed: 0 });
+  expect({ passed, failed }).toEqual({ passed: 11, failed: 0 });
   expect(lines).toContain('operations   6 checked: 4 ok, 1 failed, 1 unknown');
   expect(lines).toContain('regions      4');
   expect(lines).toContain('history      a-history');
-  expect(lines.at(-1)).toBe('9 passed, 0 failed');
+  expect(lines.at(-1)).toBe('11 passed, 0 failed');
 });
 
 it('tells the longest time without an acknowledged write', () => {
@@ -77,7 +79,7 @@ it.each([
   expect(lines.filter((line) => line.startsWith('FAIL'))).toEqual(names.map((name) => `FAIL ${name}`));
   expect(failed).toBe(names.length);
   expect(lines.filter((line) => line.includes('process '))).not.toEqual([]);
-  expect(lines.at(-1)).toBe(`${9 - names.length} passed, ${names.length} failed`);
+  expect(lines.at(-1)).toBe(`${11 - names.length} passed, ${names.length} failed`);
 });
 
 it.each(['processViolations', 'recoveryViolations', 'clientViolations'] as const)('fails for %s', (which) => {
@@ -88,7 +90,10 @@ it.each(['processViolations', 'recoveryViolations', 'clientViolations'] as const
 
 it('does not judge last reads that were never made', () => {
   const operations = history((recorder) => recorder.invoke(1, 'put', 'r', 'a').ok());
-  const { passed, failed, lines } = reportRun({ ...clean, isRead: false, replicas: undefined }, operations);
+  const { passed, failed, lines } = reportRun(
+    { ...clean, isRead: false, replicas: undefined, unrest: undefined },
+    operations,
+  );
   expect({ passed, failed }).toEqual({ passed: 7, failed: 0 });
   expect(lines.join()).not.toContain('final values');
 });
@@ -104,4 +109,15 @@ it('fails when it is not known whether replicas are equal', () => {
 it('fails a run without an acknowledged write, and one without a fault', () => {
   expect(reportRun(clean, []).failed).toBe(1);
   expect(reportRun({ ...clean, windows: [] }, endingWith('a', [1])).failed).toBe(1);
+});
+
+it('counts merges and moves, and fails a run that lacks either or does not come to rest', () => {
+  const report = (changed: Partial<RunRecord>) => reportRun({ ...clean, ...changed }, endingWith('a', [1, 2]));
+  expect(report({}).lines).toEqual(expect.arrayContaining(['merges       5', 'moves        2']));
+  expect(report({ reshapes: { merges: 0, moves: 2 } }).lines).toContain('       no regions were merged');
+  expect(report({ reshapes: { merges: 5, moves: 0 } }).lines).toContain('       no replica was moved');
+  expect(report({ reshapes: { merges: 5, moves: undefined } }).failed).toBe(0);
+  expect(report({ unrest: ['node-1 is not ready'] }).lines).toContain(
+    'FAIL everything is at rest within a minute of the last fault',
+  );
 });

@@ -30,8 +30,8 @@ test('a short run ends with a verdict, its history, and a summary', async () => 
   const { run, history } = await chaos('--minutes', '0.2', '--seed', '1', '--faults', 'kill-leader,pause-node');
   const { code, output } = await run.ended;
   const text = output.toString();
-  expect(text).toContain('seed 1: the same plan again with --seed 1 --nodes 3');
-  expect(text).toMatch(/\n9 passed, 0 failed\n$/);
+  expect(text).toContain('seed 1: the same plan again with --seed 1 --nodes 4');
+  expect(text).toMatch(/\n11 passed, 0 failed\n$/);
   expect(code).toBe(0);
   const [, checked = ''] = /^operations +([\d,]+) checked/m.exec(text) ?? [];
   const operations = pairEvents(parseHistory(readFileSync(history, 'utf8')));
@@ -57,7 +57,7 @@ function commandLineOf(pid: string): string {
 }
 
 test('Ctrl-C ends everything, with the verdict so far', async () => {
-  const { run } = await chaos('--minutes', '5', '--faults', 'kill-node');
+  const { run } = await chaos('--minutes', '5', '--nodes', '3', '--faults', 'kill-node');
   await run.heard(/whole again after/);
   const [, directory = ''] = /starting 3 nodes and a scheduler in (\S+)/.exec(run.output) ?? [];
   expect(processesNaming(directory).length).toBeGreaterThanOrEqual(3);

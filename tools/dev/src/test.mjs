@@ -82,7 +82,7 @@ function harm(name, program, ...args) {
 
 /** Harm to real processes: every kind that the machine allows, in an order that is new each time and told with its seed. */
 function chaos() {
-  return harm('chaos', 'main.js', '--minutes', '2', '--history', join(root, '.reports', 'chaos.ndjson'));
+  return harm('chaos', 'main.js', '--minutes', '1.75', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
 setUp();

@@ -16,6 +16,12 @@ export function doubtMembership(peer: Replica): void {
   if (peer.leaderWatch.mayAsk) ask(peer);
 }
 
+/** Asks early for a peer that finds no leader after its start: its store may have been down while the region moved away. */
+export function askSoonAfterStart(peer: Replica): void {
+  if (peer.isInitialized)
+    peer.timetable.retryAfter(3 * peer.context.config.electionTicks, () => askWhetherMember(peer));
+}
+
 /** Asks the scheduler about a peer that has had no leader for long, again and again. Called at each tick. */
 export function watchLeader(peer: Replica): void {
   if (peer.leaderWatch.tick(hasLeader(peer))) ask(peer);

@@ -38,7 +38,7 @@ import { announceHash, beginComparison } from './consistency-check.ts';
 import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
 import { LeaderWatch } from './leader-watch.ts';
-import { askWhetherMember } from './membership-ask.ts';
+import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
 import { OutstandingApply } from './outstanding-apply.ts';
 import type { PeerContext } from './peer-context.ts';
 import type { PeerStorage } from './peer-storage.ts';
@@ -448,6 +448,7 @@ export class Peer implements AppliedReplica {
 
   /** The only peer of a region campaigns at once; in larger regions the first peer to time out does. */
   #start(): void {
+    askSoonAfterStart(this);
     if (this.install?.needsNewFiles === true) askForSnapshot(this);
     else if (this.install !== undefined) resumeInstall(this);
     else if (this.isSoleVoter) this.node.campaign();

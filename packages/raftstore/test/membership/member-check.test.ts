@@ -1,6 +1,7 @@
 import { metapb } from '@flotilla/protocol';
+import { SimulatedWorld } from '@flotilla/runtime';
 import { describe, expect, it } from 'vitest';
-import { judgeMember } from '../../src/scheduler-worker/member-check.ts';
+import { judgeMember, MemberCheck } from '../../src/scheduler-worker/member-check.ts';
 
 const ask = { regionId: 1, peerId: 5, confVer: 7, starts: [] };
 
@@ -30,4 +31,29 @@ describe('a peer that asks whether it is still a member', () => {
     expect(judge(holder(ask.regionId, 5))).toBe('unknown');
     expect(judge(undefined)).toBe('unknown');
   });
+});
+
+it('all peers get their answer when more ask at once than requests may be under way', async () => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('store');
+  let underWay = 0;
+  let most = 0;
+  const getRegionById = async () => {
+    underWay += 1;
+    most = Math.max(most, underWay);
+    await runtime.timers.sleep(10);
+    underWay -= 1;
+    return found(8, 1, 2);
+  };
+  const answered: number[] = [];
+  const check = new MemberCheck({
+    client: { getRegionById } as never,
+    runtime,
+    onNoMember: ({ regionId }) => answered.push(regionId),
+  });
+  const regionIds = Array.from({ length: 100 }, (_, number) => number + 1);
+  for (const regionId of regionIds) void check.ask({ ...ask, regionId });
+  await world.advance(1_000);
+  expect(answered).toEqual(regionIds);
+  expect(most).toBe(16);
 });

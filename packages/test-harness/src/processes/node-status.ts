@@ -1,3 +1,5 @@
+import type { StoreActivity } from '../checkers/find-unrest.ts';
+
 /** One peer of a region, as a node's `/status` tells it. */
 export interface PeerReport {
   readonly id: number;
@@ -20,6 +22,7 @@ export interface NodeStatus {
   readonly phase: string;
   readonly store: { readonly id: number; readonly address: string };
   readonly regions: readonly RegionReport[];
+  readonly metrics?: StoreActivity['metrics'];
 }
 
 /** A node with its place in the list of nodes. */

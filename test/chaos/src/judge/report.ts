@@ -1,5 +1,6 @@
 import { describeVerdict, isPassed, type Operation } from '@flotilla/test-harness';
 import { seconds } from '../fault/process-fault.ts';
+import { missingReshapes } from '../reshaping.ts';
 import { acknowledgements, judgeHistory } from './judge-history.ts';
 import type { RunRecord } from './run-record.ts';
 import { unavailability } from './unavailability.ts';
@@ -33,6 +34,8 @@ export function reportRun(record: RunRecord, operations: readonly Operation[]): 
       ...record.notices.map((notice) => `note         ${notice}`),
       `operations   ${describeOperations(operations)}`,
       `regions      ${record.regions ?? 'nobody could be asked'}`,
+      `merges       ${record.reshapes.merges}`,
+      `moves        ${record.reshapes.moves ?? 'none: replicas can move only among four nodes or more'}`,
       `faults       ${record.windows.length === 0 ? 'none' : `${record.windows.length}; the longest time without an acknowledged write:`}`,
       ...unavailability(record.windows, acked).map(
         ({ label, faults, longestMs }) => `  ${label.padEnd(32)} ${seconds(longestMs).padStart(7)}  of ${faults}`,
@@ -67,6 +70,16 @@ function checksOf(record: RunRecord, operations: readonly Operation[], acked: nu
     { name: 'processes end only when something is wrong', complaints: record.processViolations },
     { name: 'the cluster recovers from each fault', complaints: record.recoveryViolations },
     { name: 'clients answer as they promise', complaints: record.clientViolations },
+    ...checksOfEnd(record),
+  ];
+}
+
+/** The checks that a run which was ended early leaves out. */
+function checksOfEnd({ reshapes, unrest }: RunRecord): Check[] {
+  if (unrest === undefined) return [];
+  return [
+    { name: 'regions merged and replicas moved', complaints: missingReshapes(reshapes) },
+    { name: 'everything is at rest within a minute of the last fault', complaints: unrest },
   ];
 }
 

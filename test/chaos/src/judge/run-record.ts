@@ -1,4 +1,5 @@
 import type { Verdict } from '@flotilla/test-harness';
+import type { Reshapes } from '../reshaping.ts';
 import type { FaultWindow } from './unavailability.ts';
 
 /** The actions and findings of a run, beside its history. */
@@ -13,6 +14,9 @@ export interface RunRecord {
   readonly clientViolations: readonly string[];
   /** How many regions there were in the end; undefined where nobody could be asked. */
   readonly regions: number | undefined;
+  readonly reshapes: Reshapes;
+  /** What was not at rest a minute after the last fault; undefined for a run that was ended early. */
+  readonly unrest: readonly string[] | undefined;
   /** The origin of the history's times. */
   readonly originMs: number;
   /** Whether the history ends with a read of everything; a run that was ended early has none. */

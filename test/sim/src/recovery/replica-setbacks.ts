@@ -9,12 +9,12 @@ export const removalWhileInstalling: Setback = {
     const { cluster, random } = stage;
     for (let number = 0; number < 5; number += 1) await cluster.run(stage.client.put(`x${number}`, 'value'));
     const spare = await stage.addSpare();
-    // The files are read twice: for their checksums, then for their data.
-    let readsLeft = random.integer(1, 12);
+    // The installation is held at a drawn read of its files, at the latest once its first data are written.
+    let readsLeft = random.integer(1, 30);
     let isHeld = true;
     spare.snapshots.fault = async (step) => {
       if (step !== 'read') return;
-      readsLeft -= 1;
+      readsLeft = cluster.valueOn(spare, 'x0') === undefined ? readsLeft - 1 : 0;
       while (readsLeft <= 0 && isHeld) await cluster.clock.timers.sleep(100);
     };
     const addition = await stage.order('x', { type: 'addPeer', storeId: spare.storeId });
