@@ -3,6 +3,7 @@ import { applyMutants } from './mutants/apply-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
+import { levelMutants } from './mutants/level-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
@@ -17,6 +18,7 @@ export const mutants: readonly Mutant[] = [
   ...electionMutants,
   ...logMutants,
   ...fileMutants,
+  ...levelMutants,
   ...readMutants,
   ...applyMutants,
   ...regionMutants,

@@ -15,7 +15,13 @@ if (edits.length > 0) {
   register('./load-hook.js', import.meta.url, { data, transferList: [port] });
 }
 
-const { playLogDamage, playSeed } = await import('@flotilla/sim');
+const { playLevelDamage, playLogDamage, playSeed } = await import('@flotilla/sim');
+
+/** The profiles that play no cluster. */
+const otherPlays = new Map<string, typeof playLevelDamage>([
+  ['log-damage', playLogDamage],
+  ['level-damage', playLevelDamage],
+]);
 
 for (const { module } of edits) {
   if (receiveMessageOnPort(heard) === undefined) throw new MutantError(`${module} is no part of the simulation`);
@@ -32,7 +38,7 @@ async function play({ profile, seed }: PlayRequest): Promise<void> {
   playing = { seed, fromMs: cpuUsedMs() };
   cpuWatch.postMessage('seed');
   process.channel?.unref();
-  const { failure } = await (profile === 'log-damage' ? playLogDamage(seed) : playSeed(seed, profile));
+  const { failure } = await (otherPlays.get(profile)?.(seed) ?? playSeed(seed, profile));
   answer(failure?.message);
 }
 
