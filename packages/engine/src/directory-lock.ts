@@ -11,7 +11,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { EngineError } from './engine-error.ts';
 
-/** An empty file that is never removed. Released schedulers accept a file of this name in their directory, so they can open it again. */
+/** An empty file that is never removed. */
 const lockFile = 'LAST-SAFE-MANIFEST.lock';
 
 /** Where util-linux and BusyBox have the command. PATH is not searched, so that all processes of a machine take the same kind of lock. */

@@ -1,6 +1,5 @@
 // Records of the kv database that belong to the store and its regions: protobuf behind a checksum, as in the raft database. They
-// are written together with the data they speak of, in one batch. The data themselves have no checksum; the state hash between
-// replicas covers those.
+// are written together with the data they speak of, in one batch.
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { CorruptedRecordError, type RecordKind } from './corrupted-record-error.ts';
 import type { EngineReader, WriteBatch } from './engine.ts';
