@@ -33,7 +33,7 @@ const regionResults: Samples<RegionTaskResult> = {
   applied: { type: 'applied', regionId, index: 6, term: 5, startKey, endKey },
   damaged: { type: 'damaged', regionId, index: 6, term: 5, code, message },
   destroyed: { type: 'destroyed', regionId, startKey, endKey },
-  failed: { type: 'failed', regionId, task: 'apply', code, message },
+  failed: { type: 'failed', regionId, task: 'apply', index: 9, code, message },
 };
 const splitCheckResults: Samples<SplitCheckResult> = {
   checked: { type: 'checked', regionId, epoch, mode: 'size', bytes: 9, keys: 2, splitKeys: [new Uint8Array([3])] },
