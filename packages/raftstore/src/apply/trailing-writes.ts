@@ -27,7 +27,8 @@ export interface TrailingWritesOptions {
  */
 export class TrailingWrites {
   readonly #options: TrailingWritesOptions;
-  #underWay = 0;
+  /** The writes under way, the oldest first. */
+  readonly #underWay = new Set<Promise<void>>();
   #bytes = 0;
   #last: Promise<void> = Promise.resolve();
   /** Resolves when the delayed batches must be written. */
@@ -47,14 +48,15 @@ export class TrailingWrites {
   ): Promise<void> {
     const { kvEngine, onFailure, slowWrites } = this.#options;
     const { byteLength, count } = batch;
-    if (this.#underWay === 0) slowWrites.begin();
-    this.#underWay += 1;
+    if (this.#underWay.size === 0) slowWrites.begin();
     this.#bytes += byteLength;
-    this.#last = kvEngine
+    const written: Promise<void> = kvEngine
       .write(batch, { sync, due: isAwaited ? undefined : this.#dueSoon() })
-      .finally(() => this.#ended(byteLength, count));
-    this.#last.catch(onFailure);
-    return this.#last;
+      .finally(() => this.#ended(written, byteLength, count));
+    this.#underWay.add(written);
+    this.#last = written;
+    written.catch(onFailure);
+    return written;
   }
 
   #dueSoon(): Promise<void> {
@@ -67,9 +69,9 @@ export class TrailingWrites {
     return this.#due;
   }
 
-  /** Resolves when there is room for more, which is mostly at once. */
+  /** Resolves when there is room for more, which is mostly at once. Waiting for all writes instead would be a long pause. */
   async room(): Promise<void> {
-    if (this.#bytes > this.#options.maxTrailingBytes) await this.#last;
+    while (this.#bytes > this.#options.maxTrailingBytes) await this.#underWay.values().next().value;
   }
 
   /** Resolves when everything so far is written. */
@@ -78,11 +80,11 @@ export class TrailingWrites {
   }
 
   /** Writes finish in order, so the next write is timed from here. */
-  #ended(byteLength: number, count: number): void {
+  #ended(written: Promise<void>, byteLength: number, count: number): void {
     const { metrics, slowWrites } = this.#options;
-    this.#underWay -= 1;
+    this.#underWay.delete(written);
     this.#bytes -= byteLength;
     metrics.applyWritten(count, slowWrites.end());
-    if (this.#underWay > 0) slowWrites.begin();
+    if (this.#underWay.size > 0) slowWrites.begin();
   }
 }
