@@ -77,6 +77,11 @@ async function writeMark(engine: Engine, name: string, mayBeNew: boolean): Promi
   if (!(await isBlank(engine))) {
     throw new EngineError('engineCorrupted', `the database holds data but no mark of ${name}`, engine.path);
   }
+  await restoreDatabaseMark(engine, name);
+}
+
+/** Writes the mark whatever the database holds, as a repair does that has given up the first one. */
+export async function restoreDatabaseMark(engine: Engine, name: string): Promise<void> {
   const batch = engine.batch();
   putMark(batch, name);
   await engine.write(batch, { sync: true });

@@ -2,7 +2,16 @@ export { prefixEnd } from '@flotilla/region';
 export { compareBytes } from './byte-order.ts';
 export { ClassicLevelEngine, type ClassicLevelOptions, openClassicLevelEngine } from './classic-level-engine.ts';
 export { CorruptedRecordError, type RecordDamage, type RecordKind } from './corrupted-record-error.ts';
-export { checkDatabaseMark, databaseFormatVersion, isBlank } from './database-mark.ts';
+export { checkDatabaseMark, databaseFormatVersion, isBlank, restoreDatabaseMark } from './database-mark.ts';
+export { lockDirectory, type Unlock } from './directory-lock.ts';
+export {
+  type DirectoryFormats,
+  type DirectoryMarker,
+  embeddedFormats,
+  nodeFormats,
+  readDirectoryMarker,
+  writeDirectoryMarker,
+} from './directory-marker.ts';
 export type {
   Engine,
   EngineReader,
@@ -27,6 +36,7 @@ export {
   type IntegrityStats,
   type ScrubOptions,
 } from './integrity/integrity.ts';
+export { describeKeyRange } from './integrity/key-range-text.ts';
 export type { MemoryIntegrity } from './integrity/memory-integrity.ts';
 export { acceptLevelDamage, type CheckOptions, checkLevelDatabase, copyLevelDatabase } from './integrity/offline.ts';
 export {
@@ -51,8 +61,10 @@ export {
   regionRaftRange,
   regionStateKey,
   storeIdentKey,
+  storeRecordRange,
   userKey,
 } from './key-layout.ts';
+export { rangesOverlap } from './key-range.ts';
 export { type CheckRaftLogOptions, checkRaftLog } from './log/check-raft-log.ts';
 export { copyLevelLog } from './log/copy-level-log.ts';
 export { LogEngine } from './log/log-engine.ts';

@@ -19,7 +19,8 @@ const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true });
  * Opens a database inside this process, without a socket: the same engine as a cluster's, alone. Its directory is made if need be, and is
  * this process's alone until the database is closed. Without one it lives in memory.
  *
- * @throws {EngineError} when the directory is in use, cannot be written to or is damaged.
+ * @throws {EngineError} when the directory is in use or cannot be written to; with the code `engineCorrupted` when it is so damaged that
+ * nothing can be served.
  */
 export async function open(directory?: string, options: OpenOptions = {}): Promise<Database> {
   if (directory !== undefined && typeof directory !== 'string') {

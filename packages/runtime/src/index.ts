@@ -1,5 +1,12 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
 export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
+export {
+  type CheckedFile,
+  type CheckedRecord,
+  parseCheckedText,
+  readCheckedFile,
+  writeCheckedFile,
+} from './checked-file.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
 export {

@@ -1,4 +1,4 @@
-import { MemoryEngine } from '@flotilla/engine';
+import { type Damage, describeDamage, type Integrity, MemoryEngine } from '@flotilla/engine';
 import {
   MemorySnapshotDirectory,
   openRaftStore,
@@ -11,6 +11,7 @@ import type { Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
+import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
 
 /** The options of a node inside this process. */
@@ -33,7 +34,8 @@ export interface LocalNode {
 /**
  * Opens a cluster of one: the real store and the real scheduler over databases in a directory, or in memory.
  *
- * @throws {EngineError} when the directory is in use, cannot be written to or is damaged; {RaftStoreError} as the store does.
+ * @throws {EngineError} when the directory is in use or cannot be written to; {DamageError} when the node cannot start for damage;
+ * {RaftStoreError} as the store does.
  */
 export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNode> {
   const closing: (() => Promise<void>)[] = [];
@@ -44,7 +46,7 @@ export async function openLocalNode(options: LocalNodeOptions): Promise<LocalNod
     return await openParts(options, closing, close);
   } catch (error) {
     await close();
-    throw error;
+    throw options.dataDirectory === undefined ? error : nameDamage(error, options.dataDirectory);
   }
 }
 
@@ -72,6 +74,8 @@ async function openParts(
     machines,
   });
   closing.push(() => store.close());
+  const { integrity } = storage.kvEngine;
+  if (dataDirectory !== undefined && integrity !== undefined) warnOfDamage(integrity, dataDirectory);
   let isClosing: Promise<void> | undefined;
   return {
     store,
@@ -82,6 +86,18 @@ async function openParts(
       return isClosing;
     },
   };
+}
+
+/** A program need not have a logger, and may never read the damaged keys. So the first damage is a warning of the process. */
+function warnOfDamage(integrity: Integrity, directory: string): void {
+  const warn = (damage: Damage): void => {
+    stop();
+    const text = `${describeDamage(damage)}. Reads of those keys fail, and all other keys are served. ${damageAdvice(directory)}`;
+    process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_DAMAGED_DATA' });
+  };
+  const stop = integrity.onDamage(warn);
+  const [known] = integrity.damage;
+  if (known !== undefined) warn(known);
 }
 
 function memoryStorage({ clock }: Runtime) {

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { LogEngine, NodeLogDisk, openClassicLevelEngine } from '@flotilla/engine';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { type Engine, LogEngine, NodeLogDisk, openClassicLevelEngine } from '@flotilla/engine';
+import { createSystemRuntime, silentLogger, writeCheckedFile } from '@flotilla/runtime';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openEmbeddedCoordination } from '../../src/index.ts';
 
@@ -38,10 +38,10 @@ it('has one opener, by whatever name and in whichever thread', async () => {
   expect(await openInThread()).toBe('opened');
 });
 
-it("refuses a storage node's directory, a later format and a damaged marker, and changes nothing", async () => {
+it("refuses a storage node's directory and a damaged marker, and changes nothing", async () => {
   for (const [marker, text, code] of [
     ['FLOTILLA', '{"format":2}', 'formatVersionMismatch'],
-    ['COORDINATION', '{"format":3}', 'formatVersionMismatch'],
+    ['COORDINATION', '{"format":3}', 'engineCorrupted'],
     ['COORDINATION', 'what', 'engineCorrupted'],
   ] as const) {
     await mkdir(dataDirectory);
@@ -52,30 +52,77 @@ it("refuses a storage node's directory, a later format and a damaged marker, and
   }
 });
 
+it('refuses a later format', async () => {
+  await mkdir(dataDirectory);
+  await writeCheckedFile(inside('COORDINATION'), { format: 4 });
+  await expect(openEmbeddedCoordination({ dataDirectory })).rejects.toMatchObject({ code: 'formatVersionMismatch' });
+});
+
+it('believes no flipped bit of the marker: the copy repairs it, and without a copy the directory is refused', async () => {
+  await (await openEmbeddedCoordination({ dataDirectory })).close();
+  const whole = await readFile(inside('COORDINATION'));
+  await writeFile(inside('COORDINATION'), whole.toString().replace('"format":3', '"format":2'));
+  await (await openEmbeddedCoordination({ dataDirectory })).close();
+  expect(await readFile(inside('COORDINATION'))).toEqual(whole);
+  await rm(inside('COORDINATION.copy'));
+  for (let bit = 0; bit < whole.length * 8; bit += 1) {
+    await writeFile(
+      inside('COORDINATION'),
+      whole.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte)),
+    );
+    await expect(openEmbeddedCoordination({ dataDirectory })).rejects.toMatchObject({
+      code: 'engineCorrupted',
+      message: expect.stringMatching(/COORDINATION is damaged.*flotilla check --data-dir/),
+    });
+  }
+});
+
+/** Writes a key as earlier formats did, without checksums, and returns its revision. The directory gets no marker. */
+async function writeWithoutChecksums(): Promise<bigint> {
+  const present = join(root, 'present');
+  const backend = await openEmbeddedCoordination({ dataDirectory: present });
+  const { revision } = await backend.put({ key, value: Buffer.from('Endurance') });
+  await backend.close();
+  for (const name of ['kv', 'scheduler']) {
+    const from = await openClassicLevelEngine({ path: join(present, name) });
+    await copyPairs(from, await openClassicLevelEngine({ path: inside(name) }));
+  }
+  await cp(join(present, 'log'), inside('log'), { recursive: true });
+  return revision;
+}
+
+async function copyPairs(from: Engine, to: Engine): Promise<void> {
+  const batch = to.batch();
+  for (const pair of await from.scan({ start: Buffer.of(0) })) batch.put(pair.key, pair.value);
+  await to.write(batch, { sync: true });
+  await Promise.all([from.close(), to.close()]);
+}
+
+/** Opens the directory, and writes the key once more. */
+async function expectMigrated(modRevision: bigint): Promise<void> {
+  await using backend = await openEmbeddedCoordination({ dataDirectory });
+  expect((await backend.range({ key })).kvs).toMatchObject([{ modRevision }]);
+  expect(await backend.put({ key, value: Buffer.from('Aurora') })).toEqual({ revision: modRevision + 1n });
+  expect(JSON.parse(await readFile(inside('COORDINATION'), 'utf8'))).toMatchObject({ format: 3 });
+  expect(existsSync(inside('raft'))).toBe(false);
+}
+
+it('migrates a directory of format 2, whose values have no checksums', async () => {
+  const revision = await writeWithoutChecksums();
+  await writeFile(inside('COORDINATION'), '{"format":2}\n');
+  await expectMigrated(revision);
+  await expectMigrated(revision + 1n);
+});
+
 describe('a directory of format 1, whose raft logs are in a LevelDB database,', () => {
   /** Writes a key, and turns the directory into format 1. Returns the key's revision. */
   async function writeFormat1(): Promise<bigint> {
-    const backend = await openEmbeddedCoordination({ dataDirectory });
-    const { revision } = await backend.put({ key, value: Buffer.from('Endurance') });
-    await backend.close();
+    const revision = await writeWithoutChecksums();
     const log = new LogEngine(new NodeLogDisk(inside('log'), clock));
-    const former = await openClassicLevelEngine({ path: inside('raft') });
-    const batch = former.batch();
-    for (const pair of await log.scan({ start: Buffer.of(0) })) batch.put(pair.key, pair.value);
-    await former.write(batch, { sync: true });
-    await Promise.all([log.close(), former.close()]);
+    await copyPairs(log, await openClassicLevelEngine({ path: inside('raft') }));
     await rm(inside('log'), { recursive: true });
     await writeFile(inside('COORDINATION'), '{"format":1}\n');
     return revision;
-  }
-
-  /** Opens the directory, and writes the key once more. */
-  async function expectMigrated(modRevision: bigint): Promise<void> {
-    await using backend = await openEmbeddedCoordination({ dataDirectory });
-    expect((await backend.range({ key })).kvs).toMatchObject([{ modRevision }]);
-    expect(await backend.put({ key, value: Buffer.from('Aurora') })).toEqual({ revision: modRevision + 1n });
-    expect(await readFile(inside('COORDINATION'), 'utf8')).toBe('{"format":2}\n');
-    expect(existsSync(inside('raft'))).toBe(false);
   }
 
   it.each([

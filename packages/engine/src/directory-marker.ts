@@ -1,0 +1,87 @@
+// The marker is the file that says whose a data directory is, and in which format. The latest formats write it as a checked file, with a
+// checksum and a copy; earlier ones wrote one line of plain JSON.
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type CheckedRecord, parseCheckedText, readCheckedFile, writeCheckedFile } from '@flotilla/runtime';
+import { EngineError } from './engine-error.ts';
+import { type Damage, DamageError } from './integrity/damage.ts';
+
+/** The formats of one kind of data directory. */
+export interface DirectoryFormats {
+  readonly markerName: string;
+  /** The oldest format that this version reads. It keeps raft logs in the LevelDB database `raft/`. */
+  readonly oldest: number;
+  /** The first format whose marker has a checksum. */
+  readonly firstChecked: number;
+  readonly latest: number;
+}
+
+/** The directory of a storage node. */
+export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 4 };
+
+/** The directory of a program that calls `open()`. */
+export const embeddedFormats: DirectoryFormats = { markerName: 'COORDINATION', oldest: 1, firstChecked: 3, latest: 3 };
+
+/** A marker as it was read. */
+export interface DirectoryMarker {
+  readonly format: number;
+  /** The other fields. */
+  readonly fields: CheckedRecord;
+  /** Damage to the marker or its copy, of which the other one is whole. Writing the marker again repairs it. */
+  readonly damage: Damage | undefined;
+}
+
+/**
+ * Reads the marker of a directory; `undefined` where there is none.
+ *
+ * @throws {DamageError} when neither it nor its copy is whole; {EngineError} `formatVersionMismatch`.
+ */
+export async function readDirectoryMarker(
+  directory: string,
+  { firstChecked, latest, markerName, oldest }: DirectoryFormats,
+): Promise<DirectoryMarker | undefined> {
+  const path = join(directory, markerName);
+  // Format 1 wrote its marker in place, so that a crash could leave the file empty.
+  const mayBeEmpty = oldest === 1 && existsSync(join(directory, 'raft')) && !existsSync(`${path}.copy`);
+  const file = await readCheckedFile(path, (text) =>
+    text === '' && mayBeEmpty ? { format: 1 } : parsePlain(text, firstChecked),
+  );
+  if (file.type === 'missing') return undefined;
+  if (file.type !== 'read')
+    throw new DamageError([damageOf(path, 'it is not a marker as Flotilla writes it')], directory);
+  const { format, ...fields } = file.record;
+  if (typeof format !== 'number' || format < oldest || format > latest) {
+    const message = `the directory has format ${format}; this version reads formats ${oldest} to ${latest}`;
+    throw new EngineError('formatVersionMismatch', message, directory);
+  }
+  const isCopyWhole = format < firstChecked || parseCheckedText(await readFile(`${path}.copy`, 'utf8').catch(() => ''));
+  const spoiled = file.isFromCopy ? path : isCopyWhole ? undefined : `${path}.copy`;
+  const reason = 'it is missing or does not match its checksum';
+  return { format, fields, damage: spoiled === undefined ? undefined : damageOf(spoiled, reason) };
+}
+
+/** Writes the marker of the latest format, durably. */
+export async function writeDirectoryMarker(
+  directory: string,
+  { latest, markerName }: DirectoryFormats,
+  fields: object = {},
+): Promise<void> {
+  await writeCheckedFile(join(directory, markerName), { format: latest, ...fields });
+}
+
+/** A flipped bit must not make a checked marker pass for a plain one, nor a plain one for a later format. */
+function parsePlain(text: string, firstChecked: number): CheckedRecord | undefined {
+  try {
+    const record = JSON.parse(text) as CheckedRecord;
+    const { format } = record;
+    const isPlain = Object.keys(record).every((name) => ['format', 'clusterId', 'storeId', 'address'].includes(name));
+    return isPlain && typeof format === 'number' && format >= 1 && format < firstChecked ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function damageOf(file: string, reason: string): Damage {
+  return { file, reason, range: undefined };
+}
