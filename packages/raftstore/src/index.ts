@@ -27,6 +27,15 @@ export type {
 } from './machine/region-machine.ts';
 export type { SubscribeOutcome } from './machine/region-machines.ts';
 export type { StoreMetricsSnapshot } from './metrics.ts';
+export { checkSnapshotFiles, type SnapshotFault } from './offline/check-snapshots.ts';
+export { type ReplayedRegion, type ReplayOptions, replayLogs } from './offline/replay-logs.ts';
+export { beginClusterWithData, restartLogs } from './offline/restart-store.ts';
+export {
+  checkMachineData,
+  checkStoreRecords,
+  readStoredReplicas,
+  type StoredReplica,
+} from './offline/stored-replicas.ts';
 export { openRaftStore } from './open-raft-store.ts';
 export type { OpenRaftStoreOptions, RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
 export { dataDamaged } from './region-error.ts';
@@ -44,3 +53,4 @@ export type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 export { RaftStoreError, type RaftStoreErrorCode } from './store-error.ts';
 export type { ConsistencyOutcome, RaftStoreHandle } from './store-handle.ts';
 export type { Transport, TransportOutcome } from './transport.ts';
+export { gapsBetween } from './unowned-data.ts';

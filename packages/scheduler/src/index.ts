@@ -24,6 +24,7 @@ export type { Outlook } from './coordinator/plan-ahead.ts';
 export { delayAfter } from './coordinator/schedule-loop.ts';
 export { SchedulerDataError } from './data-layout.ts';
 export type { IdAllocator } from './id-allocator.ts';
+export { inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
 export { LocalSchedulerClient } from './local-scheduler-client.ts';
 export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
 export {

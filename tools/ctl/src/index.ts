@@ -1,1 +1,1 @@
-export {};
+export { type BackupFile, openBackup } from './backup/backup-file.ts';

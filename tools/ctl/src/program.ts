@@ -2,6 +2,7 @@ import { userNamePattern } from '@flotilla/security';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
+import type { CheckArguments } from './check/check.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import type { ExportArguments } from './command/export.ts';
 import type { LoadArguments } from './command/load.ts';
@@ -38,6 +39,7 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
   addLoad(program, run);
   addExport(program, run);
   addBackups(program, run);
+  addCheck(program, run);
   program
     .command('status')
     .description('show stores, regions, leaders, terms and log indexes')
@@ -244,6 +246,22 @@ function addBackups(program: Command, run: Run): void {
     .option('--check', 'only read the file, and tell whether it is whole')
     .action((file: string, options: Omit<RestoreArguments, 'file'>, command: Command) =>
       run(command, async () => (await import('./command/restore.ts')).restore, { ...options, file }),
+    );
+}
+
+function addCheck(program: Command, run: Run): void {
+  program
+    .command('check')
+    .description('verify a data directory that is not in use; exits with 65 when it is damaged')
+    .requiredOption('--data-dir <path>', 'the directory of a node, of a scheduler, or of open()')
+    .option('--export <file>', 'save all that is whole as a backup, which restore loads')
+    .addOption(
+      new Option('--accept-loss', 'give up what is damaged, so that a sole node or open() serves again').conflicts(
+        'export',
+      ),
+    )
+    .action((options: CheckArguments, command: Command) =>
+      run(command, async () => (await import('./check/check.ts')).check, options),
     );
 }
 

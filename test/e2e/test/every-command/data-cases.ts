@@ -62,6 +62,24 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.run(`tuesday.backup --scheduler ${empty.schedulerAddress}`, /restored: .* records/);
     expect(await command.other(`get saved --scheduler ${empty.schedulerAddress}`)).toBe('yes');
   },
+  async check(command) {
+    const old = await CommandCluster.start(1);
+    onTestFinished(() => old.close());
+    await command.other(`put saved yes --scheduler ${old.schedulerAddress}`);
+    await command.other(`config set colour red --scheduler ${old.schedulerAddress}`);
+    const { dataDir } = old.processes.planOf(0);
+    await command.run(['--data-dir', dataDir], /^error: .* is in use\n/, 73);
+    await old.processes.kill(0);
+    await command.run(['--data-dir', dataDir], /is whole \(directory of a storage node, format \d\)\n$/);
+    await writeFile(join(dataDir, 'kv', 'CURRENT'), 'what');
+    const saved = join(old.directory, 'saved.backup');
+    await command.run(['--data-dir', dataDir, '--export', saved], /CURRENT: .*\n {4}affected: any key\nExported/, 65);
+    const empty = await CommandCluster.start(1);
+    onTestFinished(() => empty.close());
+    await command.other(['restore', saved, '--scheduler', empty.schedulerAddress]);
+    expect(await command.other(`get saved --scheduler ${empty.schedulerAddress}`)).toBe('yes');
+    expect(await command.other(`config get colour --scheduler ${empty.schedulerAddress}`)).toContain('red');
+  },
   async 'cert init'(command) {
     await command.run('', /certs\/ca\.crt\n.*ca\.key\n.*root\.crt\n.*root\.key\n/);
   },

@@ -1,5 +1,7 @@
 /** The progress of a load, for display. */
 export interface ProgressSample {
+  /** What is being done, shown in the place of the records by work that counts none. */
+  readonly activity?: string | undefined;
   readonly records: number;
   readonly skipped: number;
   /** Records waiting for another attempt. */
@@ -40,7 +42,8 @@ export class ProgressRate {
 
 /** One line, without line end, of at most `columns` characters. */
 export function progressLine(sample: ProgressSample, rate: ProgressRate, columns: number): string {
-  const parts = [`${grouped(sample.records)} records`, `${grouped(Math.round(rate.recordsPerSecond))}/s`];
+  const counts = [`${grouped(sample.records)} records`, `${grouped(Math.round(rate.recordsPerSecond))}/s`];
+  const parts = sample.activity === undefined ? counts : [sample.activity];
   if (sample.skipped > 0) parts.push(`${grouped(sample.skipped)} skipped`);
   if (sample.waiting > 0) parts.push(`waiting for the cluster (${sample.waiting} to retry)`);
   if (sample.totalBytes === undefined) return parts.join('  ').slice(0, columns);

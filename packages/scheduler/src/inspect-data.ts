@@ -1,0 +1,58 @@
+import type { Engine } from '@flotilla/engine';
+import { metapb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { layoutKeys } from './data-layout.ts';
+import { MemberLog } from './member/member-log.ts';
+import { MemberTable } from './member/member-table.ts';
+import { SchedulerMember } from './member/scheduler-member.ts';
+import { SchedulerCore } from './scheduler-core.ts';
+import type { StateStorage } from './state-storage.ts';
+
+/** What the database of a scheduler that is not running says of its cluster. */
+export interface SchedulerDataSummary {
+  /** `undefined` in a new database, and in that of a member that has not received the state yet. */
+  readonly clusterId: number | undefined;
+  /** 0 for a scheduler that has no members. */
+  readonly memberCount: number;
+  /** The stores that have not been removed. */
+  readonly storeCount: number;
+  /** The replicas that each region should have; `undefined` before the cluster has begun. */
+  readonly maxPeerCount?: number | undefined;
+  readonly gcSafePointMs: number;
+}
+
+/**
+ * Reads a scheduler's database as a start does.
+ *
+ * @throws {SchedulerDataError} or {CorruptedRecordError} for what a start would refuse.
+ */
+export async function inspectSchedulerData(engine: Engine, runtime: Runtime): Promise<SchedulerDataSummary> {
+  const hasState = (await SchedulerMember.hasData(engine)) && (await engine.get(layoutKeys.clusterId)) !== undefined;
+  const members = new MemberTable();
+  await members.load(engine);
+  const summary = { clusterId: undefined, memberCount: members.all().length, storeCount: 0, gcSafePointMs: 0 };
+  if (!hasState) return summary;
+  const storage = (await MemberLog.open(engine)) === undefined ? engine : asReplicated(engine);
+  const core = await SchedulerCore.open({ engine: storage, runtime, looksAfterRegions: false });
+  try {
+    const { clusterId, isBootstrapped } = core;
+    if (!isBootstrapped) return { ...summary, clusterId };
+    const stores = core.getAllStores().filter(({ store }) => store.state !== metapb.StoreState.Tombstone);
+    const maxPeerCount = core.control.settings.maxReplicas;
+    return { ...summary, clusterId, storeCount: stores.length, maxPeerCount, gcSafePointMs: core.getGcSafePoint() };
+  } finally {
+    await core.close();
+  }
+}
+
+/** A member's database has the layout of replicated storage. */
+function asReplicated(engine: Engine): StateStorage {
+  return {
+    get: (key) => engine.get(key),
+    scan: (options) => engine.scan(options),
+    iterate: (options, batchSize) => engine.iterate(options, batchSize),
+    batch: () => engine.batch(),
+    write: (batch, options) => engine.write(batch, options),
+    isLeading: () => true,
+  };
+}

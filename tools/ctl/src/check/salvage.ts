@@ -1,0 +1,72 @@
+import { createCoordinationMachine } from '@flotilla/coordination/machine';
+import { dataRange, dataRanges, userKey } from '@flotilla/engine';
+import type { metapb } from '@flotilla/protocol';
+import { gapsBetween, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
+import { transactionalKeyLength } from '@flotilla/region';
+import { physicalOf, versionOf } from '@flotilla/transaction';
+import type { CommandContext } from '../command-context.ts';
+import { withProgress } from './check-progress.ts';
+import type { Examination } from './examine.ts';
+import type { Doubt } from './finding.ts';
+import { readPairs } from './read-pairs.ts';
+
+/** The data in the private copy, once the raft log has been applied to them. */
+export interface Salvage {
+  readonly regions: readonly metapb.Region[];
+  readonly doubts: readonly Doubt[];
+}
+
+/** Applies what the raft log has to the copy of the kv database, and tells which keys are doubtful even so. */
+export async function salvage(
+  context: CommandContext,
+  examination: Examination,
+  upTo: ReplayOptions['upTo'],
+): Promise<Salvage> {
+  const { areRecordsDoubtful, copy, doRecordsFit, findings, hasLog, replicas } = examination;
+  const doubts = findings.flatMap(({ file, keys }): Doubt[] =>
+    keys === 'none' ? [] : [{ keys, reason: `${file} is damaged` }],
+  );
+  if (!hasLog) return { regions: replicas.map(({ region }) => region), doubts };
+  if (!doRecordsFit) doubts.push({ keys: 'any', reason: 'the records of the regions do not fit the raft log' });
+  const replayed = await withProgress(context, 'applying the raft log', async () =>
+    replayLogs({
+      kvEngine: await copy.open('kv'),
+      raftEngine: await copy.open('log'),
+      replicas,
+      machines: [createCoordinationMachine()],
+      runtime: context.runtime,
+      upTo,
+      areStatesDoubtful: areRecordsDoubtful,
+      signal: context.interrupt,
+    }),
+  );
+  const doubtAbout = ({ endKey, startKey }: Pick<metapb.Region, 'startKey' | 'endKey'>, reason: string): void => {
+    for (const keys of dataRanges(startKey, endKey)) doubts.push({ keys, reason });
+  };
+  for (const { doubt, region } of replayed) {
+    if (doubt !== undefined) doubtAbout(region, `region ${region.id}: ${copy.aboutOriginal(doubt)}`);
+  }
+  const regions = replayed.map(({ region }) => region);
+  for (const gap of gapsBetween(regions)) doubtAbout(gap, 'this store has no record of a replica with these keys');
+  return { regions, doubts };
+}
+
+/** Unix milliseconds after every commit in the copy, and not before now. A scheduler that was lost may have been ahead of the clock. */
+export async function timeAfterCommits(context: CommandContext, { copy }: Examination): Promise<number> {
+  const kv = await copy.open('kv');
+  const commits = dataRange('write', new Uint8Array(0), new Uint8Array(0));
+  let latestMs = 0;
+  await withProgress(context, 'looking for the latest commit', async (onProgress) => {
+    for await (const pairs of readPairs(kv, commits, context.interrupt, onProgress)) {
+      for (const pair of pairs) {
+        const key = userKey('write', pair.key);
+        const length = transactionalKeyLength(key);
+        if (length > 0 && key.length === length + timestampBytes)
+          latestMs = Math.max(latestMs, physicalOf(versionOf(key)));
+      }
+    }
+  });
+  return Math.max(latestMs + 1, Math.floor(context.runtime.clock.wallMs()));
+}
+
+const timestampBytes = 8;
