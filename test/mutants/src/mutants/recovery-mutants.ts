@@ -27,7 +27,7 @@ export const recoveryMutants: readonly Mutant[] = [
       find: 'await directory.removeUncommitted();',
       replace: '',
     }),
-    profile: 'disks',
+    profile: 'swarm',
   },
   mutant('range-stays-claimed', 'the range of a removed replica stays claimed', {
     module: 'raftstore/peer-host',

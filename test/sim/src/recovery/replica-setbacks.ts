@@ -2,26 +2,15 @@ import type { TestNode } from '@flotilla/test-harness';
 import { ViolationError } from '../violation-error.ts';
 import type { Setback, Stage } from './stage.ts';
 
-/** A new replica is removed again at some point of its installation. */
+/** A new replica is removed again twice: before it has written data, and afterwards. */
 export const removalWhileInstalling: Setback = {
   description: 'a replica is removed while it installs a snapshot',
   async play(stage) {
     const { cluster, random } = stage;
     for (let number = 0; number < 5; number += 1) await cluster.run(stage.client.put(`x${number}`, 'value'));
     const spare = await stage.addSpare();
-    // The installation is held at a drawn read of its files, at the latest once its first data are written.
-    let readsLeft = random.integer(1, 30);
-    let isHeld = true;
-    spare.snapshots.fault = async (step) => {
-      if (step !== 'read') return;
-      readsLeft = cluster.valueOn(spare, 'x0') === undefined ? readsLeft - 1 : 0;
-      while (readsLeft <= 0 && isHeld) await cluster.clock.timers.sleep(100);
-    };
-    const addition = await stage.order('x', { type: 'addPeer', storeId: spare.storeId });
-    await stage.expect('the installation is under way', () => readsLeft <= 0);
-    await takeBack(stage, addition, spare);
-    await stage.expect('the replica hears of its removal', () => spare.store?.status().length === 0);
-    isHeld = false;
+    await interruptInstallation(stage, spare, random.integer(1, 8));
+    await interruptInstallation(stage, spare, Number.POSITIVE_INFINITY);
   },
 };
 
@@ -91,6 +80,24 @@ export const slowLearner: Setback = {
     for (const node of cluster.nodes) node.snapshots.fault = undefined;
   },
 };
+
+/** Adds a replica, holds its installation after `reads` reads of its files or once its first data are written, and removes it. */
+async function interruptInstallation(stage: Stage, spare: TestNode, reads: number): Promise<void> {
+  const { cluster } = stage;
+  let readsLeft = reads;
+  let isHeld = true;
+  spare.snapshots.fault = async (step) => {
+    if (step !== 'read') return;
+    readsLeft = cluster.valueOn(spare, 'x0') === undefined ? readsLeft - 1 : 0;
+    while (readsLeft <= 0 && isHeld) await cluster.clock.timers.sleep(100);
+  };
+  const addition = await stage.order('x', { type: 'addPeer', storeId: spare.storeId });
+  await stage.expect('the installation is under way', () => readsLeft <= 0);
+  await takeBack(stage, addition, spare);
+  await stage.expect('the replica hears of its removal', () => spare.store?.status().length === 0);
+  isHeld = false;
+  await stage.expect('the region worker is idle', () => spare.store?.metrics().regionTasksPending === 0);
+}
 
 /** Cancels the addition of a replica, and removes the replica. */
 async function takeBack(stage: Stage, addition: number, { storeId }: TestNode, key = 'x'): Promise<void> {
