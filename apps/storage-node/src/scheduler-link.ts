@@ -2,7 +2,12 @@ import { access } from 'node:fs/promises';
 import { type Engine, openClassicLevelEngine } from '@flotilla/engine';
 import type { Runtime } from '@flotilla/runtime';
 import { type Invitation, MemberSchedulerClient, SchedulerMember } from '@flotilla/scheduler';
-import { memberAddresses, type SchedulerClient, ThreadSchedulerClient } from '@flotilla/scheduler-client';
+import {
+  memberAddresses,
+  type SchedulerClient,
+  ThreadSchedulerClient,
+  withReportThread,
+} from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import { defaultServerConfig, formatListenAddress, SchedulerHost, startGrpcServer } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
@@ -117,7 +122,7 @@ async function runMember(
     if (isAlone) await member.whenLeading();
     const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
     const listen = ownPort ? await serveApart(options) : address;
-    const client = new MemberSchedulerClient(member, runtime, [address, ...endpoints]);
+    const client = withReportThread(new MemberSchedulerClient(member, runtime, [address, ...endpoints]), runtime);
     cleanup.push("the scheduler's client", () => client.close());
     leadCallersOn(client, options);
     if (!isAlone) await waitForLeader(client, runtime, signal);

@@ -209,10 +209,12 @@ function serveHttp(
       const serving = opened();
       if (serving === undefined) return { phase: probe.phase, version };
       const { store, description, startTimeMs } = serving;
+      const metrics = store.metrics();
       return {
         phase: probe.phase,
         ...storeStatus({ store, describe: () => description, startTimeMs, version }),
-        metrics: store.metrics(),
+        workers: Object.entries(metrics.workers).map(([name, { runsOn, threadId }]) => ({ name, runsOn, threadId })),
+        metrics,
       };
     },
     addRoutes: config.console === 'off' ? undefined : (app, refusalOf) => pages.addRoutes(app, refusalOf),

@@ -22,6 +22,7 @@ interface Entry<Task> {
  */
 export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   readonly #options: TaskWorkerOptions<Task, Result>;
+  readonly #runsOn: 'thread' | 'inline';
   readonly #startHost: StartTaskHost<Task, Result>;
   readonly #queue = new Ring<Entry<Task>>();
   /** The task at the head: with the host when `#isRunning`, else waiting for its next attempt. */
@@ -43,11 +44,16 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   #closing: Promise<void> | undefined;
   #onQuiet: (() => void) | undefined;
 
-  constructor(options: TaskWorkerOptions<Task, Result>, startHost: StartTaskHost<Task, Result>) {
+  constructor(
+    options: TaskWorkerOptions<Task, Result>,
+    startHost: StartTaskHost<Task, Result>,
+    runsOn: 'thread' | 'inline' = 'inline',
+  ) {
     const { capacity, maxAttempts = 3 } = options;
     assert(Number.isSafeInteger(capacity) && capacity >= 1, 'a capacity is a whole number of at least 1', { capacity });
     assert(Number.isSafeInteger(maxAttempts) && maxAttempts >= 1, 'a task is attempted at least once', { maxAttempts });
     this.#options = options;
+    this.#runsOn = runsOn;
     this.#startHost = startHost;
     this.#start();
   }
@@ -68,6 +74,8 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
       replaced: this.#replaced,
       pending: this.pending,
       isRunning: this.#isRunning,
+      runsOn: this.#runsOn,
+      threadId: this.#closing === undefined ? this.#host?.threadId : undefined,
     };
   }
 

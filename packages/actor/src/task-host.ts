@@ -5,6 +5,8 @@ import type { TaskFailureCode } from './task-worker.ts';
  * again, and a supervised worker starts another.
  */
 export interface TaskHost<Task> {
+  /** Absent for a host in its owner's thread. */
+  readonly threadId?: number;
   /**
    * Begins a task; the host is ready and idle.
    *

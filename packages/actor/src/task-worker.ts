@@ -36,6 +36,10 @@ export interface TaskWorkerStats {
   readonly pending: number;
   /** Whether one of those is being handled now. */
   readonly isRunning: boolean;
+  /** Where the handler runs: on a thread of its own, or in its owner's thread. */
+  readonly runsOn?: 'thread' | 'inline' | undefined;
+  /** The `threadId` of the worker's thread; absent before the thread has started, and while it is being replaced. */
+  readonly threadId?: number | undefined;
 }
 
 /**

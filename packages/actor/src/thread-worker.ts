@@ -21,7 +21,7 @@ export interface ThreadWorkerOptions<Task, Result> extends TaskWorkerOptions<Tas
  * The process stays alive until the worker is closed.
  */
 export function spawnThreadWorker<Task, Result>(options: ThreadWorkerOptions<Task, Result>): TaskWorker<Task> {
-  return new SupervisedWorker<Task, Result>(options, (events) => new ThreadHost(options, events));
+  return new SupervisedWorker<Task, Result>(options, (events) => new ThreadHost(options, events), 'thread');
 }
 
 class ThreadHost<Task, Result> implements TaskHost<Task> {
@@ -39,6 +39,10 @@ class ThreadHost<Task, Result> implements TaskHost<Task> {
     this.#thread.on('messageerror', (cause) => this.#end('threadExited', cause));
     this.#thread.on('error', (cause) => this.#end('threadExited', cause));
     this.#thread.on('exit', (exitCode) => this.#end('threadExited', new Error(`the thread ended with ${exitCode}`)));
+  }
+
+  get threadId(): number {
+    return this.#thread.threadId;
   }
 
   run(task: Task): void {

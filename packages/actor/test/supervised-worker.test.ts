@@ -80,7 +80,7 @@ describe('SupervisedWorker', () => {
 
   it('counts what becomes of tasks and handlers', async () => {
     const { world, worker, host } = setUp({ restartBackoffMs: 10, maxRestartBackoffMs: 10, maxAttempts: 2 });
-    const idle = { done: 0, failed: 0, retried: 0, replaced: 0, pending: 0, isRunning: false };
+    const idle = { done: 0, failed: 0, retried: 0, replaced: 0, pending: 0, isRunning: false, runsOn: 'inline' };
     expect(worker.stats).toEqual(idle);
     worker.schedule(1);
     worker.schedule(2);

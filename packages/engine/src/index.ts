@@ -72,6 +72,7 @@ export type { LogSizes } from './log/log-tail.ts';
 export { MemoryLogDisk } from './log/memory-log-disk.ts';
 export { NodeLogDisk } from './log/node-log-disk.ts';
 export type { LogDisk, SegmentFile, SegmentFiles } from './log/segment-files.ts';
+export { performSegmentTask, type SegmentTask, type SegmentWorker } from './log/segment-work.ts';
 export { MemoryDisk, type MemoryDiskFaults, type MemoryDiskStep } from './memory-disk.ts';
 export { MemoryEngine } from './memory-engine.ts';
 export { type RaftLogExtent, RaftLogStore } from './raft-log-store.ts';

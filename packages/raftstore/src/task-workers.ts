@@ -27,6 +27,8 @@ export interface TaskWorkersOptions {
   readonly deadlineMs: number;
   /** Bytes of snapshots generated in a second. */
   readonly maxSnapshotBytesPerSecond: number;
+  /** How often the log is asked to give space back. */
+  readonly logGcIntervalMs: number;
   /** Gives each handler of an inline worker a life of its own. */
   readonly createTaskLife?: ((worker: string) => HandlerLife) | undefined;
   readonly onRegionResult: (result: RegionTaskResult) => void;
@@ -86,7 +88,13 @@ export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
     },
   );
   const logGc = spawnLogGcWorker(
-    { logStore, applied: options.applied, createLife: lifeOf('raft-log-gc') },
+    {
+      logStore,
+      applied: options.applied,
+      onThread: onThreads,
+      shrinkIntervalMs: options.logGcIntervalMs,
+      createLife: lifeOf('raft-log-gc'),
+    },
     {
       ...shared,
       name: 'raft-log-gc',

@@ -74,6 +74,7 @@ export type {
   SchedulerWorkerStats,
 } from './scheduler-client.ts';
 export { isSchedulerError, refuseIfAborted, SchedulerError, type SchedulerErrorCode } from './scheduler-error.ts';
+export { withReportThread } from './scheduler-thread/report-thread.ts';
 export {
   type SchedulerThread,
   type SchedulerThreadEvents,

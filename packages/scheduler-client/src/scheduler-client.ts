@@ -21,6 +21,10 @@ export interface SchedulerWorkerStats {
   readonly replaced: number;
   readonly pending: number;
   readonly isRunning: boolean;
+  /** Where heartbeats and orders are carried at present. */
+  readonly runsOn?: 'thread' | 'inline' | undefined;
+  /** The `threadId` of the worker's thread, while there is one. */
+  readonly threadId?: number | undefined;
 }
 
 /** The scheduler as stores and clients see it. Every call rejects with a `SchedulerError` of a stable `code`. */

@@ -8,16 +8,18 @@ import {
   type Runtime,
   silentLogger,
 } from '@flotilla/runtime';
-import { SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
+import { LocalSchedulerClient, SchedulerCore, testSchedulerConfig } from '@flotilla/scheduler';
 import {
+  type SchedulerClient,
   spawnSchedulerThread,
   ThreadSchedulerClient,
   type ThreadSchedulerClientOptions,
   testGrpcSchedulerClientConfig,
+  withReportThread,
 } from '@flotilla/scheduler-client';
 import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { firstValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler-service.ts';
@@ -64,7 +66,7 @@ const region = metapb.Region.create({
 });
 const heartbeat = schedulerpb.RegionHeartbeatRequest.create({ region, leader: region.peers[0] });
 
-async function exchange(client: ThreadSchedulerClient): Promise<number> {
+async function exchange(client: SchedulerClient): Promise<number> {
   const answer = firstValueFrom(client.regionHeartbeatResponses);
   client.regionHeartbeat(heartbeat);
   return (await answer).regionId;
@@ -99,6 +101,52 @@ describe('ThreadSchedulerClient and the service as a SchedulerClient', () => {
       });
     });
   }
+});
+
+describe('withReportThread', () => {
+  async function reporting() {
+    const endpoints = [`127.0.0.1:${server.address.port}`];
+    const direct = Object.assign(new LocalSchedulerClient(core, runtime.timers), { endpoints });
+    const directHeartbeats = vi.spyOn(direct, 'regionHeartbeat');
+    const client = withReportThread(direct, runtime);
+    clients.push(client);
+    await client.bootstrap(store, region);
+    return { client, directHeartbeats };
+  }
+
+  test('starts its thread with the first report, and then has it carry heartbeats and each order once', async () => {
+    const { client, directHeartbeats } = await reporting();
+    await client.allocateTimestamps!(1);
+    expect(threads).toEqual([]);
+    expect(await exchange(client)).toBe(100);
+    await until(() => client.workerStats?.runsOn === 'thread');
+    expect(client.workerStats?.threadId).toBe(threads[0]!.threadId);
+    expect(await exchange(client)).toBe(100);
+    expect(directHeartbeats).toHaveBeenCalledTimes(1);
+
+    await client.putStore(metapb.Store.create({ id: 2, address: '127.0.0.1:20002' }));
+    const orders: schedulerpb.RegionHeartbeatResponse[] = [];
+    client.regionHeartbeatResponses.subscribe((order) => orders.push(order));
+    const throughThread = new Promise((resolve) => {
+      threads[0]!.on('message', ({ type }) => type === 'responses' && resolve(undefined));
+    });
+    await core.addOperator(100, { type: 'addLearner', peer: metapb.Peer.create({ id: 102, storeId: 2 }) });
+    await throughThread;
+    expect(orders.map(({ changePeer }) => changePeer?.peer?.id)).toEqual([102]);
+  });
+
+  test('goes back to the direct way while the thread does not reach the scheduler', async () => {
+    const { client, directHeartbeats } = await reporting();
+    await exchange(client);
+    await until(() => client.workerStats?.runsOn === 'thread');
+    await server.close();
+    const stats = schedulerpb.StoreStats.create({ storeId: 1 });
+    await expect(client.storeHeartbeat(stats, AbortSignal.timeout(50))).rejects.toThrow();
+    expect(client.workerStats?.runsOn).toBe('inline');
+    await client.storeHeartbeat(stats);
+    expect(await exchange(client)).toBe(100);
+    expect(directHeartbeats).toHaveBeenCalledTimes(2);
+  });
 });
 
 describe('the thread is lost', () => {

@@ -18,6 +18,7 @@ const restrictions: readonly Restriction[] = [
     allowedIn: [
       durableFiles,
       'packages/engine/src/log/node-log-disk.ts',
+      'packages/engine/src/log/segment-work.ts',
       'packages/raftstore/src/snapshot/node-snapshot-directory.ts',
       'tools/ctl/src/whole-file.ts',
     ],

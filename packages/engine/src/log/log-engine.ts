@@ -1,27 +1,18 @@
 import { walk } from '../byte-map.ts';
-import type {
-  Engine,
-  EngineReader,
-  EngineSnapshot,
-  IterateOptions,
-  KeyRange,
-  KeyValue,
-  ScanOptions,
-  WriteBatch,
-  WriteOptions,
-} from '../engine.ts';
-import { checkKey, EngineError } from '../engine-error.ts';
+import type { Engine, EngineSnapshot, KeyRange, WriteBatch, WriteOptions } from '../engine.ts';
+import { EngineError } from '../engine-error.ts';
 import { DamageError } from '../integrity/damage.ts';
 import { toEngineError } from '../level-failure.ts';
 import { OperationBatch } from '../write-batch.ts';
-import { type LogChange, RecordBuilder, replayRecord, valueChecksum } from './log-format.ts';
-import { segmentDamage } from './log-reader.ts';
+import { type LogChange, RecordBuilder, replayRecord } from './log-format.ts';
 import { recoverLog } from './log-recovery.ts';
 import { type LogSizes, LogTail } from './log-tail.ts';
 import { encodeWitness } from './log-witness.ts';
 import { PlaceIndex, type PlaceTree } from './place-index.ts';
-import type { Place, Segment } from './segment.ts';
+import { LogSnapshot, PlaceReader, readValue } from './place-reader.ts';
+import type { Segment } from './segment.ts';
 import type { LogDisk, SegmentFiles } from './segment-files.ts';
+import type { SegmentWorker } from './segment-work.ts';
 
 /** Bytes at which a record takes no further batch. */
 const groupBytes = 4 * 1024 * 1024;
@@ -35,95 +26,6 @@ interface QueuedChange {
   readonly isBusy: boolean;
   readonly resolve: () => void;
   readonly reject: (error: EngineError) => void;
-}
-
-/** Reads through an index, either the live one or a frozen clone. */
-class PlaceReader implements EngineReader {
-  readonly path: string | undefined;
-  readonly #tree: () => PlaceTree;
-  readonly #pin: () => () => void;
-
-  /** `tree` gives the index, and throws when it can no longer be read; `pin` keeps its segments until its answer is called. */
-  constructor(path: string | undefined, tree: () => PlaceTree, pin: () => () => void) {
-    this.path = path;
-    this.#tree = tree;
-    this.#pin = pin;
-  }
-
-  getSync(key: Uint8Array): Uint8Array | undefined {
-    checkKey(key);
-    const place = this.#tree().get(key);
-    return place === undefined ? undefined : readValue(place, this.path);
-  }
-
-  async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return this.getSync(key);
-  }
-
-  async scan(options: ScanOptions): Promise<KeyValue[]> {
-    const { limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = options;
-    const pairs: KeyValue[] = [];
-    let bytes = 0;
-    if (limit < 1) return pairs;
-    for (const [key, place] of walk(this.#tree(), options)) {
-      pairs.push({ key, value: readValue(place, this.path) });
-      bytes += key.length + place.length;
-      if (pairs.length >= limit || bytes >= maxBytes) break;
-    }
-    return pairs;
-  }
-
-  async *iterate(options: IterateOptions, batchSize = 256): AsyncIterable<KeyValue[]> {
-    const release = this.#pin();
-    try {
-      let batch: KeyValue[] = [];
-      for (const [key, place] of walk(this.#tree().clone(), options)) {
-        batch.push({ key, value: readValue(place, this.path) });
-        if (batch.length < batchSize) continue;
-        yield batch;
-        this.#tree();
-        batch = [];
-      }
-      if (batch.length > 0) yield batch;
-    } finally {
-      release();
-    }
-  }
-}
-
-/** @throws {DamageError} when the value has changed on the disk since the log was opened. */
-function readValue({ segment, position, length, checksum }: Place, path: string | undefined): Uint8Array {
-  if (length === 0) return new Uint8Array(0);
-  try {
-    const value = segment.file.readSync(position, length);
-    if (valueChecksum(value) === checksum) return value;
-  } catch (error) {
-    throw toEngineError(error, 'reading the log', path ?? 'memory');
-  }
-  const reason = `the value at byte ${position} does not match its checksum`;
-  throw new DamageError([segmentDamage(path, segment.number, reason)], path);
-}
-
-class LogSnapshot extends PlaceReader implements EngineSnapshot {
-  readonly #close: () => void;
-
-  constructor(path: string | undefined, tree: PlaceTree, check: () => void, release: () => void) {
-    let isClosed = false;
-    const read = (): PlaceTree => {
-      if (isClosed) throw new EngineError('snapshotClosed', 'the snapshot is closed');
-      check();
-      return tree;
-    };
-    super(path, read, () => () => {});
-    this.#close = () => {
-      if (!isClosed) release();
-      isClosed = true;
-    };
-  }
-
-  async close(): Promise<void> {
-    this.#close();
-  }
 }
 
 /**
@@ -144,7 +46,11 @@ export class LogEngine extends PlaceReader implements Engine {
   readonly #builder = new RecordBuilder();
   #nextSequence: number;
   #queued: QueuedChange[] = [];
+  /** A step of `shrink` that waits for its turn between two records. It never rejects. */
+  #step: (() => Promise<void>) | undefined;
   #running: Promise<void> | undefined;
+  #isShrinking = false;
+  #bytesSinceShrink = 0;
   #failure: EngineError | undefined;
   #isClosed = false;
   /** Readers that need the segments to stay. */
@@ -211,6 +117,43 @@ export class LogEngine extends PlaceReader implements Engine {
     return bytes;
   }
 
+  /** Leaves the preparation and the removal of segment files to `worker`; with `undefined` the log does both itself again. */
+  useSegmentWorker(worker: SegmentWorker | undefined): void {
+    this.#tail.spares.worker = worker;
+  }
+
+  /**
+   * Gives space back when little has been written since the last call, and the files are much larger than their live data: the live data
+   * move to a new segment, and all other files are removed. Writes go on meanwhile. The log's owner calls this every few seconds.
+   *
+   * @throws {EngineError} A failure to make room, as on a full disk, leaves the log usable.
+   */
+  async shrink(signal?: AbortSignal): Promise<void> {
+    const isQuiet = this.#bytesSinceShrink <= this.#sizes.extentBytes;
+    this.#bytesSinceShrink = 0;
+    const mayGoOn = (): boolean =>
+      !this.#isClosed && this.#failure === undefined && this.#pins === 0 && signal?.aborted !== true;
+    if (!isQuiet || this.#isShrinking || !mayGoOn() || !this.#tail.isOversized(this.#index.liveBytes)) return;
+    this.#isShrinking = true;
+    try {
+      await this.#tail.removeSpares();
+      if (!mayGoOn()) return;
+      const { number } = await this.#inTurn(async () => {
+        // A log must not begin with an empty segment, so no segment is left behind without a record.
+        await this.#writeMoved(0);
+        return this.#tail.beginSmallSegment();
+      });
+      while (mayGoOn() && (this.#segments[0]?.number ?? number) < number) {
+        await this.#inTurn(() => this.#writeMoved(number));
+      }
+      if (mayGoOn()) await this.#tail.removeSpares();
+    } catch (error) {
+      throw toEngineError(error, 'shrinking the log', this.path ?? 'memory');
+    } finally {
+      this.#isShrinking = false;
+    }
+  }
+
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -226,23 +169,39 @@ export class LogEngine extends PlaceReader implements Engine {
     });
   }
 
+  #inTurn<Result>(step: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#step = () => step().then(resolve, reject);
+      this.#running ??= this.#run();
+    });
+  }
+
   /** Never rejects: what fails is told to the writes of the group. */
   async #run(): Promise<void> {
     // Writes of one turn make one record; and the caller has to hold the promise before the loop can end.
     await Promise.resolve();
-    while (this.#queued.length > 0) {
+    while (this.#queued.length > 0 || this.#step !== undefined) {
+      const step = this.#step;
+      this.#step = undefined;
+      if (step !== undefined) await step();
+      if (this.#queued.length === 0) continue;
       const group = this.#takeGroup();
       try {
         this.#checkFailure();
         await this.#writeGroup(group);
         for (const { resolve } of group) resolve();
       } catch (thrown) {
-        const error = toEngineError(thrown, 'a write', this.path ?? 'memory');
-        if (error.code !== 'engineFailed') this.#failure = error;
+        const error = this.#fail(thrown);
         for (const { reject } of group) reject(error);
       }
     }
     this.#running = undefined;
+  }
+
+  #fail(thrown: unknown): EngineError {
+    const error = toEngineError(thrown, 'a write', this.path ?? 'memory');
+    if (error.code !== 'engineFailed') this.#failure = error;
+    return error;
   }
 
   #takeGroup(): QueuedChange[] {
@@ -262,8 +221,32 @@ export class LogEngine extends PlaceReader implements Engine {
     this.#moveOn();
     for (const { change } of group) builder.add(change);
     const segment = this.#tail.segmentFor(builder.length) ?? (await this.#tail.prepare(builder.length));
-    const record = builder.finish(this.#nextSequence, segment.salt);
+    this.#bytesSinceShrink += builder.length;
     const isBusy = group.some((queued) => queued.isBusy);
+    await this.#append(segment, oldestNeeded, isBusy);
+  }
+
+  /** Writes a record of nothing but live data of the oldest segment, if that segment's number is below `before`. */
+  async #writeMoved(before: number): Promise<void> {
+    this.#checkFailure();
+    const oldestNeeded = this.#oldestNeeded();
+    const [oldest] = this.#segments;
+    this.#builder.begin(oldestNeeded);
+    let segment: Segment | undefined;
+    try {
+      if (oldest !== undefined && oldest.number < before) this.#move(oldest, this.#sizes.extentBytes / 4);
+      segment = await this.#tail.prepare(this.#builder.length);
+      await this.#append(segment, oldestNeeded, true);
+    } catch (error) {
+      this.#moving = undefined;
+      // Without a segment no write has begun, and the log is as it was.
+      throw segment !== undefined || error instanceof DamageError ? this.#fail(error) : error;
+    }
+  }
+
+  /** Writes the builder's record. */
+  async #append(segment: Segment, oldestNeeded: number, isBusy: boolean): Promise<void> {
+    const record = this.#builder.finish(this.#nextSequence, segment.salt);
     const writing = segment.file.write(record, segment.end, isBusy);
     if (writing !== undefined) await writing;
     replayRecord(record, 0, record.length, this.#index.follow(segment, record, segment.end));
@@ -290,10 +273,16 @@ export class LogEngine extends PlaceReader implements Engine {
     if (this.#moving?.segment !== oldest) {
       const usedBytes = this.#segments.reduce((total, { end }) => total + end, 0);
       if (usedBytes < 2 * (this.#index.liveBytes + this.#sizes.segmentBytes)) return;
-      this.#moving = { segment: oldest, keys: this.#index.keysIn(oldest) };
     }
+    this.#move(oldest, movedBytes);
+  }
+
+  /** Copies about `maxBytes` of the oldest segment's live data into the record. */
+  #move(oldest: Segment, maxBytes: number): void {
+    if (oldest.liveBytes === 0) return;
+    if (this.#moving?.segment !== oldest) this.#moving = { segment: oldest, keys: this.#index.keysIn(oldest) };
     const { keys } = this.#moving;
-    for (let bytes = 0; bytes < movedBytes; ) {
+    for (let bytes = 0; bytes < maxBytes; ) {
       const key = keys.pop();
       if (key === undefined) return;
       const place = this.#index.tree.get(key);

@@ -1,6 +1,8 @@
 import { encodeSegmentHeader, recordsStart, sectorBytes } from './log-format.ts';
 import { type Segment, segmentName } from './segment.ts';
-import type { SegmentFile, SegmentFiles } from './segment-files.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import { zerosPerWrite } from './segment-work.ts';
+import { type SpareFile, SpareFiles } from './spare-files.ts';
 
 /** Sizes of a log. */
 export interface LogSizes {
@@ -10,15 +12,7 @@ export interface LogSizes {
   readonly extentBytes: number;
 }
 
-/** The most files of retired segments that are kept for reuse. */
-const maxSpares = 2;
-/** The most zeros that go out in one write, so that records need not wait long behind them. */
-const zeros = Buffer.alloc(1024 * 1024);
-
-interface SpareFile {
-  readonly name: string;
-  readonly file: SegmentFile;
-}
+const zeros = Buffer.alloc(zerosPerWrite);
 
 /**
  * The end of a log: the segment that takes records, the next one, which is made ready in good time, and files to be used again.
@@ -27,11 +21,13 @@ interface SpareFile {
  * metadata to write, and a power cut in the middle shows by a sector that is still zero.
  */
 export class LogTail {
+  readonly spares: SpareFiles;
   readonly #files: SegmentFiles;
   readonly #sizes: LogSizes;
   readonly #segments: Segment[];
-  readonly #spares: SpareFile[];
   #next: Promise<Segment> | undefined;
+  /** The segment for whose successor a file has been ordered. */
+  #orderedBy: Segment | undefined;
   #zeroing: Promise<void> | undefined;
   #retiring: Promise<void> = Promise.resolve();
 
@@ -40,9 +36,7 @@ export class LogTail {
     this.#files = files;
     this.#segments = segments;
     this.#sizes = sizes;
-    // What was being made ready, or had served, when the process ended.
-    const leftovers = files.names().filter((name) => name.endsWith('.spare') || name.endsWith('.new'));
-    this.#spares = leftovers.map((name) => ({ name, file: files.open(name) }));
+    this.spares = new SpareFiles(files);
   }
 
   /** The segment for a record of so many bytes, if it can be written there at once. */
@@ -56,7 +50,7 @@ export class LogTail {
   async prepare(bytes: number): Promise<Segment> {
     let last = this.#segments.at(-1);
     if (last === undefined || last.end >= this.#sizes.segmentBytes) {
-      last = await (this.#next ?? this.#makeSegment());
+      last = await (this.#next ?? this.#makeSegment(this.spares.take()));
       this.#next = undefined;
       this.#segments.push(last);
     }
@@ -70,8 +64,14 @@ export class LogTail {
     if (last === undefined) return;
     const { extentBytes, segmentBytes } = this.#sizes;
     const isFilling = last.end > segmentBytes / 2;
-    if (isFilling && this.#next === undefined) {
-      const next = this.#makeSegment();
+    if (isFilling && this.#orderedBy !== last) {
+      this.#orderedBy = last;
+      this.spares.prepare(segmentBytes + extentBytes);
+    }
+    // A file that is prepared too late serves the segment after the next.
+    const isUrgent = last.end > segmentBytes - 2 * extentBytes;
+    if (isFilling && this.#next === undefined && (isUrgent || !this.spares.isPreparing)) {
+      const next = this.#makeSegment(this.spares.take());
       this.#next = next;
       next.catch(() => {
         if (this.#next === next) this.#next = undefined;
@@ -90,37 +90,72 @@ export class LogTail {
     const segment = this.#segments.shift();
     if (segment === undefined) return;
     this.#retiring = this.#retiring.then(async () => {
-      const isSpare = this.#spares.length < maxSpares;
+      await Promise.allSettled([this.#zeroing]);
       const name = `${segment.name}.spare`;
-      if (isSpare) this.#files.rename(segment.name, name);
-      else this.#files.remove(segment.name);
+      this.#files.rename(segment.name, name);
       await this.#files.syncNames();
-      if (isSpare) this.#spares.push({ name, file: segment.file });
+      this.spares.add(name, segment.file);
     });
     // What stays is read again at the next start, and changes nothing: it is older than what replaced it.
     this.#retiring.catch(() => {});
   }
 
+  /** Whether the files are so much larger than `liveBytes` that a new beginning would give space back for good. */
+  isOversized(liveBytes: number): boolean {
+    const { extentBytes, segmentBytes } = this.#sizes;
+    // Live data that fill a good part of a segment soon have a whole file prepared behind them again.
+    const slack = liveBytes < segmentBytes / 8 ? 4 * extentBytes : 2 * (segmentBytes + extentBytes);
+    return this.#segments.reduce((total, { file }) => total + file.size, this.spares.bytes) > 2 * liveBytes + slack;
+  }
+
+  /** Removes the files of all retired segments. */
+  async removeSpares(): Promise<void> {
+    await this.#retiring;
+    await this.spares.removeAll();
+  }
+
+  /** Ends the last segment early, and begins the next in a new file. No record may be written meanwhile. */
+  async beginSmallSegment(): Promise<Segment> {
+    const unused = await this.#next?.catch(() => undefined);
+    if (unused !== undefined) {
+      const name = `${unused.name}.unused.spare`;
+      this.#files.rename(unused.name, name);
+      this.#next = undefined;
+      // The file may be overwritten or removed only once it is no segment for good.
+      await this.#files.syncNames();
+      this.spares.add(name, unused.file);
+    }
+    const segment = await this.#makeSegment(undefined);
+    this.#segments.push(segment);
+    return segment;
+  }
+
   /** Resolves when nothing is under way in the background. */
   async settled(): Promise<void> {
     await Promise.allSettled([this.#next, this.#zeroing, this.#retiring]);
+    await this.spares.settled();
   }
 
-  async #makeSegment(): Promise<Segment> {
+  async #makeSegment(spare: SpareFile | undefined): Promise<Segment> {
     const last = this.#segments.at(-1);
     const number = last === undefined ? 1 : last.number + 1;
     const salt = this.#files.newSalt();
-    const spare = this.#spares.pop();
-    const temporary = spare?.name ?? `${segmentName(number)}.new`;
+    const temporary = spare?.name ?? `${segmentName(number)}.${salt}.new`;
     const file = spare?.file ?? this.#files.create(temporary);
-    const bytes = Buffer.alloc(this.#sizes.extentBytes);
+    const zeroedTo = Math.max(spare?.zeroedTo ?? 0, this.#sizes.extentBytes);
+    const bytes = Buffer.alloc(spare?.zeroedTo === zeroedTo ? sectorBytes : zeroedTo);
     encodeSegmentHeader({ number, salt }).copy(bytes);
-    await file.write(bytes, 0);
+    try {
+      await file.write(bytes, 0);
+    } catch (error) {
+      this.spares.add(temporary, file);
+      throw error;
+    }
     // The name makes it a segment, so it comes last and is durable before the first record.
     const name = segmentName(number);
     this.#files.rename(temporary, name);
     await this.#files.syncNames();
-    return { number, salt, file, name, end: recordsStart, zeroedTo: bytes.length, liveBytes: 0 };
+    return { number, salt, file, name, end: recordsStart, zeroedTo, liveBytes: 0 };
   }
 
   /** Writes an extent of zeros behind the last one, or as many as a record needs. */

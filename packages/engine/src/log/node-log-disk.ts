@@ -157,6 +157,12 @@ class NodeSegmentFiles implements SegmentFiles {
     this.#closingRemoved = this.#closingRemoved.then(() => closing);
   }
 
+  release(name: string): void {
+    const descriptor = this.#descriptors.get(name);
+    this.#descriptors.delete(name);
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+
   async syncNames(): Promise<void> {
     // Windows keeps the name of a removed file until the file is closed.
     await this.#closingRemoved;

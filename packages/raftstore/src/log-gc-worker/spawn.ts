@@ -1,23 +1,109 @@
-import { type HandlerLife, spawnInlineWorker, type TaskWorker, type TaskWorkerOptions } from '@flotilla/actor';
-import { RaftLogStore } from '@flotilla/engine';
+import {
+  type HandlerLife,
+  type SendOutcome,
+  spawnInlineWorker,
+  type TaskWorker,
+  type TaskWorkerOptions,
+  type TaskWorkerStats,
+} from '@flotilla/actor';
+import { LogEngine, RaftLogStore } from '@flotilla/engine';
+import type { Logger, TimerHandle } from '@flotilla/runtime';
 import { type AppliedWrites, LogGcHandler } from './handler.ts';
 import type { LogGcResult, LogGcTask } from './message.ts';
+import { SegmentThread } from './segment-thread.ts';
 
 /** The log store that the log-GC worker deletes from. */
 export interface LogGcWorkerPlace {
   readonly logStore: RaftLogStore;
   readonly applied: AppliedWrites;
+  /** Whether a thread prepares and removes the log's segment files. */
+  readonly onThread?: boolean | undefined;
+  /** How often the log is asked to give space back; by default never. */
+  readonly shrinkIntervalMs?: number | undefined;
   readonly createLife?: (() => HandlerLife) | undefined;
 }
 
-/** Spawns the worker that deletes compacted log entries. It runs in the thread of the log's only owner: a deletion is one write. */
+/** Spawns the worker that deletes compacted log entries and reclaims their space. */
 export function spawnLogGcWorker(
-  { applied, createLife, logStore }: LogGcWorkerPlace,
+  place: LogGcWorkerPlace,
   options: TaskWorkerOptions<LogGcTask, LogGcResult>,
 ): TaskWorker<LogGcTask> {
-  return spawnInlineWorker({
-    ...options,
-    createLife,
-    createHandler: (guard) => new LogGcHandler(new RaftLogStore(guard(logStore.engine)), applied),
-  });
+  return new LogGcWorker(place, options);
+}
+
+/**
+ * A deletion of entries is one small record, which only the log's owner can write, in the store's thread. The work on whole files
+ * that follows from it is the thread's: it removes retired segments, or fills them with zeros for their next use.
+ */
+class LogGcWorker implements TaskWorker<LogGcTask> {
+  readonly name: string;
+  readonly #deletions: TaskWorker<LogGcTask>;
+  readonly #log: LogEngine | undefined;
+  readonly #thread: SegmentThread | undefined;
+  readonly #timer: TimerHandle | undefined;
+  readonly #closing = new AbortController();
+  #shrinking: Promise<void> | undefined;
+
+  constructor(place: LogGcWorkerPlace, options: TaskWorkerOptions<LogGcTask, LogGcResult>) {
+    const { applied, createLife, logStore, onThread, shrinkIntervalMs } = place;
+    const { engine } = logStore;
+    this.name = options.name;
+    this.#deletions = spawnInlineWorker({
+      ...options,
+      createLife,
+      createHandler: (guard) => new LogGcHandler(new RaftLogStore(guard(engine)), applied),
+    });
+    if (!(engine instanceof LogEngine)) return;
+    this.#log = engine;
+    if (shrinkIntervalMs !== undefined) {
+      this.#timer = options.timers.every(shrinkIntervalMs, () => this.#shrink(engine, options.logger));
+    }
+    if (onThread !== true || engine.path === undefined) return;
+    const thread = new SegmentThread(engine.path, options);
+    this.#thread = thread;
+    engine.useSegmentWorker((task) => thread.perform(task));
+  }
+
+  get pending(): number {
+    return this.stats.pending;
+  }
+
+  get stats(): TaskWorkerStats {
+    const own = this.#deletions.stats;
+    if (this.#thread === undefined) return own;
+    const thread = this.#thread.stats;
+    if (thread === undefined) return { ...own, runsOn: 'thread' };
+    return {
+      ...thread,
+      done: own.done + thread.done,
+      failed: own.failed + thread.failed,
+      retried: own.retried + thread.retried,
+      replaced: own.replaced + thread.replaced,
+      pending: own.pending + thread.pending,
+      isRunning: own.isRunning || thread.isRunning,
+    };
+  }
+
+  schedule(task: LogGcTask): SendOutcome {
+    const outcome = this.#deletions.schedule(task);
+    // A log that is being compacted is in use, and the thread should be ready before a segment is due.
+    if (outcome === 'accepted') this.#thread?.start();
+    return outcome;
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    this.#closing.abort();
+    this.#log?.useSegmentWorker(undefined);
+    await Promise.all([this.#deletions.close(), this.#thread?.close(), this.#shrinking]);
+  }
+
+  #shrink(log: LogEngine, logger: Logger): void {
+    this.#shrinking ??= log
+      .shrink(this.#closing.signal)
+      .catch((error: unknown) => logger.warn('the raft log could not give space back', { error }))
+      .finally(() => {
+        this.#shrinking = undefined;
+      });
+  }
 }

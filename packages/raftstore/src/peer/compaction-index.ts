@@ -19,6 +19,9 @@ type Limits = Pick<
   'logGcThreshold' | 'logGcMaxEntries' | 'logGcMaxBytes' | 'maxPeerDownMs' | 'regionMaxBytes'
 >;
 
+/** So many bytes count as one entry toward `logGcThreshold`, so that a few large entries do not stay in an idle log for good. */
+const bytesPerEntry = 16 * 1024;
+
 /** Whether the log exceeds the limits on what is kept for a slow follower. */
 export function isLogTooLong(entries: number, bytes: number, limits: Limits): boolean {
   return entries >= limits.logGcMaxEntries || bytes >= limits.logGcMaxBytes;
@@ -41,7 +44,7 @@ export function compactionIndexOf(log: KeptLog, limits: Limits): number | undefi
   const kept = appliedIndex - firstIndex;
   const isTooLong = isLogTooLong(kept, bytes, limits);
   const wanted = isTooLong ? Math.max(firstIndex + Math.floor(kept / 2), held) : held;
-  const isWorthIt = isTooLong || held - firstIndex >= limits.logGcThreshold;
+  const isWorthIt = isTooLong || Math.max(held - firstIndex, bytes / bytesPerEntry) >= limits.logGcThreshold;
   const isFarTooLong = isLogTooLong(kept - maxCatchUpEntries, bytes - limits.regionMaxBytes, limits);
   const index = Math.min(wanted, appliedIndex, isFarTooLong ? appliedIndex : catchUpIndex) - 1;
   return isWorthIt && index >= firstIndex ? index : undefined;

@@ -20,6 +20,11 @@ describe('compactionIndexOf', () => {
     expect(compacted({})).toBe(199);
   });
 
+  it('compacts a few entries when they are large', () => {
+    expect(compacted({ firstIndex: 195, bytes: 100_000 })).toBeUndefined();
+    expect(compacted({ firstIndex: 195, bytes: 900_000 })).toBe(199);
+  });
+
   it('leaves what the slowest member lacks', () => {
     expect(compacted({ members: [{ match: 160, silentMs: 0 }] })).toBe(159);
   });

@@ -3,6 +3,7 @@ import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from
 
 /** One life of the scheduler thread. */
 export interface SchedulerThread {
+  readonly threadId?: number;
   post(message: ToSchedulerThread): void;
   /** Ends it by force; resolves when it is gone. */
   end(): Promise<void>;
@@ -31,6 +32,7 @@ export function spawnSchedulerThread(
   thread.on('error', (cause) => events.onEnd(cause));
   thread.on('exit', (exitCode) => events.onEnd(new Error(`the thread ended with ${exitCode}`)));
   return {
+    threadId: thread.threadId,
     post: (message) => thread.postMessage(message),
     end: async () => {
       await thread.terminate();

@@ -48,11 +48,12 @@ export class ThreadSchedulerClient implements SchedulerClient {
   #opening: { resolve(): void; reject(error: SchedulerError): void } | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(options: ThreadSchedulerClientOptions) {
+  private constructor(options: ThreadSchedulerClientOptions, clusterId?: number) {
     const { endpoints, runtime, spawn = spawnSchedulerThread } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const threadConfig = resolveSchedulerThreadConfig(options.threadConfig);
     this.#runtime = runtime;
+    this.#clusterId = clusterId;
     this.#endpoints = endpoints;
     this.#onUnreached = options.onUnreached;
     const shared = {
@@ -101,6 +102,11 @@ export class ThreadSchedulerClient implements SchedulerClient {
     }
   }
 
+  /** A client of a cluster that is known already. It is there at once, and its calls wait for the thread. */
+  static resume(options: ThreadSchedulerClientOptions, clusterId: number): ThreadSchedulerClient {
+    return new ThreadSchedulerClient(options, clusterId);
+  }
+
   get clusterId(): number {
     assert(this.#clusterId !== undefined, 'a client knows its cluster once it is connected');
     return this.#clusterId;
@@ -123,6 +129,8 @@ export class ThreadSchedulerClient implements SchedulerClient {
       replaced: this.#supervisor.replaced,
       pending: this.#calls.pending + this.#heartbeats.waiting,
       isRunning: this.#calls.pending > 0,
+      runsOn: 'thread',
+      threadId: this.#supervisor.threadId,
     };
   }
 

@@ -48,6 +48,10 @@ export class ThreadSupervisor {
     return this.#isReady;
   }
 
+  get threadId(): number | undefined {
+    return this.#thread?.threadId;
+  }
+
   /** Threads that failed and were replaced. */
   get replaced(): number {
     return this.#replaced;

@@ -84,6 +84,6 @@ export const fileMutants: readonly Mutant[] = [
     id: 'log-value-not-verified',
     description: 'a value that has changed under an open log is returned',
     profile: 'log-damage',
-    edits: [{ module: 'engine/log/log-engine', find: 'valueChecksum(value) === checksum', replace: 'true' }],
+    edits: [{ module: 'engine/log/place-reader', find: 'valueChecksum(value) === checksum', replace: 'true' }],
   },
 ];
