@@ -25,6 +25,7 @@ export async function letValueRot(
 ): Promise<string | undefined> {
   // It may not have heard of the last change of members, or of a split.
   await cluster.poll('the scheduler knows the regions', () => knowsRegions(cluster), limitMs);
+  await cluster.poll('every member has its data', () => hasDataEverywhere(cluster), limitMs);
   const replicas = cluster.scheduler.regions().flatMap(({ region }) => {
     // Fewer voters have no majority without the rotten one.
     if (region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length < 3) return [];
@@ -78,6 +79,15 @@ function knowsRegions(cluster: TestCluster): boolean {
     const leader = cluster.leader(region.id);
     const led = leader === undefined ? undefined : cluster.statusOf(leader, region.id)?.region;
     return led !== undefined && isSameEpoch(epochOf(led), epochOf(region));
+  });
+}
+
+/** A voter without data has no hash. The others might then lack the majority without which no leader sends it a snapshot. */
+function hasDataEverywhere(cluster: TestCluster): boolean {
+  return cluster.scheduler.regions().every(({ region: { id, peers } }) => {
+    const nodes = peers.map(({ storeId }) => cluster.nodeOf(storeId));
+    const haveData = nodes.every((node) => node !== undefined && (cluster.statusOf(node, id)?.appliedIndex ?? 0) > 0);
+    return haveData && cluster.scheduler.isSettled(id);
   });
 }
 
