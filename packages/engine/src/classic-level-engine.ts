@@ -17,6 +17,7 @@ import type { ChecksumOptions } from './integrity/add-checksums.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import { toEngineError } from './level-failure.ts';
 import { type OpenDatabase, openDatabase } from './open-database.ts';
+import type { Space } from './reclaim/space.ts';
 
 /** The real paths of the directories that this thread has open, each by one owner. */
 const ownedPaths = new Set<string>();
@@ -123,6 +124,10 @@ export class ClassicLevelEngine implements Engine {
     this.#database = database;
     this.#readOnly = owner.readOnly;
     this.#release = owner.release;
+  }
+
+  get space(): Space | undefined {
+    return this.#readOnly ? undefined : this.#database.engine.space;
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {

@@ -1,6 +1,7 @@
 import type { WriteFlow } from './flow/write-flow.ts';
 import type { Integrity } from './integrity/integrity.ts';
 import type { KeyRange } from './key-range.ts';
+import type { Space } from './reclaim/space.ts';
 
 export type { KeyRange };
 
@@ -91,6 +92,8 @@ export interface Engine extends EngineReader {
   readonly integrity?: Integrity | undefined;
   /** Absent where the engine has no compactions, as in memory, and in a thread that has joined another thread's database. */
   readonly flow?: WriteFlow | undefined;
+  /** Absent where deleted keys take no space, as in memory, and in a thread that has joined another thread's database. */
+  readonly space?: Space | undefined;
   batch(): WriteBatch;
   /**
    * Applies a batch atomically; batches apply in the order of the calls on one engine object. An empty batch with `sync` still waits for earlier

@@ -76,6 +76,7 @@ export { performSegmentTask, type SegmentTask, type SegmentWorker } from './log/
 export { MemoryDisk, type MemoryDiskFaults, type MemoryDiskStep } from './memory-disk.ts';
 export { MemoryEngine } from './memory-engine.ts';
 export { type RaftLogExtent, RaftLogStore } from './raft-log-store.ts';
+export type { ReclaimOptions, Space, SpaceStats, WatchedDisk } from './reclaim/space.ts';
 export {
   putApplyState,
   putPrepareBootstrap,

@@ -9,6 +9,9 @@ import { LevelReader } from './level-reader.ts';
 import { LevelView } from './level-view.ts';
 import { LevelWriteQueue } from './level-write-queue.ts';
 import { type PendingOperation, PendingWrites } from './pending-writes.ts';
+import type { ReclaimFiles } from './reclaim/reclaim-files.ts';
+import type { Space } from './reclaim/space.ts';
+import { SpaceReclaimer } from './reclaim/space-reclaimer.ts';
 import { SnapshotEpochs } from './snapshot-epochs.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
@@ -27,6 +30,7 @@ export class LevelEngine extends ViewEngine {
   readonly #reader: LevelReader;
   readonly #queue: LevelWriteQueue;
   readonly #keepers = new Set<ValueKeeper>();
+  #space: SpaceReclaimer | undefined;
   #isClosing = false;
 
   constructor(level: Level, files: LevelFiles, flow?: DebtMeter) {
@@ -37,12 +41,23 @@ export class LevelEngine extends ViewEngine {
       before: async (batches) => {
         if (this.#keepers.size > 0) await this.#keepValues(batches);
         await this.epochs.settled();
+        if (this.#space !== undefined) await this.#space.beforeWrite(batches);
       },
       after: (batches, isWritten) => {
         this.epochs.wrote();
         if (isWritten) this.#pending.written(batches.length);
       },
     });
+  }
+
+  get space(): Space | undefined {
+    return this.#space;
+  }
+
+  /** Notes deletes from now on, so that {@link space} can give their space back. */
+  trackDeletes(files: ReclaimFiles): void {
+    const read = (keys: Uint8Array[]) => this.#reader.getMany(keys);
+    this.#space = new SpaceReclaimer({ engine: this, level: this.level, files, read });
   }
 
   override getSync(key: Uint8Array): Uint8Array | undefined {
@@ -71,6 +86,7 @@ export class LevelEngine extends ViewEngine {
   override async close(): Promise<void> {
     this.#isClosing = true;
     await this.#queue.drained();
+    if (this.#space !== undefined) await this.#space.close();
     try {
       await this.level.close();
     } catch (error) {

@@ -13,6 +13,7 @@ import {
   openCheckedLevel,
 } from './integrity/open-checked-level.ts';
 import { LevelEngine } from './level-engine.ts';
+import { openReclaimFiles } from './reclaim/reclaim-files.ts';
 import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
 
 /** The databases that this thread has open. */
@@ -126,6 +127,7 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
     unlock = await lockDirectory(path);
     const checked = await openCheckedLevel(path, options);
     const engine = new LevelEngine(checked.level, checked.files, checked.flow);
+    engine.trackDeletes(await openReclaimFiles(path, checked.levels));
     return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), checked, unlock });
   } catch (error) {
     unlock?.();

@@ -18,7 +18,7 @@ import { OperationBatch } from './write-batch.ts';
 /** Deletes that `deleteRange` puts into one batch. */
 const deleteBatchSize = 4096;
 /** No key of the layout begins with this many 0xff bytes; LevelDB wants an end where the key space has none. */
-const keySpaceEnd = new Uint8Array(64).fill(0xff);
+export const keySpaceEnd: Uint8Array = new Uint8Array(64).fill(0xff);
 const everything: readonly KeyRange[] = [{ start: new Uint8Array(0) }];
 
 /** The common part of engines over LevelDB. Reads of more than one key go through a {@link LevelView}. */

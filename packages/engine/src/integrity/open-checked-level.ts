@@ -1,5 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import { DebtMeter } from '../flow/debt-meter.ts';
+import type { LevelSource } from '../flow/level-sizes.ts';
 import { ManifestLevels } from '../flow/manifest-levels.ts';
 import type { Level, LevelFiles } from '../level.ts';
 import { toEngineError } from '../level-failure.ts';
@@ -29,6 +30,7 @@ export interface CheckedDatabase {
   readonly files: LevelFiles;
   readonly integrity: Integrity;
   readonly flow: DebtMeter;
+  readonly levels: LevelSource;
   /** To be called when `level` is closed. */
   close(): Promise<void>;
 }
@@ -61,6 +63,7 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
       level: new CheckedLevel(level, integrity, isConverted),
       files: { ...levelFilesIn(path), noteSynced: () => writer.note() },
       integrity,
+      levels,
       flow: new DebtMeter(levels, options.level.writeBufferSize),
       close() {
         levels.close();

@@ -1,0 +1,34 @@
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { LevelSource } from '../flow/level-sizes.ts';
+import type { Pile } from './delete-piles.ts';
+import { loadPiles, savePiles } from './pile-file.ts';
+
+/** What reclaiming has to know of a database's files, and keeps among them. */
+export interface ReclaimFiles {
+  /** The number of LevelDB's newest log file, and the bytes of all log files. */
+  logs(): Promise<{ readonly newest: number; readonly bytes: number }>;
+  /** The bytes of the tables of each level, from level 0 on. */
+  levelBytes(): readonly number[];
+  /** The piles that the last process left. */
+  readonly savedPiles: readonly Pile[];
+  savePiles(piles: readonly Pile[]): Promise<void>;
+}
+
+/** The files of the LevelDB database in a directory. */
+export async function openReclaimFiles(path: string, levels: LevelSource): Promise<ReclaimFiles> {
+  return {
+    async logs() {
+      const names = (await readdir(path)).filter((name) => /^\d+\.log$/.test(name));
+      // LevelDB may remove a log file at any moment.
+      const files = await Promise.all(names.map((name) => stat(join(path, name)).catch(() => undefined)));
+      return {
+        newest: Math.max(0, ...names.map((name) => Number.parseInt(name, 10))),
+        bytes: files.reduce((sum, file) => sum + (file?.size ?? 0), 0),
+      };
+    },
+    levelBytes: () => levels.read()?.bytes ?? [],
+    savedPiles: await loadPiles(path),
+    savePiles: (piles) => savePiles(path, piles),
+  };
+}

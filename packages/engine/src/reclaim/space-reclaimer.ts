@@ -1,0 +1,220 @@
+import { compareBytes, hasEnd } from '../byte-order.ts';
+import type { Engine } from '../engine.ts';
+import { EngineError } from '../engine-error.ts';
+import type { KeyRange } from '../key-range.ts';
+import type { Level } from '../level.ts';
+import { keySpaceEnd } from '../view-engine.ts';
+import type { OperationBatch } from '../write-batch.ts';
+import { DeletePiles, type Pile } from './delete-piles.ts';
+import { collectDeletedKeys, sampleDeletes } from './delete-samples.ts';
+import type { ReclaimFiles } from './reclaim-files.ts';
+import { leastGain, type PlacedPile, planReclaim } from './reclaim-plan.ts';
+import { SliceCompactor } from './slice-compactor.ts';
+import { findSliceEnd } from './slice-end.ts';
+import type { ReclaimOptions, Space, SpaceStats } from './space.ts';
+
+const mib = 1024 * 1024;
+const noKey = new Uint8Array(0);
+const planIntervalMs = 5_000;
+/** LevelDB cannot be interrupted within a slice, and does no other compaction meanwhile. Closing waits for the slice too. */
+const sliceBytes = 64 * mib;
+const markersPerSlice = 8;
+/** The pause after a slice, as a share of the slice's time. LevelDB's own compactions have their turn then. */
+const pauseShare = 0.25;
+/** Deleted bytes after which the piles are saved. A crash forgets no more than these, and those that came during the last save. */
+const unsavedBytesLimit = mib;
+
+/** The parts of an engine that its reclaimer works with. */
+export interface ReclaimerParts {
+  readonly engine: Pick<Engine, 'approximateSize' | 'getSync' | 'path' | 'write'>;
+  readonly level: Pick<Level, 'compactRange'>;
+  readonly files: ReclaimFiles;
+  /** Reads values as LevelDB has them, without the writes that wait. */
+  readonly read: (keys: Uint8Array[]) => Promise<(Uint8Array | undefined)[]>;
+}
+
+/** Notes the deletes of an engine, and compacts the ranges that `reclaim-plan.ts` chooses. */
+export class SpaceReclaimer implements Space {
+  readonly #parts: ReclaimerParts;
+  readonly #compactor: SliceCompactor;
+  readonly #piles = new DeletePiles();
+  /** The piles of the range that is being compacted. */
+  #taken: readonly Pile[] = [];
+  #options: ReclaimOptions | undefined;
+  /** The end of the line of compactions, which run one at a time. Never rejects. */
+  #working: Promise<unknown> = Promise.resolve();
+  #saving: Promise<void> | undefined;
+  #unsavedBytes = 0;
+  #compactions = 0;
+  #reclaimedBytes = 0;
+
+  constructor(parts: ReclaimerParts) {
+    this.#parts = parts;
+    this.#compactor = new SliceCompactor(parts.engine, parts.level, parts.files);
+    for (const pile of parts.files.savedPiles) this.#piles.add(pile);
+  }
+
+  get stats(): SpaceStats {
+    const deletedBytes = this.#taken.reduce((sum, { bytes }) => sum + bytes, this.#piles.bytes);
+    return { deletedBytes, compactions: this.#compactions, reclaimedBytes: this.#reclaimedBytes };
+  }
+
+  /** To be awaited when a write of the batches may begin, and before it does. Never rejects. */
+  async beforeWrite(batches: readonly OperationBatch[]): Promise<void> {
+    await this.#compactor.beforeWrite();
+    const keys: Uint8Array[] = [];
+    for (const batch of batches) if (!this.#compactor.isOwn(batch)) collectDeletedKeys(batch, keys);
+    // Keys that cannot be read, as in a damaged range, have to be deleted all the same.
+    const read: ReclaimerParts['read'] = (samples) => this.#parts.read(samples).catch(() => []);
+    for (const pile of await sampleDeletes(keys, read)) {
+      this.#piles.add(pile);
+      this.#unsavedBytes += pile.bytes;
+    }
+    if (this.#unsavedBytes >= unsavedBytesLimit) this.#save();
+  }
+
+  reclaim(options: ReclaimOptions): void {
+    this.#options = options;
+    void this.#run(options);
+  }
+
+  async compact(ranges: readonly KeyRange[], signal?: AbortSignal): Promise<void> {
+    const running = this.#options;
+    if (running === undefined || running.signal.aborted) {
+      throw new EngineError('engineClosed', 'the database does not compact now', this.#parts.engine.path);
+    }
+    const options = { ...running, signal: AbortSignal.any([running.signal, signal ?? running.signal]) };
+    const named = ranges.map(({ start, end }) => ({ first: start, last: hasEnd(end) ? end : keySpaceEnd }));
+    await this.#inTurn(async () => {
+      await this.#compactAll(named, options);
+      await this.#compactAll(await this.#plan(true), options);
+    });
+  }
+
+  async workingBytes(): Promise<number> {
+    const { files } = this.#parts;
+    const { bytes: logBytes } = await files.logs();
+    const aliveBytes = Math.max(0, (await this.#databaseBytes()) - this.stats.deletedBytes);
+    // Level 0 is merged into level 1 as a whole. Of the deeper levels, one step may rewrite as much as level 2 holds.
+    const [zero = 0, one = 0, two = 0] = files.levelBytes();
+    return Math.max(logBytes, Math.min(aliveBytes, Math.max(logBytes + zero + one, two)));
+  }
+
+  /** Saves the piles for the next process. To be called after the last write. */
+  async close(): Promise<void> {
+    if (this.#unsavedBytes > 0) this.#save();
+    await this.#saving;
+  }
+
+  async #run(options: ReclaimOptions): Promise<void> {
+    const { disk, runtime, signal } = options;
+    let lastFailure: string | undefined;
+    while (!signal.aborted) {
+      try {
+        await runtime.timers.sleep(planIntervalMs, signal);
+        await this.#inTurn(async () => this.#compactAll(await this.#plan(disk?.isFull === true), options));
+        lastFailure = undefined;
+      } catch (error) {
+        const code = error instanceof EngineError ? error.code : 'other';
+        if (signal.aborted || code === 'engineClosed') return;
+        if (code !== lastFailure) runtime.logger.warn('the space of deleted keys cannot be reclaimed now', { error });
+        lastFailure = code;
+      }
+    }
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#working.then(work);
+    this.#working = done.catch(() => {});
+    return done;
+  }
+
+  async #plan(isPressed: boolean): Promise<PlacedPile[]> {
+    if (this.#piles.bytes < leastGain({ databaseBytes: 0, isPressed })) return [];
+    const piles = this.#piles.list();
+    this.#piles.age();
+    const placed: PlacedPile[] = [];
+    for (const pile of piles) {
+      // Each distance is measured by itself, because a compaction may move everything between two questions.
+      const before = placed.at(-1);
+      const from = before === undefined ? 0 : before.to + (await this.#sizeBetween(before.last, pile.first));
+      placed.push({ ...pile, from, to: from + (await this.#sizeBetween(pile.first, pile.last)) });
+    }
+    return planReclaim(placed, { databaseBytes: await this.#databaseBytes(), isPressed });
+  }
+
+  async #compactAll(ranges: readonly Pick<Pile, 'first' | 'last'>[], options: ReclaimOptions): Promise<void> {
+    if (ranges.length === 0) return;
+    const { clock, logger, timers } = options.runtime;
+    const [startedAtMs, reclaimedBefore] = [clock.monotonicMs(), this.#reclaimedBytes];
+    await this.#step(options, () => this.#compactor.flush(timers));
+    for (const { first, last } of ranges) {
+      this.#taken = this.#piles.take(first, last);
+      try {
+        await this.#compactInSlices(first, last, options);
+      } catch (error) {
+        for (const pile of this.#taken) this.#piles.add(pile);
+        throw error;
+      } finally {
+        this.#taken = [];
+      }
+      this.#save();
+    }
+    logger.info('compacted the database to give space back', {
+      reclaimedBytes: this.#reclaimedBytes - reclaimedBefore,
+      tookMs: Math.round(clock.monotonicMs() - startedAtMs),
+    });
+  }
+
+  async #compactInSlices(first: Uint8Array, last: Uint8Array, options: ReclaimOptions): Promise<void> {
+    const deletedKeys = this.#taken.flatMap((pile) => [pile.first, pile.last]);
+    for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+      const from: Uint8Array = start;
+      const to = await findSliceEnd(from, last, sliceBytes, (low, high) => this.#sizeBetween(low, high));
+      const inside = deletedKeys.filter((key) => compareBytes(from, key) <= 0 && compareBytes(key, to) <= 0);
+      const stride = Math.ceil(inside.length / markersPerSlice);
+      const markers = [from, to, ...inside.filter((_, position) => position % stride === 0)];
+      await this.#step(options, () => this.#compactor.compact(from, to, markers, options.runtime.timers));
+      this.#compactions += 1;
+      start = compareBytes(to, last) < 0 ? to : undefined;
+    }
+  }
+
+  /** Runs one compaction if the disk has room for it: LevelDB takes no more writes once a compaction has failed. */
+  async #step({ disk, runtime, signal }: ReclaimOptions, compact: () => Promise<void>): Promise<void> {
+    signal.throwIfAborted();
+    const neededBytes = await this.workingBytes();
+    const availableBytes = disk?.availableBytes ?? Number.POSITIVE_INFINITY;
+    if (availableBytes < neededBytes) {
+      const [needed, available] = [Math.ceil(neededBytes / mib), Math.floor(availableBytes / mib)];
+      const reason = `a compaction may need ${needed} MiB, and the disk has ${available} MiB free; delete more keys or other files`;
+      throw new EngineError('diskFull', reason, this.#parts.engine.path);
+    }
+    const [startedAtMs, bytesBefore] = [runtime.clock.monotonicMs(), await this.#databaseBytes()];
+    await compact();
+    this.#reclaimedBytes += Math.max(0, bytesBefore - (await this.#databaseBytes()));
+    await runtime.timers.sleep((runtime.clock.monotonicMs() - startedAtMs) * pauseShare, signal);
+  }
+
+  async #databaseBytes(): Promise<number> {
+    return (await this.#parts.files.logs()).bytes + (await this.#parts.engine.approximateSize({ start: noKey }));
+  }
+
+  async #sizeBetween(start: Uint8Array, end: Uint8Array): Promise<number> {
+    return compareBytes(start, end) < 0 ? this.#parts.engine.approximateSize({ start, end }) : 0;
+  }
+
+  #save(): void {
+    this.#unsavedBytes = unsavedBytesLimit;
+    this.#saving ??= this.#saveWhileDue();
+  }
+
+  async #saveWhileDue(): Promise<void> {
+    while (this.#unsavedBytes >= unsavedBytesLimit) {
+      this.#unsavedBytes = 0;
+      // Without the file, a restart only forgets where to compact.
+      await this.#parts.files.savePiles([...this.#piles.list(), ...this.#taken]).catch(() => {});
+    }
+    this.#saving = undefined;
+  }
+}

@@ -1,0 +1,43 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { KeyRange } from '../key-range.ts';
+
+/** The disk of a database, as its owner watches it. */
+export interface WatchedDisk {
+  /** Whether the owner refuses writes for lack of room. Space is then reclaimed at a much higher price. */
+  readonly isFull: boolean;
+  /** The free bytes as last measured, if they are known. */
+  readonly availableBytes: number | undefined;
+}
+
+/** How a database gives space back in the background. */
+export interface ReclaimOptions {
+  readonly runtime: Pick<Runtime, 'clock' | 'timers' | 'logger'>;
+  readonly disk?: WatchedDisk | undefined;
+  /** Stops the work. The slice that LevelDB is compacting is finished, and the rest is taken up after the next start. */
+  readonly signal: AbortSignal;
+}
+
+/** Figures since the database was opened. */
+export interface SpaceStats {
+  /** An estimate of the bytes, before compression, that were deleted and whose range has not been compacted for it yet. */
+  readonly deletedBytes: number;
+  /** The slices that were compacted to give space back. */
+  readonly compactions: number;
+  /** The bytes by which those compactions have shrunk the database's files. */
+  readonly reclaimedBytes: number;
+}
+
+/** Gives the space of deleted keys back to the file system. */
+export interface Space {
+  readonly stats: SpaceStats;
+  /** Begins to compact the ranges in which deletes have piled up. Not to be called again before the signal has aborted. */
+  reclaim(options: ReclaimOptions): void;
+  /**
+   * Compacts ranges now, whatever that gains, and all other ranges in which deletes have piled up.
+   *
+   * @throws {EngineError} `diskFull` if the disk has no room for the new tables, and `engineClosed` unless `reclaim` is running.
+   */
+  compact(ranges: readonly KeyRange[], signal?: AbortSignal): Promise<void>;
+  /** The free bytes that the largest compaction may need, which writes its new tables before it removes the old ones. */
+  workingBytes(): Promise<number>;
+}
