@@ -25,6 +25,7 @@ export {
   resolveRawClientConfig,
   testRawClientConfig,
 } from './config.ts';
+export type { DeletedRange, DeleteRangeOptions } from './delete-range.ts';
 export { findStoreAt } from './find-store.ts';
 export { FramedStoreChannels, type FramedStoreChannelsOptions } from './framed-store-channels.ts';
 export { KeySpace, rawKeyPrefix } from './key-space.ts';
@@ -41,6 +42,7 @@ export {
   createRawClient,
   type RawClient,
   type RawClientOptions,
+  type WholeRawClient,
 } from './raw-client.ts';
 export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';

@@ -7,6 +7,7 @@ import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError, RejectedError } from './client-error.ts';
 import { type ClusterCut, takeClusterCut } from './cluster-cut.ts';
 import { type RawClientConfig, resolveRawClientConfig } from './config.ts';
+import { type DeletedRange, type DeleteRangeOptions, deleteRange } from './delete-range.ts';
 import { DirectCalls, type DirectCallsOptions } from './direct-calls.ts';
 import { GrpcStoreChannels } from './grpc-store-channels.ts';
 import { KeySpace } from './key-space.ts';
@@ -79,16 +80,26 @@ export interface RawClient {
   close(): Promise<void>;
 }
 
+/** A raw client with the calls that were added after programs could implement `RawClient` themselves. */
+export interface WholeRawClient extends RawClient {
+  /**
+   * Deletes the keys of a range, batch by batch, and resolves with their number. It needs the permissions to read and to write the whole
+   * range. The deletion is not atomic: a key that is put meanwhile may stay or go, and after a failure a part of the range is left, which
+   * another call deletes. When the signal aborts, the batches under way are finished, so `onProgress` hears of every deleted key.
+   */
+  deleteRange(range: DeletedRange, options?: DeleteRangeOptions): Promise<number>;
+}
+
 /**
  * A client of the cluster that `schedulerClient` knows.
  *
  * @throws {RawClientConfigError} with code `invalidConfig`.
  */
-export function createRawClient(options: RawClientOptions): RawClient {
+export function createRawClient(options: RawClientOptions): WholeRawClient {
   return new RoutingRawClient(options);
 }
 
-class RoutingRawClient implements RawClient {
+class RoutingRawClient implements WholeRawClient {
   readonly #schedulerClient: SchedulerClient;
   readonly #runtime: Runtime;
   readonly #config: RawClientConfig;
@@ -226,6 +237,10 @@ class RoutingRawClient implements RawClient {
     return this.#writeMany(keys, options, (key) => {
       return { key: this.#inner(key), value: undefined };
     });
+  }
+
+  deleteRange(range: DeletedRange, options?: DeleteRangeOptions): Promise<number> {
+    return deleteRange(this, range, options);
   }
 
   storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {

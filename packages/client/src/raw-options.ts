@@ -29,7 +29,7 @@ export const checkOptionsOf = {
   put: optionCheck<RawCallOptions>('put', raw),
   delete: optionCheck<RawCallOptions>('delete', raw),
   scanRange: optionCheck<ScanRange>('scan', { start: true, end: true, limit: true, reverse: true }),
-  scan: optionCheck<ScanOptions>('scan', raw),
+  scan: optionCheck<ScanOptions>('scan', { ...raw, keysOnly: true, forDelete: true }),
   getMany: optionCheck<BatchOptions>('getMany', batch),
   putMany: optionCheck<BatchOptions>('putMany', batch),
   deleteMany: optionCheck<BatchOptions>('deleteMany', batch),

@@ -10,6 +10,10 @@ import type { Pair, ScanRange } from './scan-range.ts';
 /** The options of a scan beside its range; `timeoutMs` is for each request of it. */
 export interface ScanOptions extends CallOptions {
   readonly columnFamily?: string | undefined;
+  /** Asks the stores to leave the values out. The pairs then have empty values, unless a store is too old to know the option. */
+  readonly keysOnly?: boolean | undefined;
+  /** Has the scan refused unless the caller may also write the whole range. */
+  readonly forDelete?: boolean | undefined;
 }
 
 /** The keys that a scan has yet to pass; an empty `end` is the end of all keys. */
@@ -52,6 +56,8 @@ export async function* scanPages(
         limit,
         cf: options.columnFamily ?? '',
         reverse,
+        keysOnly: options.keysOnly === true,
+        forDelete: options.forDelete === true,
       });
     };
     return caller.call({ name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build }, options);

@@ -1,4 +1,4 @@
-import type { RawClient } from '@flotilla/client';
+import type { WholeRawClient } from '@flotilla/client';
 import type {
   CallOptions as ClosingCall,
   ConfigCenter,
@@ -31,6 +31,12 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the call. */
   readonly timeoutMs?: number | undefined;
+}
+
+/** How `deletePrefix` runs. */
+export interface DeletePrefixOptions extends CallOptions {
+  /** Hears how many keys have been deleted so far. */
+  readonly onProgress?: ((deleted: number) => void) | undefined;
 }
 
 /** One key with its value. */
@@ -72,7 +78,7 @@ export interface ByteView extends Pick<TransactionClient<Uint8Array>, 'transacti
 
 /** The components behind a `Database`. */
 export interface DatabaseParts {
-  readonly client: RawClient;
+  readonly client: WholeRawClient;
   /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
@@ -131,6 +137,18 @@ export class Database implements AsyncDisposable {
   /** Removes a key; one that is not there is no failure. */
   async delete(key: TextOrBytes, options?: CallOptions): Promise<void> {
     await this.#parts.client.delete(bytesOf(key), options);
+  }
+
+  /**
+   * Removes the keys that begin with a prefix, batch by batch, and resolves with their number. Keys of transactions are not touched.
+   * After a failure a part of the keys is left, which another call removes. `timeoutMs` is for each request.
+   *
+   * @throws {TypeError} for an empty prefix, which would match every key.
+   */
+  async deletePrefix(prefix: TextOrBytes, options?: DeletePrefixOptions): Promise<number> {
+    const start = bytesOf(prefix);
+    if (start.length === 0) throw new TypeError('the prefix is empty, and would match every key');
+    return this.#parts.client.deleteRange({ start, end: prefixEnd(start) }, options);
   }
 
   /** Pairs as texts, in the order of their keys' bytes. @throws {NotTextError} at a pair that is none. */

@@ -24,6 +24,14 @@ test('text gives text and bytes give bytes, in the order of the keys', async () 
   await expect(db.put('\ud800', '')).rejects.toThrow('surrogate');
 });
 
+test('deletePrefix removes the keys with a prefix, and refuses an empty one', async () => {
+  await using db = await open();
+  for (const key of ['job/1', 'job/2', 'job0']) await db.put(key, 'v');
+  await expect(db.deletePrefix('')).rejects.toThrow('every key');
+  expect(await db.deletePrefix('job/')).toBe(2);
+  expect([await db.get('job/1'), await db.get('job0')]).toEqual([undefined, 'v']);
+});
+
 test('open says that its first argument is the directory', async () => {
   await expect(open({ dir: 'data' } as never)).rejects.toThrow(/^the directory must be a string.*got object$/);
 });

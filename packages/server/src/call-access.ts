@@ -1,7 +1,7 @@
 import { flotillapb, healthpb, type kvrpcpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import { isSnapshotHold } from '@flotilla/region';
 import type { Demand } from '@flotilla/security';
-import { readsKeys, readsRange, writesKeys, writesRaw } from './key-demand.ts';
+import { readsKeys, readsRange, writesKeys, writesRange, writesRaw } from './key-demand.ts';
 
 /** The permission that a call requires of an identified caller. */
 export type Access =
@@ -45,7 +45,10 @@ const tinyKv: AccessOf<typeof tinykvpb.TinyKv> = {
   rawGet: ({ key }: Keyed) => readsKeys('raw', [key]),
   rawPut: (put: kvrpcpb.RawPutRequest) => (isSnapshotHold(put) ? [transactions] : writesKeys('raw', [put.key])),
   rawDelete: ({ key }: Keyed) => writesKeys('raw', [key]),
-  rawScan: ({ endKey, startKey }: Ranged) => readsRange('raw', startKey, endKey),
+  rawScan: ({ endKey, forDelete, startKey }: Ranged & Pick<kvrpcpb.RawScanRequest, 'forDelete'>) => [
+    ...readsRange('raw', startKey, endKey),
+    ...(forDelete === true ? writesRange('raw', startKey, endKey) : []),
+  ],
   kvGet: ({ key }: Keyed) => readsKeys('transactions', [key]),
   kvScan: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
   kvPrewrite: ({ mutations }: { readonly mutations: readonly Keyed[] }) => {

@@ -26,6 +26,11 @@ export function readsRange(area: Area, start: Uint8Array, end: Uint8Array): read
   return demandOf(area, 'read', spanOfRange(start, end));
 }
 
+/** The permissions needed to write every key of a range. */
+export function writesRange(area: Area, start: Uint8Array, end: Uint8Array): readonly Demand[] {
+  return demandOf(area, 'write', spanOfRange(start, end));
+}
+
 /** The permissions needed to write a batch. Records of a backup may have any key. */
 export function writesRaw({ areRecords, writes }: flotillapb.RawBatchWriteRequest): readonly Demand[] {
   if (areRecords) return admin;

@@ -95,7 +95,7 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
     put: async (request) => single.put.responseOf(await store.execute(single.put.commandOf(request))),
     delete: async (request) => single.delete.responseOf(await store.execute(single.delete.commandOf(request))),
 
-    async scan({ context, startKey, endKey, limit, cf, reverse }) {
+    async scan({ context, startKey, endKey, limit, cf, reverse, keysOnly }) {
       const required = requireContext(context);
       checkScan(startKey, limit, config);
       const family = resolveColumnFamily(cf);
@@ -106,7 +106,9 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
           if (outside !== undefined) return kvrpcpb.RawScanResponse.create({ regionError: outside });
           const scan = reverse === true ? scanRawInReverse : scanRaw;
           const pairs = await scan(snapshot, family, { startKey, endKey }, limit, config.maxScanBytes);
-          const kvs = pairs.map(({ key, value }) => kvrpcpb.KvPair.create({ key, value }));
+          const kvs = pairs.map(({ key, value }) =>
+            kvrpcpb.KvPair.create({ key, value: keysOnly === true ? noBytes : value }),
+          );
           return kvrpcpb.RawScanResponse.create({ kvs, isReversed: reverse });
         },
       });

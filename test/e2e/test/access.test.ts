@@ -196,6 +196,11 @@ test('a user may do what was granted, and nothing beside it', async () => {
     const { code, errors } = await asAlice(...args);
     expect({ args, code, errors }).toEqual({ args, code: 77, errors: expect.stringMatching(/may not|permission/) });
   }
+  // She may write every key that the range holds now, but not the whole range.
+  await output('role', 'grant', 'shop', 'read', 'raw', '--prefix', 'orders');
+  await waitUntil('the grant is known', async () => (await asAlice('scan', '--prefix', 'orders')).code === 0);
+  expect((await asAlice('delete', '--prefix', 'orders')).code).toBe(77);
+  expect((await asAlice('delete', '--prefix', 'orders/none/')).output.toString()).toBe('deleted 0 keys\n');
 });
 
 test('a backup or a load without the right is refused as that, also with --skip-bad', async () => {

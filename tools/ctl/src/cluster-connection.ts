@@ -44,6 +44,8 @@ export interface ClusterConnection {
   /** Puts pairs in batches. @throws {BatchIncompleteError} that tells which failed. */
   putMany(pairs: readonly Pair[], signal?: AbortSignal): Promise<unknown>;
   delete(key: Uint8Array, signal?: AbortSignal): Promise<void>;
+  /** Deletes the keys of the range, also of one without bounds; `onProgress` hears how many so far. */
+  deleteRange(range: KeyRange, onProgress: (deleted: number) => void, signal?: AbortSignal): Promise<unknown>;
   /** Pairs of the range in key order, at most `limit` of them, page after page. */
   scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
   /** Each store's status, or the reason why it did not answer. */

@@ -1,4 +1,4 @@
-import { createRawClient, defaultRawClientConfig, FramedStoreChannels, type RawClient } from '@flotilla/client';
+import { createRawClient, defaultRawClientConfig, FramedStoreChannels, type WholeRawClient } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import {
   GrpcSchedulerClient,
@@ -31,8 +31,8 @@ export async function connectCluster(
   const clientParts = { schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } };
   const client = createRawClient({ ...clientParts, channels: new FramedStoreChannels(clientParts) });
   // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
-  let bulk: RawClient | undefined;
-  const bulkClient = (): RawClient => {
+  let bulk: WholeRawClient | undefined;
+  const bulkClient = (): WholeRawClient => {
     bulk ??= createRawClient(clientParts);
     return bulk;
   };
@@ -47,6 +47,8 @@ export async function connectCluster(
     put: (key, value, signal) => client.put(key, value, { signal }),
     putMany: (pairs, signal) => bulkClient().putMany(pairs, { signal }),
     delete: (key, signal) => client.delete(key, { signal }),
+    deleteRange: ({ start, end }, onProgress, signal) =>
+      bulkClient().deleteRange({ start, end, all: true }, { onProgress, signal }),
     scanPages: ({ start, end, reverse }, limit, signal) => client.scanPages({ start, end, limit, reverse }, { signal }),
     storeReports: (signal) => client.storeReports({ signal }),
     regions: (signal) => allRegions(schedulerClient, signal),

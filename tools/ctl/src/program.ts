@@ -4,6 +4,7 @@ import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import type { CheckArguments } from './check/check.ts';
 import type { CompletionArguments } from './command/completion.ts';
+import type { DeleteArguments } from './command/delete.ts';
 import type { ExportArguments } from './command/export.ts';
 import type { LoadArguments } from './command/load.ts';
 import type { RestoreArguments } from './command/restore.ts';
@@ -153,10 +154,12 @@ function addDataCommands(program: Command, run: Run): void {
       run(command, async () => (await import('./command/get.ts')).get, { ...options, key }),
     );
   withEncoding(program.command('delete'))
-    .description('remove a key')
-    .argument('<key>')
-    .action((key: string, options: EncodingOptions, command: Command) =>
-      run(command, async () => (await import('./command/delete.ts')).deleteKey, { ...options, key }),
+    .description('remove a key, or all keys with a prefix')
+    .argument('[key]')
+    .option('--prefix <text>', 'remove every raw key that begins with this text')
+    .option('--all', 'remove every raw key')
+    .action((key: string | undefined, options: DeleteArguments, command: Command) =>
+      run(command, async () => (await import('./command/delete.ts')).deleteKeys, { ...options, key }),
     );
   withEncoding(program.command('scan'))
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')

@@ -64,6 +64,15 @@ export class MemoryCluster implements ClusterConnection {
     this.pairs.delete(latin1(key));
   }
 
+  async deleteRange(range: KeyRange, onProgress: (deleted: number) => void): Promise<void> {
+    let deleted = 0;
+    for await (const page of this.scanPages(range)) {
+      for (const { key } of page) await this.delete(key);
+      deleted += page.length;
+      onProgress(deleted);
+    }
+  }
+
   async *scanPages({ start, end, reverse }: KeyRange, limit?: number): AsyncGenerator<readonly Pair[]> {
     const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
     const pairs = [...this.pairs]

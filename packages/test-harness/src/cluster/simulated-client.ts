@@ -1,4 +1,4 @@
-import { createRawClient, type RawClient, type RawClientConfig } from '@flotilla/client';
+import { createRawClient, type RawClientConfig, type WholeRawClient } from '@flotilla/client';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { InProcessChannels } from './in-process-channels.ts';
@@ -22,7 +22,7 @@ export interface TextPair {
  * world, and reject with a `ClientError` as `raw` does.
  */
 export class SimulatedClient {
-  readonly raw: RawClient;
+  readonly raw: WholeRawClient;
   readonly runtime: SimulatedRuntime;
 
   constructor({ runtime, schedulerClient, channels, config = {} }: SimulatedClientOptions) {

@@ -1,13 +1,67 @@
-import { type Command, withConnection } from '../command-context.ts';
+import { prefixEnd } from '@flotilla/region';
+import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { describeFailure } from '../failure.ts';
+import { grouped } from '../load/progress.ts';
+import { ProgressDisplay } from '../load/progress-display.ts';
+import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 
-/** `delete KEY`: removes a pair; removing one that is not there succeeds too. */
-export const deleteKey: Command<{ readonly key: string } & EncodingOptions> = async (context, args) => {
+/** Arguments of `delete`: one of a key, a prefix and `all`. */
+export interface DeleteArguments extends EncodingOptions {
+  readonly key?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly all?: boolean | undefined;
+}
+
+/** `delete KEY` removes a pair, and `delete --prefix P` or `delete --all` many. Removing what is not there succeeds too. */
+export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
+  const { all, key, prefix } = args;
+  const given = [key, prefix, all].filter((argument) => argument !== undefined).length;
+  if (given === 0) throw new CommandError('say what to delete: a KEY, --prefix or --all', exitCode.usage);
+  if (given > 1) throw new CommandError('KEY, --prefix and --all exclude each other', exitCode.usage);
+  const encoding = encodingOf(args);
+  if (key !== undefined) return deleteKey(context, keyFromArgument(key, encoding));
+  const start = bytesFromArgument('--prefix', prefix ?? '', encoding);
+  if (start.length === 0 && all !== true) {
+    throw new CommandError('--prefix is empty, and would match every key', exitCode.usage, {
+      hint: '`flotilla delete --all` deletes every raw key',
+    });
+  }
+  return deletePrefix(context, start);
+};
+
+async function deleteKey(context: CommandContext, key: Uint8Array): Promise<number> {
   const { terminal } = context;
-  const key = keyFromArgument(args.key, encodingOf(args));
   await withConnection(context, (connection) => connection.delete(key, context.interrupt));
   if (context.options.json) await terminal.write('{"ok":true}\n');
   else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
   return exitCode.ok;
-};
+}
+
+async function deletePrefix(context: CommandContext, prefix: Uint8Array): Promise<number> {
+  const { interrupt, options, runtime, terminal } = context;
+  let deleted = 0;
+  const counted = () => `${grouped(deleted)} key${deleted === 1 ? '' : 's'}`;
+  const onProgress = (count: number): void => {
+    deleted = count;
+  };
+  await withConnection(context, async (connection) => {
+    const display = new ProgressDisplay(terminal, runtime.timers, () => {
+      const atMs = runtime.clock.monotonicMs();
+      return { records: deleted, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined, atMs };
+    });
+    try {
+      await connection.deleteRange({ start: prefix, end: prefixEnd(prefix) }, onProgress, interrupt);
+    } catch (cause) {
+      const hint = 'run the same command again to delete the rest';
+      if (interrupt.aborted) display.note(`interrupted after deleting ${counted()}; ${hint}`);
+      const { exitCode: code, message } = describeFailure(cause);
+      if (deleted === 0 && code !== exitCode.outcomeUnknown) throw cause;
+      throw new CommandError(`stopped after deleting ${counted()}: ${message}`, code, { cause, hint });
+    } finally {
+      display.close();
+    }
+  });
+  await terminal.write(options.json ? `${JSON.stringify({ ok: true, deleted })}\n` : `deleted ${counted()}\n`);
+  return exitCode.ok;
+}

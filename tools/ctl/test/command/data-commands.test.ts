@@ -116,6 +116,18 @@ test('delete removes, whether the key is there or not', async () => {
   expect(bench.cluster.pairs.size).toBe(0);
 });
 
+test('delete --prefix removes the keys that begin with it, and only --all removes every key', async () => {
+  for (const key of ['job', 'job/1', 'job/2', 'job0']) bench.cluster.pairs.set(key, 'v');
+  for (const args of [[], ['--prefix', ''], ['job', '--prefix', 'job'], ['--all', '--prefix', 'job/']]) {
+    expect(await bench.run('delete', ...args)).toBe(64);
+  }
+  expect(await bench.run('delete', '--prefix', 'job/')).toBe(0);
+  expect([...bench.cluster.pairs.keys()]).toEqual(['job', 'job0']);
+  expect(await bench.run('delete', '--all', '--json')).toBe(0);
+  expect(bench.terminal.output).toBe('deleted 2 keys\n{"ok":true,"deleted":2}\n');
+  expect(bench.cluster.pairs.size).toBe(0);
+});
+
 describe('scan', () => {
   beforeEach(() => {
     for (const key of ['b', 'a', 'ab', 'c\td', '\xff']) bench.cluster.pairs.set(key, `${key}!`);
