@@ -1,6 +1,7 @@
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
+import { dataRange } from '@flotilla/engine';
 import { createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
@@ -183,6 +184,8 @@ async function serve(
           metrics: () => registry.metrics(),
           scratchDirectory: directory.path,
           databaseBytes: () => sizeOfDirectory(directory.kvPath),
+          compactDatabase: async (signal) =>
+            parts.databases.kv.space?.compact([dataRange('default', machineRange.start, machineRange.end)], signal),
         });
   const raft = createRaftProtocol(common);
   cleanup.push('the connections of other stores', async () => raft.close());

@@ -45,6 +45,8 @@ export interface EtcdServerOptions {
   readonly scratchDirectory: string;
   /** Bytes of the node's database. */
   readonly databaseBytes: () => Promise<number>;
+  /** Carries out `Defragment`: compacts the machine's range of the node's database. Without it the call does nothing. */
+  readonly compactDatabase?: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 /** How long calls under way may take to end when the server closes. */

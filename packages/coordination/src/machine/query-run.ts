@@ -54,7 +54,8 @@ function answerServer(store: MvccStore, query: coordinationpb.Query): coordinati
   if (alarm !== undefined) return create({ alarm: { header, alarms: store.server.alarms } });
   if (watchStart !== undefined) return create({ watchStart: { header } });
   if (administration !== undefined) {
-    return create({ administration: { header, compactRevision: BigInt(store.compactRevision) } });
+    const isPurging = store.purgeQueue.has(store.compactRevision);
+    return create({ administration: { header, compactRevision: BigInt(store.compactRevision), isPurging } });
   }
   if (plan !== undefined) return create({ plan: { header, members: store.server.plannedMembers } });
   throw new MachineError('Malformed');

@@ -18,6 +18,9 @@ const blobBytes = 32 * 1024;
 /** How long leadership may take to pass to another store. */
 const transferTimeoutMs = 7_000;
 const transferPauseMs = 20;
+/** How long `Defragment` waits for compacted history to be deleted, before it compacts what has been. */
+const purgeTimeoutMs = 60_000;
+const purgePauseMs = 50;
 
 /** The dependencies of the service, beside the machine. */
 export interface MaintenanceOptions {
@@ -26,6 +29,8 @@ export interface MaintenanceOptions {
   readonly scratchDirectory: string;
   /** Bytes of the node's database. */
   readonly databaseBytes: () => Promise<number>;
+  /** Gives the space of deleted records back to the file system. */
+  readonly compactDatabase?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** The store that leads the machine's region, for a store that has no replica of it. */
   readonly findLeader: (signal: AbortSignal) => Promise<number | undefined>;
   /** Makes sure that every store knows of alarms. */
@@ -54,9 +59,16 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
         : await calls.command(call, { alarm: request }, 'alarm');
       return etcdserverpb.AlarmResponse.create({ alarms: answer.alarms });
     }),
-    // The database tidies up by itself.
     unary(Maintenance.defragment, async (_request, call) => {
-      await administer(call);
+      const { clock, timers } = options.runtime;
+      // `Compact` is answered before the records of the history are deleted, and operators defragment right after it.
+      const deadline = clock.monotonicMs() + purgeTimeoutMs;
+      while ((await administer(call)).isPurging === true && clock.monotonicMs() < deadline) {
+        await timers.sleep(purgePauseMs, call.signal);
+      }
+      await options.compactDatabase?.(call.signal).catch((cause: unknown) => {
+        throw (cause as { readonly code?: unknown }).code === 'diskFull' ? etcdError('noSpace', { cause }) : cause;
+      });
       return etcdserverpb.DefragmentResponse.create();
     }),
     unary(Maintenance.hash, async (_request, call) => {
