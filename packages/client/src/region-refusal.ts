@@ -74,8 +74,12 @@ export function describeRefusal(error: errorpb.Error, regionId: number): string 
     .map(([field]) => field);
   const reason = error.serverIsBusy?.reason ?? '';
   const kind = kinds.join(', ') || 'an error without a kind';
-  return `region ${regionId} answered ${kind}${reason === '' ? '' : `: ${reason}`}`;
+  const advice = isBusyBy(error, 'diskFull') ? fullDiskAdvice : '';
+  return `region ${regionId} answered ${kind}${reason === '' ? '' : `: ${reason}`}${advice}`;
 }
+
+const fullDiskAdvice =
+  '; delete keys, remove other files or enlarge the disk, and writes resume by themselves. A disk that refuses deletes too needs some room first';
 
 /** Whether the store has as many subscriptions as it takes. Other stores of the region may have room. */
 export function hasNoMoreSubscriptions(error: errorpb.Error): boolean {

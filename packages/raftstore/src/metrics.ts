@@ -72,8 +72,14 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly pendingLogBytes: number;
   readonly applyQueueBytes: number;
   readonly regionTasksPending: number;
-  /** 1 while the store takes no writes because its disk has no room. */
+  /** 1 while the store refuses puts because its disk has no room. */
   readonly diskFull: number;
+  /** An estimate of the bytes that were deleted, and whose range has not been compacted for it yet. */
+  readonly deletedBytes?: number;
+  /** Bytes that compactions of deleted ranges have given back to the file system. */
+  readonly reclaimedBytes?: number;
+  /** Slices of the kv database that were compacted to give space back. */
+  readonly reclaimCompactions?: number;
   readonly snapshotsSending: number;
   readonly snapshotsReceiving: number;
   readonly snapshotsApplying: number;
@@ -103,6 +109,9 @@ type Gauge =
   | 'damagedReplicas'
   | 'scrubbedBytes'
   | 'scrubPasses'
+  | 'deletedBytes'
+  | 'reclaimedBytes'
+  | 'reclaimCompactions'
   | 'snapshotsSending'
   | 'snapshotsReceiving'
   | 'snapshotsApplying'
@@ -155,6 +164,10 @@ export class StoreMetrics {
 
   readDone(ms: number): void {
     this.#read.record(ms);
+  }
+
+  get logBytes(): number {
+    return this.#logBytes;
   }
 
   logWritten(appends: number, bytes: number, ms: number): void {

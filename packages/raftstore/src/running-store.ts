@@ -45,6 +45,7 @@ export class RunningStore implements RaftStore {
   readonly #actors: Actor<never>[] = [];
   readonly #wiring: StoreWiring;
   readonly #writeGate: WriteGate;
+  readonly #reclaiming = new AbortController();
   #closing: Promise<void> | undefined;
 
   constructor(options: RunningStoreOptions) {
@@ -84,6 +85,11 @@ export class RunningStore implements RaftStore {
     wiring.flow.start();
     wiring.damage.start();
     wiring.ticks.start();
+    this.#options.kvEngine.space?.reclaim({
+      runtime: { ...this.#options.runtime, logger: this.#logger },
+      disk: wiring.disk,
+      signal: this.#reclaiming.signal,
+    });
     this.#logger.info('the store is open', { clusterId: this.clusterId, regions: regions.length });
   }
 
@@ -199,6 +205,7 @@ export class RunningStore implements RaftStore {
     if (!hasFailed) this.health.next({ status: 'closing' });
     this.#wiring.ticks.stop();
     this.#wiring.damage.stop();
+    this.#reclaiming.abort();
     this.#wiring.machines.endSubscriptions();
     this.#wiring.schedulerWorker.close();
     this.#wiring.flow.close();
@@ -234,6 +241,7 @@ export class RunningStore implements RaftStore {
     this.#logger.fatal('the store has to stop', { error });
     this.health.next({ status: 'failed', error });
     this.#wiring.ticks.stop();
+    this.#reclaiming.abort();
     void this.#abandon(`the store has failed (${error.code})`);
     this.#options.onFatal?.(error);
   }

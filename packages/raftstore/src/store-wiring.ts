@@ -115,7 +115,7 @@ export class StoreWiring {
     });
     this.#liveness = this.#createLiveness();
     this.raftWorker = this.#createRaftWorker();
-    this.disk = new DiskWatch(options.diskSpace, config, logger);
+    this.disk = new DiskWatch(options.diskSpace, config, logger, options.kvEngine.space);
     this.damage = this.#watchDamage();
     this.consistency = this.#createConsistencyChecker();
     this.machines = new RegionMachines({
@@ -190,6 +190,7 @@ export class StoreWiring {
     const { workerStats } = this.#options.schedulerClient;
     const workers = Object.values(this.tasks).map((worker: TaskWorker<never>) => [worker.name, worker.stats] as const);
     if (workerStats !== undefined) workers.push(['scheduler', workerStats]);
+    const space = this.#options.kvEngine.space?.stats;
     return this.metrics.snapshot({
       raftMailboxLength: this.raftMailbox.length,
       storeMailboxLength: this.storeMailbox.length,
@@ -202,6 +203,9 @@ export class StoreWiring {
       diskFull: this.disk.isFull ? 1 : 0,
       ...this.damage.figures,
       damagedReplicas: peers.filter((peer) => peer.isDamaged).length,
+      deletedBytes: space?.deletedBytes ?? 0,
+      reclaimedBytes: space?.reclaimedBytes ?? 0,
+      reclaimCompactions: space?.compactions ?? 0,
       snapshotsSending: this.snapshots.sending,
       snapshotsReceiving: this.snapshots.receiving,
       snapshotsApplying: this.snapshots.applying,
@@ -428,6 +432,7 @@ export class StoreWiring {
         this.slowWrites.raft.check();
         this.#options.kvEngine.flow?.refresh();
         this.#backlog.review();
+        this.disk.followLog(this.metrics.logBytes);
       },
       onStoreTick: (tick) => {
         this.storeMailbox.sendControl({ type: 'storeTick', tick });

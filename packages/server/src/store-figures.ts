@@ -11,6 +11,7 @@ type GaugeField =
   | 'claimedRanges'
   | 'diskFull'
   | `damaged${'Ranges' | 'Replicas'}`
+  | 'deletedBytes'
   | 'pendingLogBytes'
   | 'applyQueueBytes'
   | 'compactionDebtBytes'
@@ -48,6 +49,8 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   scrubbedBytes: 'Bytes of tables that the scrub has verified.',
   scrubPasses: 'Times that the scrub has verified every table.',
   logCompactions: 'Compactions of a raft log.',
+  reclaimedBytes: 'Bytes that compactions of deleted ranges have given back to the file system.',
+  reclaimCompactions: 'Slices of the kv database that were compacted to give space back.',
   logBytes: 'Bytes written to raft logs.',
   logAppends: 'Appends of peers that synced writes held together.',
   appliedOperations: 'Operations applied to the data.',
@@ -76,9 +79,10 @@ export const storeGauges: readonly StoreFigure<GaugeField>[] = figures<GaugeFiel
   levelZeroTables: 'Tables in level 0 of the kv database; LevelDB stops all writes at 12.',
   writeLimitBytesPerSecond: 'Bytes a second that flow control lets the kv database take; 0 while there is no limit.',
   pacedWriteBytes: 'Bytes of the writes that flow control holds back now.',
-  diskFull: '1 while the store takes no writes because its disk has no room.',
   damagedRanges: 'Key ranges that are damaged on this store and have not been repaired.',
   damagedReplicas: 'Replicas with damaged data, those that are being rebuilt included.',
+  diskFull: '1 while the store refuses puts because its disk has no room.',
+  deletedBytes: 'An estimate of the bytes that were deleted, and whose range has not been compacted for it yet.',
   snapshotsSending: 'Snapshots being sent.',
   snapshotsReceiving: 'Snapshots being received.',
   snapshotsApplying: 'Snapshots being taken in.',

@@ -9,6 +9,7 @@ import type {
 } from '@flotilla/raftstore';
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
+import { freesSpace } from './frees-space.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
 import { loadStore } from './load-store.ts';
@@ -31,6 +32,7 @@ export function createCoordinationMachine(config: Partial<CoordinationMachineCon
   return {
     name: 'coordination',
     range: machineRange,
+    freesSpace,
     create: (host) => new CoordinationMachine(host, complete),
   };
 }

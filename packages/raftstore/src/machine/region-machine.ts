@@ -14,6 +14,8 @@ export interface RegionMachineKind {
    * that regions are split at wherever one spans them; the region between them has the machine, and is never split.
    */
   readonly range: { readonly start: Uint8Array; readonly end: Uint8Array };
+  /** Whether a logged call deletes data, or prepares for that, and so is taken while disks are full. Must not throw. */
+  freesSpace?(payload: Uint8Array): boolean;
   /** Makes the machine of a replica; `load` follows. */
   create(host: RegionMachineHost): RegionMachine;
 }

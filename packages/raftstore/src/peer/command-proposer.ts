@@ -1,10 +1,11 @@
-import { busyReason, type errorpb, raft_cmdpb } from '@flotilla/protocol';
+import { type errorpb, raft_cmdpb } from '@flotilla/protocol';
 import { isInitialized } from '@flotilla/region';
 import { epochOfRequest } from '../apply/region-applier.ts';
+import { checkDiskRoom } from '../disk/full-disk.ts';
 import { checkMachineKeys } from '../machine/machine-check.ts';
 import { isMergeCommand, isTakenWhileMerging, mergeUnderWay } from '../merge/merge-plan.ts';
 import { mergeProposalRefusal } from '../merge/merge-proposal.ts';
-import { failed, invalidRequest, serverIsBusy } from '../region-error.ts';
+import { failed, invalidRequest } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import { splitRequestsOf } from '../split/split-plan.ts';
 import { checkSplit } from '../split/split-preparation.ts';
@@ -61,7 +62,7 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
   const machine = checkMachineKeys(command.operations, region, kinds);
   if (machine !== undefined) return machine;
   if (command.type === 'read') return takeRead(peer, { request, operations: command.operations, reply });
-  return context.disk.isFull ? serverIsBusy(busyReason.diskFull) : takeWrite(peer, request, reply);
+  return checkDiskRoom(peer, request) ?? takeWrite(peer, request, reply);
 }
 
 /** Has a write share an entry with others of this turn, where it can. */
@@ -140,5 +141,6 @@ function propose(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: Reply
   if (refusal !== undefined) return refusal;
   if (peer.node.propose(data) !== 'accepted') return proposalRefusal(peer);
   trackProposal(peer, request, reply);
+  peer.sizeEstimate.noteDeletes(request.requests);
   return undefined;
 }

@@ -2,6 +2,7 @@ import { eraftpb, type metapb, raft_serverpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
 import { epochOf, findPeer, findPeerOnStore, isEpochStale, isInitialized } from '@flotilla/region';
 import { screenForRebuild } from '../damage/replica-rebuild.ts';
+import { lacksRoomFor, noteDiskOfSender } from '../disk/full-disk.ts';
 import { handleSleepMessage } from '../hibernation/hibernation.ts';
 import { handleMergeMessage } from '../merge/merge-driver.ts';
 import { isAwaitedByTarget } from '../merge/target-check.ts';
@@ -66,7 +67,8 @@ export function handleRaftMessage(
     peer.context.snapshots.release(message);
     return;
   }
-  if (peer.context.disk.isFull && needsRoom(message.message)) return;
+  noteDiskOfSender(peer, message);
+  if (lacksRoomFor(peer, message)) return;
   peer.noteIntroduction(message);
   const read = readRaftMessage(peer, message.message);
   const raftMessage = read && screenForRebuild(peer, read);
@@ -76,14 +78,6 @@ export function handleRaftMessage(
   } else {
     peer.node.step(raftMessage);
   }
-}
-
-/**
- * Whether a store with a full disk ignores the message: it ignores entries, which are sent again, and the order to campaign, which
- * goes to another peer then.
- */
-function needsRoom({ entries, msgType }: eraftpb.Message): boolean {
-  return entries.length > 0 || msgType === eraftpb.MessageType.MsgTimeoutNow;
 }
 
 /** Ends a peer that the scheduler knows to be a member no more, unless it has learned of later changes meanwhile. */

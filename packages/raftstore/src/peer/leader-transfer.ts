@@ -1,6 +1,7 @@
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { ProgressStatus } from '@flotilla/raft';
 import { findPeer, mayLead } from '@flotilla/region';
+import { isOnFullDisk } from '../disk/full-disk.ts';
 import { invalidRequest, serverIsBusy } from '../region-error.ts';
 import type { Reply } from '../reply.ts';
 import type { Replica } from './replica.ts';
@@ -45,6 +46,7 @@ function successorsOf(peer: Replica): ProgressStatus[] {
   return peer.node.status().progress.filter((progress) => {
     const member = findPeer(peer.region, progress.id);
     if (member === undefined || member.id === peer.meta.id || !mayLead(member)) return false;
+    if (isOnFullDisk(peer, member.id)) return false;
     return isAlive(peer, progress) && !needsSnapshot(peer, progress) && !peer.damagedMembers.has(progress.id);
   });
 }

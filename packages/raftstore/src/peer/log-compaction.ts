@@ -1,5 +1,6 @@
 import { raft_cmdpb } from '@flotilla/protocol';
 import { adminCommand } from '../admin-command.ts';
+import { isBetterOffWithSnapshot } from '../disk/full-disk.ts';
 import { ignoreReply } from '../reply.ts';
 import { followCatchingUp } from './catching-up.ts';
 import { handleCommand } from './command-proposer.ts';
@@ -23,7 +24,12 @@ export function proposeCompaction(peer: Replica): void {
   const { progress } = node.status();
   const members = progress.map(({ id, match, inactiveTicks }) => ({
     match,
-    silentMs: id === meta.id ? 0 : inactiveTicks * config.tickIntervalMs,
+    silentMs:
+      id === meta.id
+        ? 0
+        : isBetterOffWithSnapshot(peer, id)
+          ? config.maxPeerDownMs
+          : inactiveTicks * config.tickIntervalMs,
   }));
   const { appliedIndex } = peer;
   const catchUpIndex = followCatchingUp(peer, progress);

@@ -12,6 +12,7 @@ import {
 import { epochOf, findPeer, isInitialized } from '@flotilla/region';
 import { type Logger, unreachable } from '@flotilla/runtime';
 import type { ApplyResult } from '../apply/message.ts';
+import { tellsOfDeletes, tellsOfFullDisk } from '../disk/full-disk.ts';
 import { considerSleep } from '../hibernation/hibernation.ts';
 import { Idleness } from '../hibernation/idleness.ts';
 import { wake, wakeFor } from '../hibernation/waking.ts';
@@ -344,6 +345,8 @@ export class Peer implements AppliedReplica {
       extra: undefined,
       joinsCalls: true,
       isDamaged: this.isDamaged,
+      diskFull: tellsOfFullDisk(this),
+      deletesFollow: tellsOfDeletes(this, message),
     };
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);

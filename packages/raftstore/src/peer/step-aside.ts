@@ -3,8 +3,8 @@ import type { Replica } from './replica.ts';
 
 /**
  * Lets a leader that can do nothing hand its leadership to one voter after the other, until one takes it: because its disk is full,
- * its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. Nobody knows whose disk has
- * room: a voter on a full disk ignores the order to campaign. Called at each tick.
+ * its data are damaged, its own removal is next in the log, or the region is being merged into one that has no replica here. A voter on a
+ * full disk is passed over, since it would ignore the order to campaign. Called at each tick.
  */
 export function stepAside(peer: Replica): void {
   const { timetable } = peer;

@@ -27,6 +27,8 @@ export class Timetable {
   leaderlessTicks = 0;
   /** The end of the log that has been given to the log-GC worker. */
   collectedIndex = 0;
+  /** Where in the log this leader has last put a delete while a disk was full. */
+  lastDeleteIndex = 0;
   #retries: (() => void)[] = [];
 
   constructor(config: RaftStoreConfig, regionId: number) {

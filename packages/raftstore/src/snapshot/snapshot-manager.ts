@@ -71,8 +71,10 @@ export class SnapshotManager {
   receive(message: raft_serverpb.RaftMessage): SnapshotReceiver {
     const { config, directory, runtime, logger } = this.#options;
     if (this.#isClosed) throw new SnapshotError('closed', 'the store is closing');
-    if (this.#options.disk.isFull) throw new SnapshotError('diskFull', 'the disk has no room for a snapshot');
     const announcement = readAnnouncement(message);
+    if (!this.#options.disk.hasRoomForSnapshot(announcement.meta.cfFiles.reduce((sum, { size }) => sum + size, 0))) {
+      throw new SnapshotError('diskFull', 'the disk has no room for a snapshot');
+    }
     const name = snapshotName(announcement.key);
     if (this.#receives.size >= config.maxReceivingSnapshots || this.#inUse.has(name)) {
       throw new SnapshotError('tooManySnapshots', `${this.#receives.size} snapshots are being received`);

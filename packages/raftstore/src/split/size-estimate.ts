@@ -1,3 +1,4 @@
+import type { raft_cmdpb } from '@flotilla/protocol';
 import { type RaftStoreConfig, ticksOf } from '../config.ts';
 import { Countdown } from '../peer/countdown.ts';
 import type { Reply } from '../reply.ts';
@@ -5,8 +6,8 @@ import { type RegionSize, share } from './region-size.ts';
 
 /**
  * A replica's estimate of its region's size. The region is worth measuring when its size is unknown, or was found too
- * large, or an eighth of `regionSplitBytes` has been written since. Under heavy writes the measurement may wait: see
- * `canWait`.
+ * large, or an eighth of `regionSplitBytes` has been written since, or half of its keys were deleted. Under heavy writes
+ * the measurement may wait: see `canWait`.
  */
 export class SizeEstimate {
   /** When the leader considers measuring. */
@@ -18,6 +19,8 @@ export class SizeEstimate {
   #writtenBytes = 0;
   /** Bytes written since the leader last considered measuring. */
   #recentBytes = 0;
+  /** Keys that this replica, as leader, has had deleted since the last measurement began. */
+  #deletedKeys = 0;
   #isUnderWay = false;
   #needsCheck = false;
 
@@ -45,6 +48,11 @@ export class SizeEstimate {
     this.#recentBytes += bytes;
   }
 
+  /** Counts the deletes of a proposed command. Locks come and go without changing the size. */
+  noteDeletes(requests: readonly raft_cmdpb.Request[]): void {
+    for (const { delete: remove } of requests) if (remove !== undefined && remove.cf !== 'lock') this.#deletedKeys += 1;
+  }
+
   /** The region was split into `parts` and keeps one of them, which is taken to be as large as the others. */
   splitInto(parts: number): void {
     const { size } = this;
@@ -69,7 +77,8 @@ export class SizeEstimate {
   /** Whether a region whose parts get `partBytes` is worth measuring. */
   isWorthMeasuring(partBytes: number): boolean {
     if (this.#isUnderWay) return false;
-    return this.#measured === undefined || this.#needsCheck || this.#writtenBytes * 8 >= partBytes;
+    if (this.#measured === undefined || this.#needsCheck || this.#writtenBytes * 8 >= partBytes) return true;
+    return this.#measured.bytes * 8 >= partBytes && this.#deletedKeys * 2 >= this.#measured.keys;
   }
 
   /**
@@ -95,6 +104,7 @@ export class SizeEstimate {
     this.#isUnderWay = true;
     this.#needsCheck = false;
     this.#writtenBytes = 0;
+    this.#deletedKeys = 0;
   }
 
   /** The measurement under way has failed. */

@@ -1,4 +1,5 @@
-import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { RegionRefusalError } from '@flotilla/client';
+import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from './client-parts.ts';
 import { Patience, unlessCancelled } from './patience.ts';
@@ -154,7 +155,7 @@ export class Committer {
    * Finds out the outcome after a request that may have committed the transaction got no answer. If the transaction was
    * not committed, this rolls it back.
    *
-   * @throws {TransactionError} with code `conflict` or `cancelled` when it certainly was not committed, `outcomeUnknown` when nobody
+   * @throws {TransactionError} with code `conflict`, `cancelled` or `unavailable` when it certainly was not committed, `outcomeUnknown` when nobody
    * could be asked or the record of the commit may have been collected.
    */
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
@@ -175,7 +176,9 @@ export class Committer {
       return;
     }
     const error = toTransactionError(cause);
-    if (error.code === 'cancelled') throw error;
+    // Running the transaction again helps nothing on a full disk, and the refusal says what does.
+    const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
+    if (error.code === 'cancelled' || isDiskFull) throw error;
     throw new TransactionError('conflict', 'the commit did not arrive in time, and the transaction was undone', {
       cause,
     });

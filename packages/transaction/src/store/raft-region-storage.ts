@@ -59,9 +59,9 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       if (error !== undefined) return { type: 'refused', error };
       return { type: 'done', value: toRecordSnapshot(snapshot as Required<RegionSnapshot>) };
     },
-    write(context, term, changes): Promise<WriteOutcome> {
+    write(context, term, changes, addsData): Promise<WriteOutcome> {
       const command = raft_cmdpb.RaftCmdRequest.create({
-        header: headerOf(context, term),
+        header: headerOf(context, term, addsData !== true),
         requests: changes.map(toRequest),
       });
       return new Promise((resolve) => {
@@ -97,9 +97,9 @@ function isPassing(error: errorpb.Error): boolean {
   return error.outcomeUnknown !== undefined || error.serverIsBusy !== undefined;
 }
 
-function headerOf(context: kvrpcpb.Context, term: number): raft_cmdpb.RaftRequestHeader {
+function headerOf(context: kvrpcpb.Context, term: number, mayUseReserve = false): raft_cmdpb.RaftRequestHeader {
   const { peer, regionEpoch, regionId } = context;
-  return raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer, term });
+  return raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer, term, mayUseReserve });
 }
 
 function toRequest({ family: cf, key, value }: RecordChange): raft_cmdpb.Request {

@@ -62,8 +62,16 @@ export interface RegionStorage {
   confirm(context: kvrpcpb.Context): Promise<errorpb.Error | undefined>;
   /** The region as it is at some moment of the call. */
   snapshot(context: kvrpcpb.Context): Promise<RegionOutcome<RecordSnapshot>>;
-  /** Writes all changes or none, and none once somebody else may have led since the view's term. */
-  write(context: kvrpcpb.Context, term: number, changes: readonly RecordChange[]): Promise<WriteOutcome>;
+  /**
+   * Writes all changes or none, and none once somebody else may have led since the view's term. A full disk refuses only the changes
+   * that bring users' values, which `addsData` tells.
+   */
+  write(
+    context: kvrpcpb.Context,
+    term: number,
+    changes: readonly RecordChange[],
+    addsData?: boolean,
+  ): Promise<WriteOutcome>;
   /** The region's answer to a request that has met damaged records. Without this method such a request fails with the error. */
   refusalOfDamage?(context: kvrpcpb.Context, error: DamageError): errorpb.Error;
 }

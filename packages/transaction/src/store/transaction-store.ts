@@ -40,6 +40,8 @@ interface Answer {
 
 /** How a request that may change records is answered. */
 interface Change<Response> {
+  /** Whether the step stores users' values. */
+  readonly addsData?: boolean;
   readonly keys: readonly Uint8Array[];
   /** Decides by the records as they are, and adds what is to change. Waits for nothing. */
   readonly decide: (scope: RequestScope, view: RegionView) => Response;
@@ -146,6 +148,7 @@ export class TransactionStore {
         return outcome.response;
       },
       computed: () => computed,
+      addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
       isFinal: hasOnlyConflicts,
       needsSafePoint: true,
     });
@@ -321,7 +324,7 @@ export class TransactionStore {
   async #change<Response extends Answer>(
     request: { readonly context: kvrpcpb.Context | undefined },
     create: (fields: Partial<Response>) => Response,
-    { computed, decide, isFinal, keys, needsSafePoint = false }: Change<Response>,
+    { addsData, computed, decide, isFinal, keys, needsSafePoint = false }: Change<Response>,
   ): Promise<Response> {
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
@@ -354,7 +357,7 @@ export class TransactionStore {
       for (const name of held.names) this.#shared.known.forget(name);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
-      const outcome = await this.#storage.write(context, view.value.term, changes);
+      const outcome = await this.#storage.write(context, view.value.term, changes, addsData);
       this.#knowledge.noteWrite(view.value.regionId);
       settled = outcome.settled;
       if (outcome.error !== undefined) return refuse(outcome.error);

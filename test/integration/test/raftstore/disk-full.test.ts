@@ -35,7 +35,9 @@ describe('a store whose disk has no room', () => {
     await cluster.world.advance(200);
     expect(await put(cluster, node!, 'k', 'w')).toBeUndefined();
     expect(node!.fatal).toBeUndefined();
-    expect(node!.logger.messages('error')).toEqual(['the disk is full: the store takes no more writes']);
+    expect(node!.logger.messages('error')).toEqual([
+      'the disk is full: puts are refused until keys are deleted or room is made',
+    ]);
     await cluster.close();
   });
 
@@ -52,7 +54,7 @@ describe('a store whose disk has no room', () => {
     await cluster.close();
   });
 
-  it('refuses deletes too, which need room in the log, and compacts its log', async () => {
+  it('refuses deletes too once the reserve is used up, and compacts its log', async () => {
     const cluster = await TestCluster.start(1, { config: { ...config, logGcThreshold: 5 } });
     const [node] = cluster.nodes;
     for (let number = 0; number < 4; number += 1) await cluster.put(`k${number}`, 'v');
@@ -130,18 +132,21 @@ describe('a store whose disk has no room', () => {
     const leader = await cluster.awaitLeader();
     const others = cluster.nodes.filter((node) => node !== leader);
     for (const other of others) other.freeDiskBytes = 0;
-    await cluster.world.advance(200);
+    await cluster.world.advance(400);
+    expect((await put(cluster, leader, 'k', 'never'))?.serverIsBusy?.reason).toBe('disk full');
+    const remove = async () =>
+      errorOf(await cluster.execute(leader, deleteCommand(headerOf(cluster.regionOn(leader)), 'k')));
     const startMs = cluster.world.nowMs;
-    const late = await put(cluster, leader, 'k', 'late');
+    const late = await remove();
     expect(late?.outcomeUnknown?.reason).toBe('no quorum takes entries');
     expect(cluster.world.nowMs - startMs).toBeLessThanOrEqual(2_100);
-    const refused = await put(cluster, leader, 'k', 'never');
+    const refused = await remove();
     expect(refused?.serverIsBusy?.reason).toBe('no quorum takes entries');
     expect(await cluster.get('k')).toBe('v');
     expect(cluster.leader()).toBe(leader);
     others[0]!.freeDiskBytes = 2 ** 40;
     // What was in the log takes effect, as its answer said that it might.
-    await cluster.until('it is committed', () => cluster.valueOn(leader, 'k') === 'late');
+    await cluster.until('it is committed', () => cluster.valueOn(leader, 'k') === undefined);
     expect(await put(cluster, leader, 'k', 'new')).toBeUndefined();
     expect(await cluster.get('k')).toBe('new');
     await cluster.close();

@@ -1,0 +1,24 @@
+import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
+import { checkDepth } from './request-check.ts';
+
+/**
+ * Whether a command is taken while disks are full: one that deletes keys, ends leases or drops history, and the small ones that may have
+ * to come first.
+ */
+export function freesSpace(payload: Uint8Array): boolean {
+  try {
+    checkDepth(payload, 'command');
+    const { alarm, compact, configure, deleteRange, expire, leaseRevoke, purge, txn } =
+      coordinationpb.Command.decode(payload);
+    if (txn !== undefined) return !mayPut(txn);
+    return (deleteRange ?? compact ?? purge ?? leaseRevoke ?? expire ?? configure ?? alarm) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+function mayPut({ failure, success }: etcdserverpb.TxnRequest): boolean {
+  return [...success, ...failure].some(
+    ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn !== undefined && mayPut(requestTxn)),
+  );
+}
