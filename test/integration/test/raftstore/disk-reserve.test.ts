@@ -29,7 +29,7 @@ test.each([1, 3])('%i full nodes take every delete, and say what to do about a p
     await cluster.sleep(130);
   }
   expect(cluster.nodes.map((node) => cluster.valueOn(node, 'k'))).toEqual(new Array(count).fill(undefined));
-  const put = cluster.createClient('writer').raw.put(Buffer.from('k'), Buffer.from('w'));
+  const put = cluster.createClient('writer', { maxAttempts: 5 }).raw.put(Buffer.from('k'), Buffer.from('w'));
   await expect(cluster.run(put, 600_000)).rejects.toThrow(/disk full; delete keys/);
 });
 
