@@ -95,9 +95,9 @@ export class SpaceReclaimer implements Space {
     const { files } = this.#parts;
     const { bytes: logBytes } = await files.logs();
     const aliveBytes = Math.max(0, (await this.#databaseBytes()) - this.stats.deletedBytes);
-    // Level 0 is merged into level 1 as a whole. Of the deeper levels, one step may rewrite as much as level 2 holds.
+    // Level 0 is merged into level 1 as a whole, and one table of level 1 may overlap all of level 2. Deeper steps are smaller.
     const [zero = 0, one = 0, two = 0] = files.levelBytes();
-    return Math.max(logBytes, Math.min(aliveBytes, Math.max(logBytes + zero + one, two)));
+    return Math.max(logBytes, Math.min(aliveBytes, one + Math.max(logBytes + zero, two)));
   }
 
   /** Saves the piles for the next process. To be called after the last write. */
