@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { writeSummary } from '../judge/summary-file.ts';
+import { wholeNumber } from '../whole-number.ts';
 import { runCommand, SystemCommandError } from '../world/command.ts';
 import { isInside, runInside } from '../world/isolation.ts';
 import { CutRig } from './cut-rig.ts';
@@ -51,12 +52,6 @@ function readOptions() {
   } catch (error) {
     return refuse(64, `${(error as Error).message} (--help lists the options)`);
   }
-}
-
-function wholeNumber(flag: string, text: string | undefined, least: number): number | undefined {
-  if (text === undefined) return undefined;
-  if (/^\d{1,15}$/.test(text) && Number(text) >= least) return Number(text);
-  throw new Error(`${flag} must be a whole number, ${least} or more`);
 }
 
 /** Runs a check of the machine, and ends the process when a command of the system fails in it. */
