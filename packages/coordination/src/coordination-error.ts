@@ -10,6 +10,7 @@ import { BackendError } from './backend/backend-error.ts';
  * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
  * - `cancelled`: the caller's signal aborted.
  * - `closed`: the coordinator, or the object that the call was made on, was closed.
+ * - `damaged`: a file of the only store is damaged; the message names it, and says what to do.
  */
 export type CoordinationErrorCode =
   | 'connection'
@@ -18,7 +19,8 @@ export type CoordinationErrorCode =
   | 'timeout'
   | 'outcomeUnknown'
   | 'cancelled'
-  | 'closed';
+  | 'closed'
+  | 'damaged';
 
 /** A failed call of registry, locks or configuration; `cause` holds the underlying error. */
 export abstract class CoordinationError extends Error {
@@ -65,6 +67,11 @@ export class ClosedError extends CoordinationError {
   readonly code = 'closed';
 }
 
+/** A file of the only store is damaged, so that no retry helps; nothing has changed. */
+export class DamagedDataError extends CoordinationError {
+  readonly code = 'damaged';
+}
+
 /**
  * Converts a backend's error into the error for callers, with the original as `cause`.
  *
@@ -96,6 +103,8 @@ export function coordinationErrorOf(error: BackendError, action: string): Coordi
       return new CancelledError(message, options);
     case 'closed':
       return new ClosedError(message, options);
+    case 'damaged':
+      return new DamagedDataError(message, options);
     default:
       return error.code satisfies never;
   }

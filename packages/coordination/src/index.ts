@@ -60,6 +60,7 @@ export {
   ConnectionError,
   CoordinationError,
   type CoordinationErrorCode,
+  DamagedDataError,
   coordinationErrorOf,
   OutcomeUnknownError,
   TimeoutError,

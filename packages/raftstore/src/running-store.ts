@@ -1,5 +1,6 @@
 import { type Actor, type Mailbox, type SendOutcome, startActor } from '@flotilla/actor';
-import type { flotillapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
+import { DamageError } from '@flotilla/engine';
+import type { errorpb, flotillapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { raft_cmdpb as cmd } from '@flotilla/protocol';
 import type { Logger } from '@flotilla/runtime';
 import { BehaviorSubject, type Observable } from 'rxjs';
@@ -19,7 +20,7 @@ import { computeHashCommand } from './peer/consistency-check.ts';
 import type { Peer } from './peer/peer.ts';
 import { regionStatusOf } from './peer/region-report.ts';
 import type { RaftStore, SplitOrder, StoreHealth } from './raft-store.ts';
-import { failed, regionNotFound, serverIsBusy } from './region-error.ts';
+import { dataDamaged, failed, regionNotFound, serverIsBusy } from './region-error.ts';
 import { type Reply, replyOnce } from './reply.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { countingReceiver } from './snapshot/snapshot-traffic.ts';
@@ -101,10 +102,18 @@ export class RunningStore implements RaftStore {
     const reply = replyOnce(hear);
     const { status } = this.health.value;
     if (status !== 'serving') {
-      reply(failed(serverIsBusy(`the store is ${status}`)));
+      reply(failed(this.#damageRefusal(request.header?.regionId) ?? serverIsBusy(`the store is ${status}`)));
       return;
     }
     this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
+  }
+
+  /** The answer of a store that damage has stopped. Callers of a sole replica would otherwise wait for a recovery that never comes. */
+  #damageRefusal(regionId = 0): errorpb.Error | undefined {
+    const health = this.health.value;
+    const cause = health.status === 'failed' ? health.error.cause : undefined;
+    const region = this.#wiring.raftWorker.peers.get(regionId)?.region;
+    return cause instanceof DamageError && region !== undefined ? dataDamaged(cause, region) : undefined;
   }
 
   #route(request: raft_cmdpb.RaftCmdRequest, reply: Reply): void {
@@ -139,7 +148,9 @@ export class RunningStore implements RaftStore {
   leaderView(header: raft_cmdpb.RaftRequestHeader): LeaderViewOutcome {
     const peer =
       this.health.value.status === 'serving' ? this.#wiring.raftWorker.peers.get(header.regionId) : undefined;
-    if (peer === undefined || peer.isDestroying) return { type: 'refused', error: regionNotFound(header.regionId) };
+    if (peer === undefined || peer.isDestroying) {
+      return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
+    }
     return viewAsLeader(peer, header, this.#wiring.host);
   }
 

@@ -10,6 +10,7 @@
  * - `unauthenticated`, `permissionDenied`: user, password or rights are not enough.
  * - `noSpace`: the server is full.
  * - `restoring`: a backup is being restored, and the server takes no other calls before it is done.
+ * - `damaged`: a file of the only store is damaged; the message names it.
  * - `unavailable`: no server could be reached in time, or none leads.
  * - `timeout`: the time was over; a write was not sent, or certainly took no effect.
  * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
@@ -27,6 +28,7 @@ export type BackendErrorCode =
   | 'permissionDenied'
   | 'noSpace'
   | 'restoring'
+  | 'damaged'
   | 'unavailable'
   | 'timeout'
   | 'outcomeUnknown'

@@ -52,6 +52,7 @@ function backendErrorOf(cause: unknown): unknown {
     case 'outcomeUnknown':
     case 'unavailable':
     case 'closed':
+    case 'damaged':
       return new BackendError(code, message, { cause });
     case 'deadlineExceeded':
       return new BackendError('timeout', message, { cause });
@@ -60,7 +61,6 @@ function backendErrorOf(cause: unknown): unknown {
     case 'denied':
       return new BackendError('permissionDenied', message, { cause });
     case 'rejected':
-    case 'damaged':
     case 'batchIncomplete':
       return new BackendError('unavailable', message, { cause });
     default:
