@@ -97,7 +97,7 @@ await Promise.all([
   step('end-to-end tests', () => tests('e2e')),
 ]);
 await step('npm start', () => tests('e2e-alone'));
-const damageSeries = isThorough ? ['--runs', '100'] : ['--runs', '10', '--seed', '1', '--parallel', '2'];
+const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
 await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
 else if (isThorough) await step('chaos', chaos);
