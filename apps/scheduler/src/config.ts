@@ -19,6 +19,7 @@ const schema = z.strictObject({
   advertise: dialAddress.optional(),
   http: listenAddress,
   join: dialAddress.optional(),
+  renewal: z.enum(['on', 'off'], { error: 'expected on or off' }).optional(),
   ...protectionSchema,
   maxPeerCount: wholeNumber(1, 15),
   maxStoreDownMs: wholeNumber(1000, 86_400_000),
@@ -35,6 +36,7 @@ const schema = z.strictObject({
  * - `advertise`: where stores and clients reach `listen`, if elsewhere; the scheduler tells it to whoever asks for members.
  * - `join`: any address of a cluster that has a scheduler, of which this one becomes a member. It replicates what the others have, and
  *   takes the lead when the leading one is lost. A scheduler that has data goes on as what it was.
+ * - `renewal`: whether a member with a damaged database gives it up and joins the others anew.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
  * - `maxPeerCount`: replicas of each region in a cluster that begins with this scheduler.
  * - `maxStoreDownMs`: how long a store may be silent before its replicas are replaced, if their leaders miss them too.
@@ -47,6 +49,7 @@ export const defaultSchedulerAppConfig: SchedulerAppConfig = Object.freeze({
   dataDir: './data/scheduler',
   listen: '127.0.0.1:7400',
   http: '127.0.0.1:7401',
+  renewal: 'on',
   insecure: false,
   maxPeerCount: 3,
   maxStoreDownMs: 1_800_000,

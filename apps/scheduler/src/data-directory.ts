@@ -9,6 +9,9 @@ const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|
 /** Names that the engine gives its files beside them. */
 const engineFile = /^((LAST-SAFE-MANIFEST|CHECKSUMS|DAMAGE).*|SYNCED-LOG|UNVERIFIED|verify|damaged|\d+\.ldb\.tmp)$/;
 
+/** The list of the other members, its copy, and what a crash leaves of writing them. */
+const ownFile = /^MEMBERS(\..*)?$/;
+
 /** Files that macOS and Windows put into any directory, for example when a user looks at it in the file manager. */
 const desktopFile = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
 
@@ -21,7 +24,9 @@ export async function openDataDirectory(dataDir: string): Promise<string> {
   const path = resolve(dataDir);
   await makeWritable(path, notWritable);
   const names = await namesIn(path);
-  const stranger = names.find((name) => ![databaseFile, engineFile, desktopFile].some((known) => known.test(name)));
+  const stranger = names.find(
+    (name) => ![databaseFile, engineFile, ownFile, desktopFile].some((known) => known.test(name)),
+  );
   if (stranger === undefined) {
     await keepPrivate(path);
     return path;

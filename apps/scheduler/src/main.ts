@@ -37,14 +37,26 @@ async function main(): Promise<void> {
     if (!(error instanceof StartError)) throw error;
     if (error.code === 'internal') logger.fatal('the scheduler cannot start', { error });
     process.stderr.write(`flotilla-scheduler: ${error.message}\n`);
-    process.exitCode = error.exitCode;
+    process.exit(error.exitCode);
   }
 }
 
 async function run(config: SchedulerAppConfig, logger: Logger): Promise<void> {
-  const server = await startSchedulerServer(config, createSystemRuntime({ logger }));
-  stopOnSignal(server, config, logger);
-  announce(server, logger);
+  const starting = new AbortController();
+  const started = startSchedulerServer(config, createSystemRuntime({ logger }), starting.signal);
+  const close = async (): Promise<void> => {
+    starting.abort();
+    // A start that was given up, or has failed, has let go of everything itself.
+    await (await started.catch(() => undefined))?.close();
+  };
+  stopOnSignal(close, config, logger);
+  try {
+    const server = await started;
+    announce(server, logger);
+    throw await server.failed;
+  } catch (error) {
+    if (!starting.signal.aborted) throw error;
+  }
 }
 
 function announce(server: SchedulerServer, logger: Logger): void {
@@ -56,7 +68,7 @@ function announce(server: SchedulerServer, logger: Logger): void {
   else logger.info(`waiting for the first store: flotilla-node --scheduler ${server.listen}`);
 }
 
-function stopOnSignal(server: SchedulerServer, config: SchedulerAppConfig, logger: Logger): void {
+function stopOnSignal(close: () => Promise<void>, config: SchedulerAppConfig, logger: Logger): void {
   const forced = (reason: string): void => {
     logger.warn(`stopped before the shutdown was done: ${reason}`);
     process.exit(exitCode.forced);
@@ -71,7 +83,7 @@ function stopOnSignal(server: SchedulerServer, config: SchedulerAppConfig, logge
       if (failure !== undefined) logger.fatal('an unforeseen failure ends the scheduler', { error: failure });
       else logger.info('shutting down', { signal });
       try {
-        await server.close();
+        await close();
         logger.info('stopped');
       } catch (error) {
         logger.error('the shutdown failed', { error });

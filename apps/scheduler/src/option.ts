@@ -9,6 +9,7 @@ const rows: readonly OptionRow<Key>[] = [
   row('advertise', '<host:port>', 'text', 'where others reach it, if not at the address it listens on'),
   row('http', '<host:port>', 'text', '/livez, /readyz, /metrics and /status'),
   row('join', '<host:port>', 'text', 'any address of the cluster whose scheduler this one becomes a member of'),
+  row('renewal', '<on|off>', 'text', 'whether a member with damaged data joins the others anew'),
   ...protectionRows,
   row('maxPeerCount', '<replicas>', 'number', 'replicas of each region in a new cluster'),
   row('maxStoreDownMs', '<ms>', 'number', 'silence after which the replicas of a store are replaced'),

@@ -1,3 +1,4 @@
+import { defaultScrubBytesPerSecond } from '@flotilla/engine';
 import {
   dialAddress,
   isWildcard,
@@ -28,6 +29,7 @@ export const storageNodeSchema = z.object({
   maxPeerCount: wholeNumber(1, 15),
   coordination: z.enum(['on', 'off'], { error: 'expected on or off' }),
   etcdSnapshot: z.string().min(1, { error: 'expected a path' }).optional(),
+  renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
   logLevel,
   logFormat,
@@ -45,6 +47,7 @@ export const storageNodeSchema = z.object({
   hibernateAfterMs: wholeNumber(0, 3_600_000),
   idleRegionHeartbeatIntervalMs: wholeNumber(10, 3_600_000),
   storeHeartbeatIntervalMs: wholeNumber(10, 600_000),
+  scrubBytesPerSecond: wholeNumber(0, 1_000_000_000_000),
   consistencyCheckIntervalMs: wholeNumber(0, 31_536_000_000),
   consistencyCheckBytesPerSecond: wholeNumber(1_024, 1_000_000_000_000),
   consistencyChecksPerSecond: wholeNumber(1, 1_000),
@@ -68,9 +71,11 @@ export const storageNodeSchema = z.object({
  *   first one on.
  * - `etcdSnapshot`: a snapshot of etcd, or the database of one that is stopped, with whose keys, leases and accounts a new cluster
  *   begins. Read by the first node at its first start, and never again.
+ * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
- *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `consistencyCheck…`: as in the raftstore's configuration.
+ *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `scrubBytesPerSecond`, `consistencyCheck…`: as in the
+ *   raftstore's configuration.
  * - `shutdownTimeoutMs`: how long a shutdown may spend on handing leadership to other stores.
  */
 export type StorageNodeConfig = Omit<ResolvedNodeConfig, Defaulted> & Partial<Pick<ResolvedNodeConfig, Defaulted>>;
@@ -79,6 +84,8 @@ type ResolvedNodeConfig = Readonly<z.infer<typeof storageNodeSchema>>;
 
 /** Options that a program may omit even when it writes the configuration out in full. */
 type Defaulted =
+  | 'renewal'
+  | 'scrubBytesPerSecond'
   | 'snapshotGcIntervalMs'
   | 'versionLifetimeMs'
   | 'consistencyCheckIntervalMs'
@@ -94,6 +101,7 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   schedulerListen: '127.0.0.1:7400',
   maxPeerCount: 3,
   coordination: 'on',
+  renewal: 'on',
   versionLifetimeMs: 600_000,
   logLevel: 'info',
   logFormat: 'auto',
@@ -113,6 +121,7 @@ export const defaultStorageNodeConfig: ResolvedNodeConfig = Object.freeze({
   hibernateAfterMs: 30_000,
   idleRegionHeartbeatIntervalMs: 60_000,
   storeHeartbeatIntervalMs: 3_000,
+  scrubBytesPerSecond: defaultScrubBytesPerSecond,
   consistencyCheckIntervalMs: 6 * 3_600_000,
   consistencyCheckBytesPerSecond: 8 * 1024 * 1024,
   consistencyChecksPerSecond: 2,

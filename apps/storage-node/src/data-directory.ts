@@ -1,22 +1,22 @@
-import { readdir, readFile, realpath } from 'node:fs/promises';
+import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { keepPrivate, makeWritable } from '@flotilla/program';
-import { replaceFileDurably } from '@flotilla/runtime';
-import * as z from 'zod';
+import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 
 /**
  * The layout of a node's data directory:
  *
  * ```
- * FLOTILLA     this is a node's directory: format, and whose it is once known
+ * FLOTILLA     this is a node's directory: format, and whose it is once known; FLOTILLA.copy is the same
  * kv/          data and region states
  * log/         raft logs
  * raft/        raft logs as a LevelDB database, in a directory of format 2
  * snapshots/   snapshots of regions, being sent and received
  * scheduler/   the database of the scheduler's member, where one runs inside the node
- * MEMBERS      where the members of the scheduler are, for a node that has joined them
+ * MEMBERS      where the other members of the scheduler are; MEMBERS.copy is the same
  * history/     what the console shows of the last hours; may be missing
+ * set-aside/   the files of a damaged store, for a while after its renewal
  * ```
  *
  * The marker exists before the databases do. So a database that turns out empty although the marker names a store has lost
@@ -28,36 +28,16 @@ export interface DataDirectory {
   readonly logPath: string;
   /** Where the raft logs were up to format 2. */
   readonly formerLogPath: string;
-  /** Whether the former log still has to be migrated, or is obsolete. */
-  readonly formerLogState: 'counts' | 'obsolete';
   readonly snapshotPath: string;
   readonly schedulerPath: string;
   readonly membersPath: string;
+  readonly setAsidePath: string;
+  /** The marker as it was when the directory was opened. */
+  readonly marker: Marker;
+  /** Whether the marker was damaged or missing, so that its copy was read. */
+  readonly isMarkerFromCopy: boolean;
   /** The identity recorded in the marker file. */
   readonly identity: DirectoryIdentity;
-}
-
-/**
- * 3: raft logs are in segment files of their own. 2 had them in a LevelDB database, and is taken over when it is opened. In 1 users'
- * keys stood without their prefix, where nobody would look for them.
- */
-const formatVersion = 3;
-const levelLogVersion = 2;
-
-const markerSchema = z.object({
-  format: z.number().int(),
-  /** Both unset until the store has joined its cluster. */
-  clusterId: z.number().int().min(1).optional(),
-  storeId: z.number().int().min(1).optional(),
-  address: z.string().optional(),
-});
-
-/** Whose a directory is. */
-export interface DirectoryIdentity {
-  readonly clusterId?: number | undefined;
-  readonly storeId?: number | undefined;
-  /** Where the store was reached last. */
-  readonly address?: string | undefined;
 }
 
 /**
@@ -68,7 +48,8 @@ export interface DirectoryIdentity {
 export async function openDataDirectory(dataDir: string): Promise<DataDirectory> {
   const path = resolve(dataDir);
   await makeWritable(path, (message, options) => new NodeError('directoryNotWritable', message, options));
-  const { format, ...identity } = (await readMarker(path)) ?? (await writeFirstMarker(path));
+  const found = await readMarker(path);
+  const marker = found?.marker ?? (await writeFirstMarker(path));
   await keepPrivate(path);
   // A symbolic link may be pointed elsewhere while the node runs.
   const realPath = await realpath(path);
@@ -78,17 +59,19 @@ export async function openDataDirectory(dataDir: string): Promise<DataDirectory>
     kvPath: inside('kv'),
     logPath: inside('log'),
     formerLogPath: inside('raft'),
-    formerLogState: format === levelLogVersion ? 'counts' : 'obsolete',
     snapshotPath: inside('snapshots'),
     schedulerPath: inside('scheduler'),
     membersPath: inside('MEMBERS'),
-    identity,
+    setAsidePath: inside('set-aside'),
+    marker,
+    isMarkerFromCopy: found?.isFromCopy === true,
+    identity: { clusterId: marker.clusterId, storeId: marker.storeId, address: marker.address },
   };
 }
 
 /** Records whose the directory is, durably. The caller holds the databases' locks. */
 export async function recordIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
-  await writeMarker(directory.path, identity);
+  await updateMarker(directory.path, identity);
 }
 
 /**
@@ -105,36 +88,7 @@ export function checkCluster({ path, identity }: DataDirectory, clusterId: numbe
   );
 }
 
-async function readMarker(path: string): Promise<z.infer<typeof markerSchema> | undefined> {
-  let text: string;
-  try {
-    text = await readFile(markerPath(path), 'utf8');
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new NodeError('directoryNotWritable', `cannot read ${markerPath(path)}`, { cause });
-  }
-  const marker = parseMarker(text);
-  if (marker === undefined) {
-    throw new NodeError('damagedData', `${markerPath(path)} is damaged: it should be one JSON object with a format`);
-  }
-  if (marker.format !== formatVersion && marker.format !== levelLogVersion) {
-    throw new NodeError(
-      'otherVersion',
-      `${path} is of format ${marker.format}; this version reads format ${formatVersion}`,
-    );
-  }
-  return marker;
-}
-
-function parseMarker(text: string): z.infer<typeof markerSchema> | undefined {
-  try {
-    return markerSchema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
-}
-
-async function writeFirstMarker(path: string): Promise<z.infer<typeof markerSchema>> {
+async function writeFirstMarker(path: string): Promise<Marker> {
   const names = await readdir(path);
   if (names.includes('COORDINATION')) {
     throw new NodeError(
@@ -149,19 +103,6 @@ async function writeFirstMarker(path: string): Promise<z.infer<typeof markerSche
       `${path} holds ${found.join(' and ')} but no FLOTILLA marker: either it is not a node's directory, or it lost a file`,
     );
   }
-  await writeMarker(path, {});
+  await updateMarker(path, {});
   return { format: formatVersion };
-}
-
-async function writeMarker(path: string, identity: DirectoryIdentity): Promise<void> {
-  try {
-    await replaceFileDurably(markerPath(path), `${JSON.stringify({ format: formatVersion, ...identity })}\n`);
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new NodeError('directoryNotWritable', `cannot write ${markerPath(path)}: ${reason}`, { cause });
-  }
-}
-
-function markerPath(path: string): string {
-  return join(path, 'FLOTILLA');
 }

@@ -9,8 +9,10 @@ import {
 } from '@flotilla/engine';
 import type { Clock } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
-import { type DataDirectory, recordIdentity } from './data-directory.ts';
-import { NodeError, toNodeError } from './node-error.ts';
+import type { DataDirectory } from './data-directory.ts';
+import { toPartError } from './healing/damage-of-error.ts';
+import { formatVersion, updateMarker } from './marker.ts';
+import { NodeError } from './node-error.ts';
 
 /** Twice the engine's default. Transactions keep old versions, and LevelDB rewrites many of them after every fourth full buffer. */
 const writeBufferBytes = 64 * 1024 * 1024;
@@ -24,7 +26,7 @@ export interface Databases {
 /**
  * Opens the databases. The first has a lock: from then on the directory is this process's.
  *
- * @throws {NodeError} `directoryInUse`, or `damagedData` also when a database is gone that the marker says was in use.
+ * @throws {NodeError} `directoryInUse`, or a `FoundDamage`, also when a database is gone that the marker says was in use.
  */
 export async function openDatabases(directory: DataDirectory, cleanup: CleanupStack, clock: Clock): Promise<Databases> {
   const mayBeNew = directory.identity.storeId === undefined;
@@ -35,19 +37,20 @@ export async function openDatabases(directory: DataDirectory, cleanup: CleanupSt
       await checkDatabaseMark(engine, name, mayBeNew);
       return engine;
     } catch (error) {
-      throw nameFailure(directory, error);
+      throw nameOpenFailure(directory, error);
     }
   };
+  if (directory.marker.format !== formatVersion) await upgradeMarker(directory, mayBeNew);
   const kv = await open('kv', () =>
     openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, exclusive: true, writeBufferBytes }),
   );
   const raft = await open('raft', async () => {
-    const { formerLogPath, formerLogState, logPath } = directory;
+    const { formerLogPath, logPath, marker } = directory;
     const logDisk = new NodeLogDisk(logPath, clock);
-    if (formerLogState === 'counts') {
+    if (marker.hasFormerLog === true) {
       await copyLevelLog(formerLogPath, logDisk, mayBeNew);
-      // This writes the present format into the marker. From then on the copy counts, and earlier versions refuse the directory.
-      await recordIdentity(directory, directory.identity);
+      // From now on the copy counts.
+      await updateMarker(directory.path, { hasFormerLog: undefined });
     }
     await rm(formerLogPath, { recursive: true, force: true });
     return new LogEngine(logDisk);
@@ -55,8 +58,22 @@ export async function openDatabases(directory: DataDirectory, cleanup: CleanupSt
   return { kv, raft };
 }
 
-function nameFailure(directory: DataDirectory, cause: unknown): NodeError {
-  const error = toNodeError(`cannot open the data directory ${directory.path}`, cause, directory.identity);
+/**
+ * Brings the marker to the present format, so that earlier versions refuse the directory before any value in it has a checksum. The
+ * database is open meanwhile, as those versions open it, because only its lock shows that none of them runs here.
+ */
+async function upgradeMarker(directory: DataDirectory, mayBeNew: boolean): Promise<void> {
+  try {
+    const engine = await openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, exclusive: true });
+    await updateMarker(directory.path, {}).finally(() => engine.close());
+  } catch (error) {
+    throw nameOpenFailure(directory, error);
+  }
+}
+
+/** Names why a store's databases cannot be opened or locked. */
+export function nameOpenFailure(directory: DataDirectory, cause: unknown): NodeError {
+  const error = toPartError('store', `cannot open the data directory ${directory.path}`, cause, directory.identity);
   if (error.code === 'directoryInUse') {
     return new NodeError(
       'directoryInUse',

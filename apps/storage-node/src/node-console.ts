@@ -49,11 +49,11 @@ export class NodeConsole {
   }
 
   /** Shows the cluster from now on. */
-  join({ store, transactions }: ServingStore, link: SchedulerLink, history: StoreHistory): void {
+  join({ damage, store, transactions }: ServingStore, link: SchedulerLink, history: StoreHistory): void {
     const { runtime, cleanup } = this.#parts;
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
-    history.follow(store);
+    history.follow(store, damage);
     this.#cluster = {
       clusterId: store.clusterId,
       storeId: store.storeId,

@@ -50,7 +50,6 @@ const meaningOfCode: Readonly<Record<string, NodeErrorCode>> = {
   clusterMismatch: 'otherCluster',
   diskFailure: 'directoryNotWritable',
   storeOutdated: 'outdatedDirectory',
-  entriesLost: 'outdatedDirectory',
   storeTombstone: 'storeRemoved',
 };
 
@@ -75,8 +74,6 @@ function adviceFor(code: NodeErrorCode, cause: unknown, { storeId }: NodeErrorCo
   switch (code) {
     case 'portInUse':
       return '; stop what listens there, or choose another address';
-    case 'damagedData':
-      return `; ${beginAnew}${removal}. Only the directory of a cluster's sole node is restored from a copy`;
     case 'outdatedDirectory':
       return `; if no other process is this store, ${beginAnew}${removal}`;
     case 'storeRemoved':

@@ -18,6 +18,12 @@ const nodeRows: readonly Row[] = [
     '<on|read-only|off>',
     'pages that show the cluster; unless given, they change data only where http is loopback',
   ],
+  [
+    'renewal',
+    '<on|off>',
+    'whether a node with damaged data joins its cluster anew, if the cluster can do without them',
+  ],
+  ['scrubBytesPerSecond', '<bytes>', 'the rate at which the data are verified in the background; 0 turns that off'],
   ['shutdownTimeoutMs', '<ms>', 'the longest a shutdown spends on handing leadership away'],
 ];
 const clusterRows: readonly Row[] = [
@@ -63,6 +69,7 @@ const textKeys = new Set<NodeOption['key']>([
   'advertise',
   'http',
   'console',
+  'renewal',
   'join',
   'scheduler',
   'schedulerListen',

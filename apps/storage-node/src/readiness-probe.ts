@@ -3,7 +3,7 @@ import type { Clock } from '@flotilla/runtime';
 import type { Readiness } from '@flotilla/server';
 
 /** The lifecycle phase of a node. */
-export type NodePhase = 'starting' | 'serving' | 'stopping' | 'failed';
+export type NodePhase = 'starting' | 'healing' | 'serving' | 'stopping' | 'failed';
 
 /** How long a region that a split has made may take to elect its first leader. */
 const firstElectionMs = 5_000;
@@ -11,6 +11,8 @@ const firstElectionMs = 5_000;
 /** Decides whether a node is ready: it serves, and every region here knows its leader or is just electing its first one. */
 export class ReadinessProbe {
   phase: NodePhase = 'starting';
+  /** Why a node that heals cannot go on yet. */
+  waitsFor: string | undefined;
   #store: Pick<RaftStoreHandle, 'status'> | undefined;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When each new region without a leader was first seen. */
@@ -27,6 +29,7 @@ export class ReadinessProbe {
 
   read(): Readiness {
     const reasons = this.phase === 'serving' ? this.#leaderless() : [`the node is ${this.phase}`];
+    if (this.phase === 'healing' && this.waitsFor !== undefined) reasons.push(this.waitsFor);
     return { isReady: reasons.length === 0, reasons };
   }
 

@@ -1,7 +1,7 @@
-import { access } from 'node:fs/promises';
-import { type Engine, openClassicLevelEngine } from '@flotilla/engine';
+import { existsSync } from 'node:fs';
+import type { Engine } from '@flotilla/engine';
 import type { Runtime } from '@flotilla/runtime';
-import { type Invitation, MemberSchedulerClient, SchedulerMember } from '@flotilla/scheduler';
+import { type Invitation, MemberSchedulerClient, openMemberDatabase, SchedulerMember } from '@flotilla/scheduler';
 import {
   memberAddresses,
   type SchedulerClient,
@@ -9,13 +9,22 @@ import {
   withReportThread,
 } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
-import { defaultServerConfig, formatListenAddress, SchedulerHost, startGrpcServer } from '@flotilla/server';
+import {
+  defaultServerConfig,
+  formatListenAddress,
+  type RememberedMembers,
+  resumeMemberRenewal,
+  SchedulerHost,
+  startGrpcServer,
+} from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
+import { toPartError } from './healing/damage-of-error.ts';
+import type { DamageWatch } from './healing/damage-watch.ts';
+import { FoundDamage } from './healing/found-damage.ts';
 import { MemberDirectory } from './member-directory.ts';
-import { toNodeError } from './node-error.ts';
-import { readMembers, rememberMembers } from './remembered-members.ts';
+import { NodeError, toNodeError } from './node-error.ts';
 import { volunteer } from './volunteer.ts';
 
 /** A node's way to its cluster's scheduler. */
@@ -23,6 +32,8 @@ export interface SchedulerLink {
   readonly client: SchedulerClient;
   /** Where the command line reaches the scheduler too. */
   readonly address: string;
+  /** Where the node serves the scheduler on a port of its own, if it does. */
+  readonly listen?: string | undefined;
   /** Whether this process runs a member of the scheduler. */
   readonly isInside: boolean;
 }
@@ -33,10 +44,18 @@ export function currentEndpoints({ address, client, isInside }: SchedulerLink): 
   return isInside ? [address, ...known] : [...known, address];
 }
 
+/** The addresses of other processes through which a starting node can find its scheduler. */
+export function knownEndpoints(config: StorageNodeConfig, members: RememberedMembers): readonly string[] {
+  const given = config.scheduler ?? config.join;
+  return [...(given === undefined ? [] : [given]), ...members.record.addresses];
+}
+
 /** Options for connecting a node to its scheduler. */
 export interface SchedulerLinkOptions {
   readonly config: StorageNodeConfig;
   readonly directory: DataDirectory;
+  readonly members: RememberedMembers;
+  readonly watch: DamageWatch;
   readonly runtime: Runtime;
   readonly cleanup: CleanupStack;
   readonly signal: AbortSignal;
@@ -55,33 +74,42 @@ export interface SchedulerLinkOptions {
  * @throws {NodeError}; rejects with the signal's reason when it aborts first.
  */
 export async function linkScheduler(options: SchedulerLinkOptions): Promise<SchedulerLink> {
-  const { config, directory } = options;
-  const given = config.scheduler ?? config.join;
-  const endpoints = [...(given === undefined ? [] : [given]), ...(await readMembers(directory))];
-  const link = await chooseLink(endpoints, options);
+  const { cleanup, config, directory, host, members } = options;
+  const link = await chooseLink(knownEndpoints(config, members), options);
   checkCluster(directory, link.client.clusterId);
-  rememberMembers(options, config.scheduler);
+  cleanup.push("saving the addresses of the scheduler's members", members.follow(host, config.scheduler));
   return link;
 }
 
 async function chooseLink(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
-  if (options.config.scheduler !== undefined) return reachScheduler(endpoints, options);
-  const joins = endpoints.length > 0 && !(await hasMember(options.directory));
-  return joins ? joinScheduler(endpoints, options) : runMember(endpoints, options);
+  const { config, directory, members } = options;
+  if (config.scheduler !== undefined) return reachScheduler(endpoints, options);
+  const { clusterId } = directory.identity;
+  const isFirstNode = endpoints.length === 0 && clusterId === undefined;
+  if (isFirstNode || (await hasMember(options))) return runMember(endpoints, options);
+  const { isIndispensable, memberId } = members.record;
+  // With --join a person may have moved a sole member into a process of its own.
+  if (isIndispensable ? config.join === undefined : memberId !== undefined && config.renewal !== 'off') {
+    throw new FoundDamage('member', `the scheduler's database in ${directory.schedulerPath} is missing or empty`);
+  }
+  if (endpoints.length > 0) return joinScheduler(endpoints, options);
+  throw new NodeError(
+    'otherCluster',
+    `${directory.path} belongs to cluster ${clusterId}, but has no scheduler and knows no address of that cluster; give one with ` +
+      '--join or --scheduler',
+  );
 }
 
 /** Whether the node has run a member of the scheduler before. */
-async function hasMember({ schedulerPath }: DataDirectory): Promise<boolean> {
+async function hasMember({ directory, members, runtime }: SchedulerLinkOptions): Promise<boolean> {
+  const path = directory.schedulerPath;
   try {
-    await access(schedulerPath);
-  } catch {
-    return false;
-  }
-  const engine = await openClassicLevelEngine({ path: schedulerPath });
-  try {
-    return await SchedulerMember.hasData(engine);
-  } finally {
-    await engine.close();
+    await resumeMemberRenewal(path, members);
+    if (!existsSync(path)) return false;
+    const engine = await openMemberDatabase({ path }, runtime);
+    return await SchedulerMember.hasData(engine).finally(() => engine.close());
+  } catch (error) {
+    throw toPartError('member', 'cannot run the scheduler inside this node', error);
   }
 }
 
@@ -100,6 +128,11 @@ async function joinScheduler(endpoints: readonly string[], options: SchedulerLin
     return runMember(endpoints, options, invitation);
   }
   volunteer(options, (place) => openMember(options, place));
+  // Callers may know only the scheduler's own port of the cluster's first node, whose place another node has taken.
+  if (options.config.join === undefined && options.members.record.renewal !== undefined) {
+    const listen = await serveApart(options);
+    return { ...link, address: listen, listen };
+  }
   // This node's port leads to the scheduler too, also when the one that it joined through is gone.
   return { ...link, address };
 }
@@ -121,15 +154,15 @@ async function runMember(
     const isAlone = member.members.length === 1;
     if (isAlone) await member.whenLeading();
     const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
-    const listen = ownPort ? await serveApart(options) : address;
+    const listen = ownPort ? await serveApart(options) : undefined;
     const client = withReportThread(new MemberSchedulerClient(member, runtime, [address, ...endpoints]), runtime);
     cleanup.push("the scheduler's client", () => client.close());
     leadCallersOn(client, options);
     if (!isAlone) await waitForLeader(client, runtime, signal);
-    return { client, address: listen, isInside: true };
+    return { client, address: listen ?? address, listen, isInside: true };
   } catch (error) {
     signal.throwIfAborted();
-    throw toNodeError('cannot run the scheduler inside this node', error);
+    throw toPartError('member', 'cannot run the scheduler inside this node', error);
   }
 }
 
@@ -142,7 +175,7 @@ export interface OpenMember {
 /** Opens this node's member: the first of a cluster, one that is invited, or the one that was there before. */
 export async function openMember(options: SchedulerLinkOptions, invitation?: Invitation): Promise<OpenMember> {
   const { address, cleanup, config, directory, host, runtime } = options;
-  const engine: Engine = await openClassicLevelEngine({ path: directory.schedulerPath });
+  const engine: Engine = await openMemberDatabase({ path: directory.schedulerPath }, runtime);
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
     closing ??= host.close().finally(() => engine.close());
@@ -150,7 +183,9 @@ export async function openMember(options: SchedulerLinkOptions, invitation?: Inv
   };
   cleanup.push('the scheduler', close);
   const own = { name: 'node', address, config: { maxPeerCount: config.maxPeerCount } };
-  return { member: await host.open({ ...own, engine, runtime, invitation }), close };
+  const member = await host.open({ ...own, engine, runtime, invitation });
+  options.watch.watchMember(member, engine);
+  return { member, close };
 }
 
 /** Also serves the scheduler on its own address, where the command line and older nodes expect it. */

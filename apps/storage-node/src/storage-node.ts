@@ -17,18 +17,19 @@ export interface NodeTransactionOptions {
   readonly config?: Partial<TransactionConfig> | undefined;
 }
 
-/** A storage node that runs. */
+/** A storage node that runs. After damage it starts again by itself, on the same addresses. */
 export interface StorageNode {
   readonly clusterId: number;
+  /** Changes when the node renews a damaged store. */
   readonly storeId: number;
   readonly addresses: NodeAddresses;
   /** Whether the scheduler runs inside this node. */
   readonly hasScheduler: boolean;
-  /** The node's store, for a program that runs the node inside itself. */
+  /** The node's store, for a program that runs the node inside itself. A restart closes it, and this property then has the next one. */
   readonly store: Required<RaftStoreHandle>;
   /**
-   * A client of the whole cluster that calls this node's store directly, and others over the network. The caller closes it
-   * before the node.
+   * A client of the whole cluster that calls this node's store directly, and others over the network. It outlasts the node's
+   * restarts. The caller closes it before the node.
    */
   createClient(config?: Partial<RawClientConfig>): RawClient;
   /** Transactions over the whole cluster, as `createClient` reaches it; keys and values come back as text or as bytes. */

@@ -3,7 +3,7 @@ import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
 import { dataRange } from '@flotilla/engine';
 import { createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
-import { metapb } from '@flotilla/protocol';
+import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
@@ -36,7 +36,8 @@ import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
-import { NodeError, toNodeError } from './node-error.ts';
+import { toPartError } from './healing/damage-of-error.ts';
+import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
 import { StoreAddresses } from './store-addresses.ts';
 
@@ -49,6 +50,8 @@ export interface ServingStore {
   readonly description: metapb.Store;
   /** Unix time in milliseconds. */
   readonly startTimeMs: number;
+  /** Tells what the node knows of damage to its data. */
+  readonly damage: () => flotillapb.DamageReport;
   /** Resolves when the store had to stop by itself, with the reason. */
   readonly failed: Promise<Error>;
 }
@@ -72,6 +75,7 @@ export interface StoreParts {
   readonly version: string;
   /** The store's recent history, shown by the console. */
   readonly history: StoreHistory;
+  readonly damageOf: (store: RaftStore) => flotillapb.DamageReport;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
 }
@@ -118,7 +122,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
     });
   } catch (error) {
     signal.throwIfAborted();
-    throw toNodeError(`cannot open the store in ${directory.path}`, error, directory.identity);
+    throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
   }
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
@@ -129,13 +133,13 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   cleanup.push('the transactions', async () => transactions.close());
   registerTransactionMetrics(parts.registry, transactions);
   await serve(parts, { store, transactions }, description, startTimeMs);
-  return { store, transactions, description, startTimeMs, failed };
+  return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
 }
 
-/** The initial data of a new cluster. A node that already has a store id needs none. */
+/** The initial data of a new cluster. A node that already has a cluster needs none. */
 async function firstDataOf({ config, directory, scheduler, signal }: StoreParts): Promise<FirstData | undefined> {
   const { etcdSnapshot } = config;
-  if (etcdSnapshot === undefined || directory.identity.storeId !== undefined) return undefined;
+  if (etcdSnapshot === undefined || directory.identity.clusterId !== undefined) return undefined;
   if (config.coordination === 'off') {
     throw new NodeError('snapshotRefused', 'a snapshot of etcd needs a cluster with coordination');
   }
@@ -169,6 +173,7 @@ async function serve(
       startTimeMs,
       version,
       history: (request) => history.read(request),
+      damage: () => parts.damageOf(store),
     }),
   ];
   const neighbour =
@@ -228,6 +233,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     hibernateAfterMs: config.hibernateAfterMs,
     idleRegionHeartbeatIntervalMs: config.idleRegionHeartbeatIntervalMs,
     storeHeartbeatIntervalMs: config.storeHeartbeatIntervalMs,
+    scrubBytesPerSecond: config.scrubBytesPerSecond ?? defaultStorageNodeConfig.scrubBytesPerSecond,
     consistencyCheckIntervalMs:
       config.consistencyCheckIntervalMs ?? defaultStorageNodeConfig.consistencyCheckIntervalMs,
     consistencyCheckBytesPerSecond:

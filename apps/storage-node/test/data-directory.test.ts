@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkCluster, openDataDirectory, recordIdentity } from '../src/data-directory.ts';
+import { readMarker } from '../src/marker.ts';
 
 let root: string;
 beforeEach(async () => {
@@ -18,7 +19,9 @@ test('makes a directory, marks it, and finds it again', async () => {
   await recordIdentity(directory, { clusterId: 5, storeId: 2 });
   const again = await openDataDirectory(path);
   expect(again.identity).toMatchObject({ clusterId: 5, storeId: 2 });
-  expect(await readFile(join(path, 'FLOTILLA'), 'utf8')).toBe('{"format":3,"clusterId":5,"storeId":2}\n');
+  expect(await readFile(join(path, 'FLOTILLA'), 'utf8')).toMatch(
+    /^\{"format":4,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
+  );
 });
 
 test('leaves a directory with other things in it alone', async () => {
@@ -47,14 +50,17 @@ test('refuses another format', async () => {
   await expect(openDataDirectory(root)).rejects.toMatchObject({
     code: 'otherVersion',
     exitCode: 78,
-    message: `${root} is of format 9; this version reads format 3`,
+    message: `${root} is of format 9; this version reads format 4`,
   });
 });
 
-test.each(['', '{', '{"format":"1"}', '[]'])('refuses the marker %j', async (marker) => {
-  await writeFile(join(root, 'FLOTILLA'), marker);
-  await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'damagedData' });
-});
+test.each(['', '{', '{"format":"1"}', '[]', '{"format":4}', '{"format":3,"storeIe":2}'])(
+  'refuses the marker %j',
+  async (marker) => {
+    await writeFile(join(root, 'FLOTILLA'), marker);
+    await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'damagedData' });
+  },
+);
 
 test('refuses a path that cannot be a directory', async () => {
   await writeFile(join(root, 'file'), '');
@@ -70,4 +76,19 @@ test('refuses the scheduler of another cluster', async () => {
   const known = { ...directory, identity: { clusterId: 5, storeId: 1 } };
   expect(() => checkCluster(known, 5)).not.toThrow();
   expect(() => checkCluster(known, 6)).toThrow(`${root} belongs to cluster 5, but the scheduler is that of cluster 6`);
+});
+
+test('no flipped bit of the marker is believed: its copy is read, or else the directory is refused', async () => {
+  const identity = { clusterId: 5, storeId: 2, address: '127.0.0.1:7410' };
+  await recordIdentity(await openDataDirectory(root), identity);
+  const path = join(root, 'FLOTILLA');
+  const whole = await readFile(path);
+  for (let bit = 0; bit < whole.length * 8; bit += 3) {
+    const damaged = Buffer.from(whole);
+    damaged[bit >> 3]! ^= 1 << (bit & 7);
+    await writeFile(path, damaged);
+    expect(await readMarker(root), `bit ${bit}`).toEqual({ marker: { format: 4, ...identity }, isFromCopy: true });
+  }
+  await rm(`${path}.copy`);
+  await expect(openDataDirectory(root)).rejects.toMatchObject({ exitCode: 65, message: expect.stringContaining(path) });
 });

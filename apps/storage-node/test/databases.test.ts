@@ -8,8 +8,10 @@ import { checkDatabaseMark, openClassicLevelEngine, RaftLogStore } from '@flotil
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
+import { testStorageNodeConfig } from '../src/config.ts';
 import { openDataDirectory, recordIdentity } from '../src/data-directory.ts';
 import { openDatabases } from '../src/databases.ts';
+import { startStorageNode } from '../src/start-storage-node.ts';
 
 const { clock } = createSystemRuntime({ logger: silentLogger });
 let root: string;
@@ -93,7 +95,9 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
     expect(log.stateSync(7)?.hardState).toEqual({ term: 3, vote: 2, commit: 605 });
     await cleanup.run();
     // What an earlier version refuses.
-    expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toBe('{"format":3,"clusterId":5,"storeId":1}\n');
+    expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toMatch(
+      /^\{"format":4,"clusterId":5,"storeId":1,"checksum"/,
+    );
     expect(existsSync(join(root, 'raft'))).toBe(false);
   }
 
@@ -133,4 +137,30 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
     expect(lastIndex).toBeGreaterThan(5);
     expect(log.entriesSync(2, firstIndex, lastIndex + 1, 1e9)).toHaveLength(lastIndex + 1 - firstIndex);
   });
+});
+
+test('a directory of format 3 keeps its format while another process has it open', async () => {
+  const marker = '{"format":3}\n';
+  await writeFile(join(root, 'FLOTILLA'), marker);
+  const other = await openClassicLevelEngine({ path: join(root, 'kv') });
+  const opening = openDatabases(await openDataDirectory(root), cleanup, clock).finally(() => other.close());
+  await expect(opening).rejects.toMatchObject({ code: 'directoryInUse' });
+  expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toBe(marker);
+});
+
+test.for(['e486613', '3a98dc6'])('a node takes over the directory of the release %s', async (release, context) => {
+  const archive = fileURLToPath(new URL(`../../../../shared/released/${release}.tgz`, import.meta.url));
+  if (!existsSync(archive)) return context.skip('the samples of released builds are not beside the checkout');
+  execFileSync('tar', ['xzf', archive, '-C', root]);
+  const dataDir = join(root, 'node');
+  const marker = async () => JSON.parse(await readFile(join(dataDir, 'FLOTILLA'), 'utf8'));
+  const { clusterId, storeId } = await marker();
+  const runtime = createSystemRuntime({ logger: silentLogger });
+  const node = await startStorageNode({ ...testStorageNodeConfig, dataDir }, runtime, { version: 'test' });
+  const client = node.createClient();
+  cleanup.push('the node', () => client.close().finally(() => node.close()));
+  let count = 0;
+  for await (const _pair of client.scan({})) count += 1;
+  expect(count).toBeGreaterThan(2_000);
+  expect(await marker()).toMatchObject({ format: 4, clusterId, storeId });
 });

@@ -2,11 +2,13 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
-import { SchedulerHost } from '@flotilla/server';
+import { RememberedMembers, SchedulerHost } from '@flotilla/server';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { openDataDirectory } from '../src/data-directory.ts';
+import { DamageWatch } from '../src/healing/damage-watch.ts';
+import { HealingState } from '../src/healing/healing-state.ts';
 import { linkScheduler, type SchedulerLink } from '../src/scheduler-link.ts';
 
 let root: string;
@@ -28,9 +30,12 @@ afterEach(async () => {
 async function link(config: Partial<StorageNodeConfig>, dataDir = root): Promise<SchedulerLink> {
   const runtime = createSystemRuntime({ logger: createMemoryLogger() });
   const nowMs = () => runtime.clock.monotonicMs();
+  const directory = await openDataDirectory(dataDir);
   return linkScheduler({
     config: { ...testStorageNodeConfig, ...config },
-    directory: await openDataDirectory(dataDir),
+    directory,
+    members: await RememberedMembers.open(directory.membersPath, runtime),
+    watch: new DamageWatch(new HealingState(runtime.clock), runtime),
     runtime,
     cleanup,
     host: new SchedulerHost({ logger: runtime.logger, maxRequestBytes: 65_536, nowMs, observe: () => {} }),
@@ -54,7 +59,9 @@ test('finds its scheduler by the remembered members when the given address is go
   await writeFile(membersPath, `${inside.address}\n`);
   const outside = await link({ scheduler: '127.0.0.1:2' }, path);
   expect(outside.client.clusterId).toBe(inside.client.clusterId);
-  await vi.waitFor(async () => expect(await readFile(membersPath, 'utf8')).toBe('127.0.0.1:1\n'), { timeout: 20_000 });
+  await vi.waitFor(async () => expect(await readFile(membersPath, 'utf8')).toContain('["127.0.0.1:1"]'), {
+    timeout: 20_000,
+  });
 });
 
 test('keeps the cluster over a restart', async () => {

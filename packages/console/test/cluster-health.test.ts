@@ -21,7 +21,7 @@ function judge(stores: readonly StoreGlance[], regions: readonly flotillapb.Regi
   const lost = new Set(stores.filter(({ state }) => state === 'silent').map(({ id }) => id));
   return judgeHealth({
     ...{ schedulerRefusal: undefined, schedulerAddress: 'host:7400', stores, wantedReplicas: 3 },
-    ...{ tally: tallyRegions(regions, lost, 3), inconsistentStores: [] },
+    ...{ tally: tallyRegions(regions, lost, 3), inconsistentStores: [], damage: new Map(), nowMs: 0 },
     ...fields,
   });
 }
@@ -59,4 +59,27 @@ test('full disks and replicas that differ are told', () => {
     ['trouble', "Store 2 has replicas whose data differ from their leaders'"],
     ['warning', 'The disk of store 1 is nearly full: 5 % are free'],
   ]);
+});
+
+test('damaged keys are trouble where they have no other copy, and a warning while they are rebuilt', () => {
+  const report = { damagedRanges: 2, damagedFiles: ['kv/000005.ldb'], damagedRegionIds: [4, 6, 8], soleRegionIds: [6] };
+  const { findings } = judge(three, [], { damage: new Map([[2, flotillapb.DamageReport.create(report)]]) });
+  expect(findings).toMatchObject([
+    { severity: 'trouble', what: 'Store 2 has damaged keys of which there is no other copy, in region 6' },
+    { severity: 'warning', what: 'Store 2 is rebuilding 2 damaged replicas from other stores' },
+  ]);
+  expect(findings[0]?.todo).toContain('kv/000005.ldb');
+});
+
+test('a renewal is a warning in place of the silent store, then a note for a week', () => {
+  const judgeRenewal = (isFinished: boolean, days: number) => {
+    const storeRenewal = { count: 1, atMs: 0, reason: 'kv/000003.log is damaged', formerStoreId: 9, isFinished };
+    const damage = new Map([[2, flotillapb.DamageReport.create({ storeRenewal })]]);
+    const stores = isFinished ? three : [...three, storeGlance(9, { state: 'silent' })];
+    const { findings } = judge(stores, [], { damage, nowMs: days * 24 * 3_600_000 });
+    return findings.map(({ severity, what }) => `${severity}: ${what}`);
+  };
+  expect(judgeRenewal(false, 8)).toEqual(['warning: Store 2 is replacing store 9, whose data were damaged']);
+  expect(judgeRenewal(true, 6)).toEqual(['note: Store 2 has replaced store 9, whose data were damaged']);
+  expect(judgeRenewal(true, 8)).toEqual([]);
 });

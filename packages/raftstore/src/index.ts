@@ -11,7 +11,7 @@ export {
 } from './config.ts';
 export type { Inconsistency } from './consistency/inconsistency.ts';
 export type { CutPairs, StoreCut } from './cut/store-cut.ts';
-export type { DiskRoom, DiskSpace } from './disk/disk-space.ts';
+export { type DiskRoom, type DiskSpace, NodeDiskSpace } from './disk/disk-space.ts';
 export { initialIndex } from './initial-state.ts';
 export { type LatencySummary, latencyBoundsMs } from './latency-histogram.ts';
 export type { LeaderView, LeaderViewOutcome } from './leader-view.ts';

@@ -26,6 +26,12 @@ export { SchedulerDataError } from './data-layout.ts';
 export type { IdAllocator } from './id-allocator.ts';
 export { inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
 export { LocalSchedulerClient } from './local-scheduler-client.ts';
+export {
+  damageWithoutKeys,
+  deleteMemberDatabase,
+  openMemberDatabase,
+  withMemberDatabaseLocked,
+} from './member/member-database.ts';
 export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
 export {
   type Invitation,

@@ -16,6 +16,8 @@ export interface AdminServiceOptions {
   readonly version: string;
   /** Returns the store's history of the last hours; empty by default. */
   readonly history?: ((request: flotillapb.StoreHistoryRequest) => flotillapb.StoreHistoryResponse) | undefined;
+  /** Returns what the node knows of damage to its data. */
+  readonly damage?: (() => flotillapb.DamageReport) | undefined;
   readonly config: ServerConfig;
   readonly runtime: Runtime;
   readonly observe?: CallObserver;
@@ -69,9 +71,11 @@ function regionNotFound(regionId: number): errorpb.Error {
 
 /** A store's state as the admin service and the status page tell it. */
 export function storeStatus(
-  options: Pick<AdminServiceOptions, 'store' | 'describe' | 'startTimeMs' | 'version'>,
+  options: Pick<AdminServiceOptions, 'store' | 'describe' | 'startTimeMs' | 'version' | 'damage'>,
 ): flotillapb.StoreStatusResponse {
   const { store, describe, startTimeMs, version } = options;
   const metrics = store.metrics === undefined ? undefined : storeMetricsMessage(store.metrics());
-  return { clusterId: store.clusterId, store: describe(), regions: [...store.status()], startTimeMs, version, metrics };
+  const { clusterId } = store;
+  const damage = options.damage?.();
+  return { clusterId, store: describe(), regions: [...store.status()], startTimeMs, version, metrics, damage };
 }

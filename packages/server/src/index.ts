@@ -38,10 +38,17 @@ export { formatListenAddress, type ListenAddress, parseListenAddress } from './l
 export { createLocalStore, createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 export { createMachineService } from './machine-service.ts';
 export { GrpcMemberNetwork } from './member-network.ts';
+export {
+  type MemberRenewalOptions,
+  registerRenewalCount,
+  renewMember,
+  resumeMemberRenewal,
+} from './member-renewal.ts';
 export { createOperatorService, type OperatorServiceOptions } from './operator-service.ts';
 export type { PortProtocol } from './port-protocol.ts';
 export { createRaftProtocol, type RaftProtocolOptions } from './raft-protocol.ts';
 export { createRawBatchService } from './raw-batch-service.ts';
+export { type MembersRecord, RememberedMembers, type RenewalRecord } from './remembered-members.ts';
 export { RequestError, type RequestErrorCode, statusOf } from './request-error.ts';
 export { type HostedMemberOptions, SchedulerHost } from './scheduler-host.ts';
 export {
@@ -60,3 +67,4 @@ export { createTinyKvService, type TinyKvServiceOptions } from './tinykv-service
 export { registerTransactionMetrics } from './transaction-metrics.ts';
 export { createTransactionService } from './transaction-service.ts';
 export type { StoreResolver } from './transport-stream.ts';
+export { createWaitNotice } from './wait-notice.ts';

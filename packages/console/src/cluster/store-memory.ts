@@ -8,6 +8,8 @@ export interface RememberedStore {
   /** Its newest sample. */
   readonly latest: flotillapb.TrafficSample | undefined;
   readonly inconsistencies: number;
+  /** `undefined` for a store of an earlier version. */
+  readonly damage?: flotillapb.DamageReport | undefined;
 }
 
 const nothing: RememberedStore = { refusal: undefined, latest: undefined, inconsistencies: 0 };
@@ -55,9 +57,14 @@ export class StoreMemory {
         : await channels.attempt(storeId, method, request, closing, answerTimeoutMs);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { traffic, inconsistencies } = outcome.response;
+      const { damage, traffic, inconsistencies } = outcome.response;
       this.#onTraffic(traffic);
-      this.#stores.set(storeId, { refusal: undefined, latest: traffic.at(-1) ?? known.latest, inconsistencies });
+      this.#stores.set(storeId, {
+        refusal: undefined,
+        latest: traffic.at(-1) ?? known.latest,
+        inconsistencies,
+        damage,
+      });
       return;
     }
     const { cause } = outcome;

@@ -1,5 +1,7 @@
+import type { flotillapb } from '@flotilla/protocol';
 import type { Finding, Health, StoreGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
+import { damageFindings } from './damage-findings.ts';
 import type { RegionTally } from './region-tally.ts';
 
 /** The facts from which a cluster's health is judged. */
@@ -12,6 +14,10 @@ export interface ClusterCondition {
   readonly wantedReplicas: number;
   /** Stores with replicas whose data are not those of their leaders. */
   readonly inconsistentStores: readonly number[];
+  /** What stores know of damage to their data, by store id. */
+  readonly damage: ReadonlyMap<number, flotillapb.DamageReport>;
+  /** Unix time in milliseconds. */
+  readonly nowMs: number;
 }
 
 const leastFreeShare = 0.1;
@@ -19,10 +25,13 @@ const order = ['trouble', 'warning', 'note'] as const;
 
 /** Says in plain sentences whether a cluster is well, what is wrong, and what to do. */
 export function judgeHealth(condition: ClusterCondition): Health {
+  // Nobody should be told to start a store again that its node has given up.
+  const replaced = [...condition.damage.values()].map(({ storeRenewal }) => storeRenewal?.formerStoreId);
   const findings = [
     ...regionFindings(condition),
     ...schedulerFindings(condition),
-    ...condition.stores.flatMap(storeFindings),
+    ...[...condition.damage].flatMap(([storeId, report]) => damageFindings(storeId, report, condition.nowMs)),
+    ...condition.stores.filter(({ id }) => !replaced.includes(id)).flatMap(storeFindings),
     ...dataFindings(condition),
     ...replicaFindings(condition),
   ].sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity));

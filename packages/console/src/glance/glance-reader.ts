@@ -54,6 +54,10 @@ export class GlanceReader {
       inconsistentStores: [...this.#memory.stores]
         .filter(([, { inconsistencies }]) => inconsistencies > 0)
         .map(([storeId]) => storeId),
+      damage: new Map(
+        [...this.#memory.stores].flatMap(([storeId, { damage }]) => (damage ? [[storeId, damage] as const] : [])),
+      ),
+      nowMs: atMs,
     });
     return { clusterId: this.#access.cluster.clusterId, atMs, health, stores, regionCount: regions?.length ?? 0 };
   }

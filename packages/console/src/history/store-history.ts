@@ -39,6 +39,7 @@ export class StoreHistory {
   #heat: flotillapb.HeatSample[] = [];
   #minuteAtMs: number;
   #store: RememberedStore | undefined;
+  #damage: (() => flotillapb.DamageReport) | undefined;
   #stopSampling = (): void => {};
 
   private constructor({ runtime, directory }: StoreHistoryOptions) {
@@ -58,11 +59,12 @@ export class StoreHistory {
     return history;
   }
 
-  /** Begins to take samples of a store. */
-  follow(store: RememberedStore): void {
+  /** Begins to take samples of a store. `damage` tells what its node knows of damage to its data. */
+  follow(store: RememberedStore, damage?: () => flotillapb.DamageReport): void {
     const { clock, timers } = this.#runtime;
     const counter = new TrafficCounter(store.metrics(), clock.wallMs());
     this.#store = store;
+    this.#damage = damage;
     const timer = timers.every(trafficIntervalMs, () => this.#sample(counter.next(store.metrics(), clock.wallMs())));
     this.#stopSampling = () => timer.cancel();
   }
@@ -81,6 +83,7 @@ export class StoreHistory {
       traffic: this.#traffic.filter(({ atMs }) => atMs > sinceMs),
       heat: heat.map(({ atMs, regions }) => ({ atMs, regions: busiest(regions, most) })),
       inconsistencies: this.#store?.metrics().inconsistencies ?? 0,
+      damage: this.#damage?.(),
     };
   }
 

@@ -82,6 +82,7 @@ function jsonOf(overview: ClusterOverview): unknown {
       ...(report.type === 'answered' && report.status.metrics !== undefined
         ? { metrics: storeMetricsJson(report.status.metrics) }
         : {}),
+      ...(report.type === 'answered' ? { damage: report.status.damage } : {}),
     })),
     regions: overview.regions.map(({ region, leader, peers }) => ({
       id: region.id,

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseCheckedText } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
@@ -84,7 +85,10 @@ export function hasSchedulerData(dataDir: string): boolean {
 export function boundBasePort(dataDir: string): number | undefined {
   const marker = join(dataDir, 'node-2', 'FLOTILLA');
   if (hasSchedulerData(dataDir) || !existsSync(marker)) return undefined;
-  const port = /"address":"127\.0\.0\.1:(\d+)"/.exec(readFileSync(marker, 'utf8'))?.[1];
+  const texts = [marker, `${marker}.copy`].filter((path) => existsSync(path)).map((path) => readFileSync(path, 'utf8'));
+  // Only a marker of an earlier format has neither a checksum nor a copy.
+  const text = texts.length === 1 ? texts[0] : texts.find((each) => parseCheckedText(each) !== undefined);
+  const port = /"address":"127\.0\.0\.1:(\d+)"/.exec(text ?? '')?.[1];
   return port === undefined ? undefined : Number(port) - 2 * portsPerNode;
 }
 

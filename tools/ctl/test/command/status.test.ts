@@ -134,3 +134,24 @@ test('shows how the stores do their work, from their own figures', async () => {
     workers: { region: { done: 4, isRunning: false } },
   });
 });
+
+test('tells of damage and renewals below the tables, and as JSON', async () => {
+  const damage = flotillapb.DamageReport.create({
+    damagedRanges: 2,
+    damagedFiles: ['kv/\u001b5.ldb'],
+    damagedRegionIds: [10, 12],
+    soleRegionIds: [12],
+    storeRenewal: { count: 1, atMs: 0, reason: 'kv/3.log is damaged', formerStoreId: 9, isFinished: true },
+  });
+  const status = { ...statusOf(peers[0]!, peers[0]!, 6), damage };
+  bench.cluster.reports = [{ type: 'answered', store: stores[0]!, status }, answered(1, 0, 6)];
+  expect(await bench.run('status')).toBe(0);
+  expect(bench.terminal.output.split('\n').filter((line) => line.startsWith('store '))).toEqual([
+    'store 1 has 2 damaged ranges of keys, in kv/?5.ldb; its log names the keys',
+    expect.stringMatching(/^store 1 has the only copy of the damaged keys in region 12; restore a backup/),
+    'store 1 is rebuilding region 10 from other stores',
+    'store 1 has replaced store 9, which was found damaged at 1970-01-01T00:00:00Z: kv/3.log is damaged',
+  ]);
+  expect(await bench.run('status', '--json')).toBe(0);
+  expect(JSON.parse(bench.terminal.output.trimEnd().split('\n').at(-1)!).stores[0].damage).toEqual(damage);
+});

@@ -1,0 +1,100 @@
+import { join } from 'node:path';
+import { nodeFormats } from '@flotilla/engine';
+import { reasonOf } from '@flotilla/program';
+import { type CheckedRecord, readCheckedFile, writeCheckedFile } from '@flotilla/runtime';
+import type { RenewalRecord } from '@flotilla/server';
+import * as z from 'zod';
+import { NodeError } from './node-error.ts';
+
+/**
+ * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. Both are
+ * taken over when they are opened. In 1 users' keys stood without their prefix, where nobody would look for them.
+ */
+export const formatVersion: number = nodeFormats.latest;
+const levelLogVersion = nodeFormats.oldest;
+
+/** Whose a directory is. */
+export interface DirectoryIdentity {
+  /** Unset until the store has joined its cluster. */
+  readonly clusterId?: number | undefined;
+  /** Unset until the store has joined its cluster, and again between two stores of a renewal. */
+  readonly storeId?: number | undefined;
+  /** Where the store was reached last. */
+  readonly address?: string | undefined;
+}
+
+/** The latest renewal of the directory's store. */
+export interface StoreRenewal extends RenewalRecord {
+  /** The stores that were given up, the latest last. There are several if a renewal was unfinished when the next began. */
+  readonly formerStoreIds: readonly number[];
+  /** `settingAside`: the databases may still hold files of the former store. `replacing`: the cluster still counts on that store. */
+  readonly step: 'settingAside' | 'replacing' | 'finished';
+}
+
+/** The content of the file `FLOTILLA`. */
+export interface Marker extends DirectoryIdentity {
+  readonly format: number;
+  /** Whether the raft logs are still in the LevelDB database of format 2. */
+  readonly hasFormerLog?: boolean | undefined;
+  readonly renewal?: StoreRenewal | undefined;
+}
+
+/** A marker of format 2 or 3. It is strict, so that a damaged name of a field does not pass for a missing field. */
+const uncheckedSchema = z.strictObject({
+  format: z.number().int().lt(nodeFormats.firstChecked),
+  clusterId: z.number().int().min(1).optional(),
+  storeId: z.number().int().min(1).optional(),
+  address: z.string().optional(),
+});
+
+const laterSchema = z.object({ format: z.number().int().gt(formatVersion), checksum: z.never().optional() });
+
+/**
+ * Reads the marker of a directory; `undefined` if there is none. `isFromCopy` tells that only its copy is whole.
+ *
+ * @throws {NodeError} `directoryNotWritable`, `otherVersion` or `damagedData`.
+ */
+export async function readMarker(directory: string): Promise<{ marker: Marker; isFromCopy: boolean } | undefined> {
+  const path = markerPath(directory);
+  const file = await readCheckedFile(path, parseUnchecked).catch((cause: unknown) => {
+    throw new NodeError('directoryNotWritable', `cannot read ${path}`, { cause });
+  });
+  if (file.type === 'missing') return undefined;
+  if (file.type !== 'read') {
+    throw new NodeError(
+      'damagedData',
+      `${path} is damaged and has no whole copy, so the directory's format and store are unknown; restore the file from a backup, or ` +
+        'move the directory away and start with an empty one, which the other replicas will fill',
+    );
+  }
+  const marker = file.record as unknown as Marker;
+  if (marker.format < nodeFormats.oldest || marker.format > formatVersion) {
+    const message = `${directory} is of format ${marker.format}; this version reads format ${formatVersion}`;
+    throw new NodeError('otherVersion', message);
+  }
+  const { isFromCopy } = file;
+  return { marker: marker.format === levelLogVersion ? { ...marker, hasFormerLog: true } : marker, isFromCopy };
+}
+
+/** Changes the marker durably, and brings it to the present format. The caller holds the lock of the kv database. */
+export async function updateMarker(directory: string, changes: Omit<Marker, 'format'>): Promise<void> {
+  const marker = { format: formatVersion, ...(await readMarker(directory))?.marker, ...changes };
+  try {
+    await writeCheckedFile(markerPath(directory), { ...marker, format: formatVersion });
+  } catch (cause) {
+    throw new NodeError('directoryNotWritable', `cannot write ${markerPath(directory)}: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+/** The path of a directory's marker. */
+export function markerPath(directory: string): string {
+  return join(directory, nodeFormats.markerName);
+}
+
+function parseUnchecked(text: string): CheckedRecord | undefined {
+  try {
+    return uncheckedSchema.or(laterSchema).parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}

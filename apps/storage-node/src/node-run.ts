@@ -1,0 +1,260 @@
+import type { RaftStore } from '@flotilla/raftstore';
+import type { Runtime } from '@flotilla/runtime';
+import { AccessList } from '@flotilla/security';
+import {
+  createLocalStore,
+  defaultServerConfig,
+  formatListenAddress,
+  type HttpServer,
+  RememberedMembers,
+  registerCallMetrics,
+  SchedulerHost,
+  startGrpcServer,
+  startHttpServer,
+  storeStatus,
+} from '@flotilla/server';
+import { createTransactionClient } from '@flotilla/transaction';
+import { Registry } from 'prom-client';
+import { CleanupStack } from './cleanup-stack.ts';
+import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
+import { openDataDirectory, recordIdentity } from './data-directory.ts';
+import { openDatabases } from './databases.ts';
+import { toPartError } from './healing/damage-of-error.ts';
+import { damageReportOf } from './healing/damage-report.ts';
+import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
+import { registerHealingMetrics } from './healing/healing-metrics.ts';
+import type { HealingState } from './healing/healing-state.ts';
+import { RenewalFollowUp } from './healing/renewal-follow-up.ts';
+import { RenewalSteps } from './healing/renewal-steps.ts';
+import { resumeSettingAside } from './healing/set-aside.ts';
+import { markerPath } from './marker.ts';
+import { NodeConsole, overhear } from './node-console.ts';
+import { toNodeError } from './node-error.ts';
+import type { PlaygroundLink } from './playground-link.ts';
+import type { ReadinessProbe } from './readiness-probe.ts';
+import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
+import type { NodeAddresses } from './storage-node.ts';
+import { openStore, type ServingStore } from './store.ts';
+import { refuseTwin } from './twin-check.ts';
+import { startVersionCollection } from './version-collection.ts';
+
+/** What all runs of one node share. */
+export interface RunOptions {
+  readonly config: StorageNodeConfig;
+  readonly runtime: Runtime;
+  readonly version: string;
+  readonly playground?: PlaygroundLink | undefined;
+  /** Gives up starting. */
+  readonly signal: AbortSignal;
+  readonly probe: ReadinessProbe;
+  readonly healing: HealingState;
+  /** The metrics of the process, whose collection cannot be stopped and so is begun only once. */
+  readonly processMetrics: Registry;
+}
+
+/** A node from one start to the next stop. */
+export interface NodeRun {
+  readonly store: RaftStore;
+  readonly localStore: ReturnType<typeof createLocalStore>;
+  readonly link: SchedulerLink;
+  readonly addresses: NodeAddresses;
+  /** Resolves when the run has to be stopped. */
+  readonly ended: Promise<RunEnd>;
+  /** Hands leadership over and closes everything. May be called twice. */
+  stop(): Promise<void>;
+}
+
+/** The resources that a starting node has opened so far. */
+interface StartContext extends RunOptions {
+  readonly cleanup: CleanupStack;
+  readonly registry: Registry;
+  readonly watch: DamageWatch;
+  /** The users' permissions, as far as the node has learned them. */
+  readonly access: AccessList;
+}
+
+/**
+ * Opens a node's directory, its databases, its servers, its way to the scheduler and its store. On the way it heals the damage that
+ * `healing` knows of.
+ *
+ * @throws {FoundDamage} for further damage, or another error; what had been opened by then is closed again.
+ */
+export async function startRun(options: RunOptions): Promise<NodeRun> {
+  const { healing, probe, processMetrics, runtime } = options;
+  const cleanup = new CleanupStack((name, error) => runtime.logger.error(`${name} could not be closed`, { error }));
+  const watch = new DamageWatch(healing, runtime);
+  cleanup.push('the watch for damage', () => watch.close());
+  probe.phase = 'starting';
+  try {
+    return await start({
+      ...options,
+      cleanup,
+      watch,
+      registry: Registry.merge([processMetrics]),
+      access: new AccessList(),
+    });
+  } catch (error) {
+    await cleanup.run();
+    throw error;
+  }
+}
+
+async function start(context: StartContext): Promise<NodeRun> {
+  const { config, runtime, cleanup, healing, registry, probe, watch } = context;
+  const { clock, logger } = runtime;
+  const observe = registerCallMetrics(registry);
+  const { members, steps } = await openDirectory(context);
+  const early = healing.damage.store === undefined ? await openDatabases(steps.directory, cleanup, clock) : undefined;
+  const { maxRequestBytes } = defaultServerConfig;
+  const host = new SchedulerHost({ logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe });
+  const grpc = await attempt(
+    'cannot serve gRPC',
+    startGrpcServer({
+      ...{ services: host.services, listen: config.listen, awaitsMore: true },
+      ...{ config: defaultServerConfig, runtime, access: context.access },
+    }),
+  );
+  cleanup.push('the gRPC server', () => grpc.close());
+  const listen = formatListenAddress(grpc.address);
+  const address = config.advertise ?? listen;
+  await refuseTwin(steps.directory, address, runtime);
+  const opened: { store?: ServingStore } = {};
+  const nodeConsole = new NodeConsole({ ...context, playground: context.playground });
+  const http = await attempt(
+    'cannot serve HTTP',
+    serveHttp(context, nodeConsole, () => opened.store),
+  );
+  cleanup.push('the HTTP server', () => http.close());
+  await steps.renewMember(address);
+  const link = await linkScheduler({ ...context, directory: steps.directory, members, host, address });
+  await steps.renewStore(address, link);
+  const { directory } = steps;
+  const databases = early ?? (await openDatabases(directory, cleanup, clock));
+  const followUp = new RenewalFollowUp(directory, runtime);
+  const history = await nodeConsole.openHistory(directory);
+  const scheduler = overhear(link.client, {
+    onReport: (report) => history.noteRegion(report),
+    isCutOff: () => context.playground?.isCutOff === true,
+  });
+  const serving = await openStore({
+    ...context,
+    directory,
+    databases,
+    grpc,
+    scheduler,
+    schedulerEndpoints: () => currentEndpoints(link),
+    observe,
+    history,
+    damageOf: (store) => damageReportOf(store, { kv: databases.kv, followUp, members }),
+  });
+  nodeConsole.join(serving, link, history);
+  opened.store = serving;
+  const { clusterId, storeId } = serving.store;
+  await recordIdentity(directory, { clusterId, storeId, address });
+  followUp.start({ storeId, endpoints: () => currentEndpoints(link), cleanup });
+  watch.watchStore(databases.kv);
+  probe.watch(serving.store);
+  probe.phase = 'serving';
+  return runOf({ ...context, host }, serving, link, { grpc: listen, http: formatListenAddress(http.address) });
+}
+
+async function openDirectory(context: StartContext): Promise<{ members: RememberedMembers; steps: RenewalSteps }> {
+  const { config, healing, registry, runtime } = context;
+  const directory = await resumeSettingAside(await openDataDirectory(config.dataDir));
+  if (directory.isMarkerFromCopy) {
+    const file = markerPath(directory.path);
+    runtime.logger.warn('the marker is damaged or missing, and will be written again from its copy', { file });
+  }
+  const members = await RememberedMembers.open(directory.membersPath, runtime);
+  const steps = new RenewalSteps(context, directory, members);
+  registerHealingMetrics(registry, healing, (part) => {
+    return part === 'store' ? steps.directory.marker.renewal : members.record.renewal;
+  });
+  await steps.begin();
+  return { members, steps };
+}
+
+function runOf(
+  context: StartContext & { readonly host: SchedulerHost },
+  { store, transactions, failed }: ServingStore,
+  link: SchedulerLink,
+  addresses: { readonly grpc: string; readonly http: string },
+): NodeRun {
+  const { runtime, watch } = context;
+  const localStore = createLocalStore(store, defaultServerConfig, transactions);
+  const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore });
+  context.cleanup.push('the transaction client', () => collector.close());
+  const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
+  context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
+  let hasFailed = false;
+  void failed.then((error) => {
+    hasFailed = true;
+    watch.end(toPartError('store', 'the store has stopped', error, store));
+  });
+  let stopping: Promise<void> | undefined;
+  return {
+    store,
+    localStore,
+    link,
+    addresses: { ...addresses, scheduler: link.address },
+    ended: watch.ended,
+    stop() {
+      stopping ??= stop(context, hasFailed ? undefined : store);
+      return stopping;
+    },
+  };
+}
+
+/**
+ * Transfers leadership first, so that the cluster need not wait for an election; a store that has failed cannot, and is not given. Then
+ * closes the servers, then their dependencies.
+ */
+async function stop(
+  { config, runtime, cleanup, host, probe }: StartContext & { readonly host: SchedulerHost },
+  store: RaftStore | undefined,
+): Promise<void> {
+  probe.phase = 'stopping';
+  if (store !== undefined && config.shutdownTimeoutMs > 0) {
+    const deadline = new AbortController();
+    const timer = runtime.timers.after(config.shutdownTimeoutMs, () => deadline.abort());
+    await Promise.all([store.transferLeadershipAway(deadline.signal), host.member?.handOver()]);
+    timer.cancel();
+  }
+  await cleanup.run();
+}
+
+function serveHttp(
+  context: StartContext,
+  { pages }: NodeConsole,
+  opened: () => ServingStore | undefined,
+): Promise<HttpServer> {
+  const { access, config, runtime, registry, probe, version } = context;
+  return startHttpServer({
+    access,
+    listen: config.http,
+    registry,
+    readiness: () => probe.read(),
+    status: () => {
+      const serving = opened();
+      if (serving === undefined) return { phase: probe.phase, version, waitsFor: probe.waitsFor };
+      const { store, damage, description, startTimeMs } = serving;
+      const metrics = store.metrics();
+      return {
+        phase: probe.phase,
+        ...storeStatus({ store, describe: () => description, startTimeMs, version, damage }),
+        workers: Object.entries(metrics.workers).map(([name, { runsOn, threadId }]) => ({ name, runsOn, threadId })),
+        metrics,
+      };
+    },
+    addRoutes: config.console === 'off' ? undefined : (app, refusalOf) => pages.addRoutes(app, refusalOf),
+    runtime,
+  });
+}
+
+async function attempt<T>(doing: string, task: Promise<T>): Promise<T> {
+  try {
+    return await task;
+  } catch (error) {
+    throw toNodeError(doing, error);
+  }
+}

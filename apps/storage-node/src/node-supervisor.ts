@@ -1,0 +1,144 @@
+import { insecureWarning, portOf } from '@flotilla/program';
+import { type Runtime, untilAborted } from '@flotilla/runtime';
+import { CertificateFiles } from '@flotilla/security';
+import { collectDefaultMetrics, Registry } from 'prom-client';
+import { CleanupStack } from './cleanup-stack.ts';
+import type { StorageNodeConfig } from './config.ts';
+import { FoundDamage } from './healing/found-damage.ts';
+import { HealingState } from './healing/healing-state.ts';
+import { type NodeError, toNodeError } from './node-error.ts';
+import { type NodeRun, type RunOptions, startRun } from './node-run.ts';
+import { ReadinessProbe } from './readiness-probe.ts';
+
+type SupervisorOptions = Pick<RunOptions, 'version' | 'playground'> & { readonly signal?: AbortSignal | undefined };
+type LastingParts = Omit<RunOptions, 'signal'>;
+
+/** Runs a node, and starts it again on the same addresses whenever damage ends a run. */
+export class NodeSupervisor {
+  /** Resolves when the node cannot go on. */
+  readonly failed: Promise<NodeError>;
+  readonly #parts: LastingParts;
+  readonly #cleanup: CleanupStack;
+  readonly #closing = new AbortController();
+  readonly #supervising: Promise<NodeError | undefined>;
+  #run: NodeRun;
+  #isRestarting = false;
+  #closed: Promise<void> | undefined;
+
+  private constructor(parts: LastingParts, run: NodeRun, cleanup: CleanupStack) {
+    this.#parts = { ...parts, config: withBoundAddresses(parts.config, run) };
+    this.#run = run;
+    this.#cleanup = cleanup;
+    this.#supervising = this.#supervise();
+    this.failed = this.#supervising.then((error) => error ?? new Promise<never>(() => {}));
+  }
+
+  /** @throws {NodeError}; what had been opened by then is closed again. Rejects with the signal's reason when it aborts. */
+  static async start(config: StorageNodeConfig, world: Runtime, options: SupervisorOptions): Promise<NodeSupervisor> {
+    const { playground, signal = new AbortController().signal, version } = options;
+    const cleanup = new CleanupStack((name, error) => world.logger.error(`${name} could not be closed`, { error }));
+    try {
+      const runtime = await protect(config, world, cleanup);
+      const processMetrics = new Registry();
+      collectDefaultMetrics({ register: processMetrics });
+      const [probe, healing] = [new ReadinessProbe(runtime.clock), new HealingState(runtime.clock)];
+      const parts = { config, runtime, version, playground, processMetrics, probe, healing };
+      return new NodeSupervisor(parts, await startHealedRun({ ...parts, signal }), cleanup);
+    } catch (error) {
+      await cleanup.run();
+      signal.throwIfAborted();
+      throw toNodeError('the node cannot start', error);
+    }
+  }
+
+  /** The latest run. It is closed while the node starts again. */
+  get run(): NodeRun {
+    return this.#run;
+  }
+
+  get isRestarting(): boolean {
+    return this.#isRestarting;
+  }
+
+  /** The runtime with the node's certificates. */
+  get runtime(): Runtime {
+    return this.#parts.runtime;
+  }
+
+  get probe(): ReadinessProbe {
+    return this.#parts.probe;
+  }
+
+  /** Ends the run, or the restart that is under way. May be called twice. */
+  close(): Promise<void> {
+    this.#closed ??= (async () => {
+      this.#closing.abort(new Error('the node is closing'));
+      await Promise.all([this.#run.stop(), this.#supervising]);
+      // A restart may have come through meanwhile.
+      await this.#run.stop();
+      await this.#cleanup.run();
+    })();
+    return this.#closed;
+  }
+
+  /** Resolves with the failure that ends the node, or with `undefined` when the node is closed. */
+  async #supervise(): Promise<NodeError | undefined> {
+    const { healing, probe, runtime } = this.#parts;
+    const { signal } = this.#closing;
+    try {
+      for (;;) {
+        const end = await untilAborted(this.#run.ended, signal);
+        if (end instanceof FoundDamage) {
+          runtime.logger.error(`${end.message}. The node starts again`);
+          healing.noteStop(end);
+        } else if (end !== 'reopen') {
+          throw end;
+        }
+        healing.restarts += 1;
+        this.#isRestarting = true;
+        await this.#run.stop();
+        signal.throwIfAborted();
+        this.#run = await startHealedRun({ ...this.#parts, signal });
+        this.#isRestarting = false;
+        runtime.logger.info('the node serves again', { storeId: this.#run.store.storeId });
+      }
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      probe.phase = 'failed';
+      return toNodeError('the node cannot start again', error);
+    }
+  }
+}
+
+/** Starts a run. A start that finds damage is followed by one that heals the damage or refuses it, and `HealingState` limits those. */
+async function startHealedRun(options: RunOptions): Promise<NodeRun> {
+  for (;;) {
+    try {
+      return await startRun(options);
+    } catch (error) {
+      options.signal.throwIfAborted();
+      if (!(error instanceof FoundDamage) || options.healing.damage[error.part] !== undefined) throw error;
+      options.healing.damage[error.part] = error;
+    }
+  }
+}
+
+/** The runtime with the node's certificates, if it has any. */
+async function protect(config: StorageNodeConfig, runtime: Runtime, cleanup: CleanupStack): Promise<Runtime> {
+  if (config.insecure) runtime.logger.warn(insecureWarning);
+  if (config.certs === undefined) return runtime;
+  const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, runtime);
+  cleanup.push('the certificates', async () => certificates.close());
+  return { ...runtime, certificates };
+}
+
+/** The configuration with the ports that the system has chosen. */
+function withBoundAddresses(config: StorageNodeConfig, { addresses, link }: NodeRun): StorageNodeConfig {
+  const bound = (wanted: string, actual: string): string => (portOf(wanted) === 0 ? actual : wanted);
+  return {
+    ...config,
+    listen: bound(config.listen, addresses.grpc),
+    http: bound(config.http, addresses.http),
+    schedulerListen: bound(config.schedulerListen, link.listen ?? config.schedulerListen),
+  };
+}
