@@ -3,6 +3,7 @@ import { applyMutants } from './mutants/apply-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
+import { healingMutants } from './mutants/healing-mutants.ts';
 import { levelMutants } from './mutants/level-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
@@ -23,6 +24,7 @@ export const mutants: readonly Mutant[] = [
   ...applyMutants,
   ...regionMutants,
   ...storageMutants,
+  ...healingMutants,
   ...schedulingMutants,
   ...transactionMutants,
   ...memberMutants,

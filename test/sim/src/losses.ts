@@ -50,17 +50,24 @@ export class Losses {
    * before that is over.
    */
   async risk(context: FaultyCluster, node: TestNode, harm: () => Promise<void>): Promise<void> {
+    await this.withFrozenMembers(context, async () => {
+      const isElsewhere = node.store === undefined || context.excused.has(node);
+      if (context.paused.size === 0 && context.opening.size === 0 && !isElsewhere && canLose(this.#cluster, node)) {
+        context.excused.add(node);
+        await harm();
+        context.excused.delete(node);
+      }
+      this.#damaged = undefined;
+    });
+  }
+
+  /** Waits until no change of members is under way, and lets `work` run while no other fault orders one. */
+  async withFrozenMembers(context: FaultyCluster, work: () => Promise<void>): Promise<void> {
     if (this.areMembersFrozen) return;
     this.#isHeld = true;
     cancelOrders(this.#cluster);
     await pass(context, 3_000);
-    const isElsewhere = node.store === undefined || context.excused.has(node);
-    if (context.paused.size === 0 && context.opening.size === 0 && !isElsewhere && canLose(this.#cluster, node)) {
-      context.excused.add(node);
-      await harm();
-      context.excused.delete(node);
-    }
-    this.#damaged = undefined;
+    await work();
     this.#isHeld = false;
   }
 

@@ -60,6 +60,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   turnover: [],
   /** Setbacks that may leave something stuck, at the pace of the defaults. The profile draws a plan of its own. */
   recovery: [],
+  /** Replicas are damaged, and have to be found and rebuilt. The profile draws a plan of its own. */
+  healing: [],
   reads: ['leaseReads', 'hibernation', 'clockJumps', 'clockDrift', 'pauses', 'partitions', 'transfers', 'rivals'],
 };
 
@@ -84,8 +86,8 @@ export interface SimulationPlan {
   readonly syncMs: { readonly min: number; readonly max: number };
 }
 
-/** Draws a plan. A profile's own kinds are on, others with a chance that differs from seed to seed. */
-export function drawPlan(seed: number, profile: string): SimulationPlan {
+/** Draws a plan. A profile's own kinds are on, others with a chance that differs from seed to seed, unless it is `without` them. */
+export function drawPlan(seed: number, profile: string, without: readonly Disturbance[] = []): SimulationPlan {
   const always = profiles[profile];
   if (always === undefined) throw new Error(`there is no profile ${profile}`);
   const random = createSeededRandom(seed).fork('plan');
@@ -96,6 +98,7 @@ export function drawPlan(seed: number, profile: string): SimulationPlan {
     return fraction() < chance;
   };
   const active = new Set(disturbances.filter((kind) => isDrawn(kind) || always.includes(kind)));
+  for (const kind of without) active.delete(kind);
   const isSlow = active.has('slowDisk');
   // From the default tick of 100 ms to the whole second of clusters with many regions.
   const timeScale = [1, 5, 10, 10][random.integer(0, 4)] ?? 1;

@@ -1,5 +1,6 @@
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
+import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
@@ -22,6 +23,9 @@ const turnoverProfile = 'turnover';
 /** The profile whose seeds play one setback each. */
 const recoveryProfile = 'recovery';
 
+/** The profile whose seeds damage replicas. */
+const healingProfile = 'healing';
+
 /** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
 function addsTurnover(seed: number, profile: string): boolean {
   return profile === 'swarm' && seed % 10 === 0;
@@ -31,6 +35,7 @@ function addsTurnover(seed: number, profile: string): boolean {
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
   if (profile === recoveryProfile) return setbackOf(seed).description;
+  if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
@@ -40,6 +45,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === turnoverProfile) return simulateTurnover(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
+  if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

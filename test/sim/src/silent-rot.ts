@@ -11,11 +11,11 @@ import {
 } from '@flotilla/test-harness';
 import type { EventTrace } from './event-trace.ts';
 
-const { Matched, Mismatched } = flotillapb.RegionHashState;
+const { Matched } = flotillapb.RegionHashState;
 
 /**
  * Lets one value of one replica rot in the data database, which no checksum shows, and has the replicas of its region compare
- * their hashes: that replica, and no other, has to be found. Then it is made anew. Answers what was wrong with that.
+ * their hashes: that replica, and no other, has to be found. Then it has to be rebuilt. Answers what was wrong with that.
  */
 export async function letValueRot(
   cluster: TestCluster,
@@ -29,8 +29,7 @@ export async function letValueRot(
   const replicas = cluster.scheduler.regions().flatMap(({ region }) => {
     // Fewer voters have no majority without the rotten one.
     if (region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length < 3) return [];
-    const leader = cluster.leader(region.id);
-    return cluster.nodes.filter((node) => isMember(node, region) && node !== leader).map((node) => ({ node, region }));
+    return cluster.nodes.filter((node) => isMember(node, region)).map((node) => ({ node, region }));
   });
   const replica = replicas[random.integer(0, Math.max(1, replicas.length))];
   if (replica === undefined) return undefined;
@@ -38,36 +37,13 @@ export async function letValueRot(
   const key = rotValue(node, region, random);
   if (key === undefined) return undefined;
   trace.note(`${node.name}: a value of region ${region.id} rots`);
-  const hashes = await checkConsistency(cluster, region.id);
-  const leader = cluster.leader(region.id);
-  const compared = leader === undefined ? undefined : cluster.statusOf(leader, region.id)?.region;
-  // A split may have moved the value elsewhere meanwhile, and leadership may have moved to it: then the others differ.
-  const isAsBefore = leader !== node && compared?.regionEpoch?.version === region.regionEpoch?.version;
-  const odd = isAsBefore
-    ? [...hashes].find(([one, { state }]) => state !== (one === node ? Mismatched : Matched))
-    : undefined;
-  if (odd !== undefined) {
-    const [{ name }, { state }] = odd;
-    return `${name} is ${state} in the comparison of region ${region.id}, of which ${node.name} has a rotten value`;
-  }
-  return makeAnew(cluster, node, key, limitMs);
-}
-
-/** Replaces the replica that holds the rotten value; a split may have moved it to another region meanwhile. */
-async function makeAnew(
-  cluster: TestCluster,
-  node: TestNode,
-  key: Uint8Array,
-  limitMs: number,
-): Promise<string | undefined> {
-  const { orders, scheduler } = cluster;
+  // A split or a merge may take the value to another region before it is hashed.
   for (let attempt = 0; attempt < 3; attempt += 1) {
-    const region = scheduler.mustRegion(key);
-    scheduler.removePeer(region.id, orders.peerOn(region.id, node));
-    await orders.settled(region.id, limitMs);
-    await node.kvEngine.integrity?.repaired([{ start: new Uint8Array(0) }]);
-    scheduler.addPeer(region.id, { id: scheduler.allocId(), storeId: node.storeId, role: 0 });
-    await orders.settled(region.id, limitMs);
+    const { id } = cluster.scheduler.mustRegion(key);
+    const hashes = await checkConsistency(cluster, id);
+    const accused = [...hashes].find(([one, { state }]) => one !== node && state !== Matched)?.[0];
+    if (accused !== undefined)
+      return `${accused.name} differs in region ${id}, of which ${node.name} has a rotten value`;
     if (isPassed(await awaitEqualReplicas(cluster, limitMs))) return undefined;
   }
   return `the rotten value of ${node.name} is still there`;

@@ -57,15 +57,30 @@ export interface SimulationOutcome {
   readonly elleHistory: string | undefined;
 }
 
+/** A fault with checks of its own, which a profile adds to a simulation. Each step may throw a `ViolationError`. */
+export interface SimulationExtension {
+  /** Called before anything goes wrong. */
+  prepare(context: FaultContext): Promise<void>;
+  /** Runs beside the other faults, until they are over. */
+  disturb(context: FaultContext): Promise<void>;
+  /** Waits, after the last fault, until the cluster has got over this one, which it has to by `deadlineMs`. */
+  settle(context: FaultContext, deadlineMs: number): Promise<void>;
+  /** Called when the replicas are equal. */
+  judge(context: FaultContext): void;
+}
+
 /** Plays one plan to its end. Whatever goes wrong in it is its outcome; it does not reject. */
 export async function simulate(
   plan: SimulationPlan,
-  { keepsHistory = false }: { readonly keepsHistory?: boolean } = {},
+  {
+    keepsHistory = false,
+    extension,
+  }: { readonly keepsHistory?: boolean; readonly extension?: SimulationExtension } = {},
 ): Promise<SimulationOutcome> {
   const simulation = await Simulation.create(plan);
   let message: string | undefined;
   try {
-    await simulation.play();
+    await simulation.play(extension);
   } catch (error) {
     message = error instanceof ViolationError ? error.message : String((error as Error)?.stack ?? error);
   }
@@ -131,7 +146,7 @@ class Simulation {
     };
   }
 
-  async play(): Promise<void> {
+  async play(extension: SimulationExtension | undefined): Promise<void> {
     const cluster = this.#cluster;
     await cluster.grow(this.#plan.stores);
     const observer = new ClusterObserver(cluster, 200 * this.#plan.timeScale);
@@ -140,12 +155,15 @@ class Simulation {
     this.#ambushes = context.ambushes;
     let areReplicasEqual = false;
     const repairing = context.losses.repair(context, () => areReplicasEqual);
-    await this.#busyPhase(context, observer.regionStarts);
+    if (extension !== undefined) await extension.prepare(context);
+    await this.#busyPhase(context, observer.regionStarts, extension);
     await calm(context);
     const restByMs = cluster.world.nowMs + restWithinMs * this.#plan.timeScale;
     await this.#quietPhase();
+    if (extension !== undefined) await extension.settle(context, restByMs);
     await awaitNoUnrest(cluster, restByMs, () => this.#unrest());
     this.#require(await awaitEqualReplicas(cluster, convergenceMs * this.#plan.timeScale));
+    extension?.judge(context);
     await this.#letValueRot();
     areReplicasEqual = true;
     await cluster.run(repairing);
@@ -161,7 +179,11 @@ class Simulation {
   }
 
   /** Clients work while everything goes wrong. */
-  async #busyPhase(context: FaultContext, regionStarts: ReadonlySet<string>): Promise<void> {
+  async #busyPhase(
+    context: FaultContext,
+    regionStarts: ReadonlySet<string>,
+    extension?: SimulationExtension,
+  ): Promise<void> {
     const cluster = this.#cluster;
     const { meanPauseMs, timeScale } = this.#plan;
     const shared = {
@@ -177,7 +199,7 @@ class Simulation {
     await this.#openBank();
     const workers = [...this.#clients, ...this.#txnClients];
     const working = Promise.all(workers.map((client) => client.work(() => this.#isOver)));
-    const disturbing = disturb(context);
+    const disturbing = Promise.all([disturb(context), extension?.disturb(context)]);
     const watching = this.#watch();
     const over = cluster.clock.timers.sleep(this.#plan.busyMs);
     await cluster.run(Promise.race([over, working, disturbing.then(() => over), watching]), this.#plan.busyMs + 1);
