@@ -2,12 +2,13 @@ import { rm } from 'node:fs/promises';
 import {
   checkDatabaseMark,
   copyLevelLog,
+  databaseMarkKey,
   type Engine,
   LogEngine,
   NodeLogDisk,
   openClassicLevelEngine,
 } from '@flotilla/engine';
-import type { Clock } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
@@ -28,7 +29,12 @@ export interface Databases {
  *
  * @throws {NodeError} `directoryInUse`, or a `FoundDamage`, also when a database is gone that the marker says was in use.
  */
-export async function openDatabases(directory: DataDirectory, cleanup: CleanupStack, clock: Clock): Promise<Databases> {
+export async function openDatabases(
+  directory: DataDirectory,
+  cleanup: CleanupStack,
+  { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
+  signal?: AbortSignal,
+): Promise<Databases> {
   const mayBeNew = directory.identity.storeId === undefined;
   const open = async (name: string, openEngine: () => Promise<Engine>): Promise<Engine> => {
     try {
@@ -37,12 +43,19 @@ export async function openDatabases(directory: DataDirectory, cleanup: CleanupSt
       await checkDatabaseMark(engine, name, mayBeNew);
       return engine;
     } catch (error) {
+      signal?.throwIfAborted();
       throw nameOpenFailure(directory, error);
     }
   };
   if (directory.marker.format !== formatVersion) await upgradeMarker(directory, mayBeNew);
   const kv = await open('kv', () =>
-    openClassicLevelEngine({ path: directory.kvPath, createIfMissing: mayBeNew, exclusive: true, writeBufferBytes }),
+    openClassicLevelEngine({
+      path: directory.kvPath,
+      createIfMissing: mayBeNew,
+      exclusive: true,
+      writeBufferBytes,
+      checksums: { onlyWithKey: databaseMarkKey, logger, signal },
+    }),
   );
   const raft = await open('raft', async () => {
     const { formerLogPath, logPath, marker } = directory;

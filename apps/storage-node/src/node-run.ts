@@ -104,7 +104,10 @@ async function start(context: StartContext): Promise<NodeRun> {
   const { clock, logger } = runtime;
   const observe = registerCallMetrics(registry);
   const { members, steps } = await openDirectory(context);
-  const early = healing.damage.store === undefined ? await openDatabases(steps.directory, cleanup, clock) : undefined;
+  const early =
+    healing.damage.store === undefined
+      ? await openDatabases(steps.directory, cleanup, runtime, context.signal)
+      : undefined;
   const { maxRequestBytes } = defaultServerConfig;
   const host = new SchedulerHost({ logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe });
   const grpc = await attempt(
@@ -129,7 +132,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   const link = await linkScheduler({ ...context, directory: steps.directory, members, host, address });
   await steps.renewStore(address, link);
   const { directory } = steps;
-  const databases = early ?? (await openDatabases(directory, cleanup, clock));
+  const databases = early ?? (await openDatabases(directory, cleanup, runtime, context.signal));
   const followUp = new RenewalFollowUp(directory, runtime);
   const history = await nodeConsole.openHistory(directory);
   const scheduler = overhear(link.client, {

@@ -13,7 +13,7 @@ import { openDataDirectory, recordIdentity } from '../src/data-directory.ts';
 import { openDatabases } from '../src/databases.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 
-const { clock } = createSystemRuntime({ logger: silentLogger });
+const runtime = createSystemRuntime({ logger: silentLogger });
 let root: string;
 let cleanup: CleanupStack;
 beforeEach(async () => {
@@ -33,21 +33,21 @@ function newCleanup(): CleanupStack {
 
 test('opens both databases, and again after they were closed', async () => {
   const directory = await openDataDirectory(root);
-  const first = await openDatabases(directory, cleanup, clock);
+  const first = await openDatabases(directory, cleanup, runtime);
   const batch = first.raft.batch();
   batch.put(Buffer.from('key'), Buffer.from('value'));
   await first.raft.write(batch, { sync: true });
   await cleanup.run();
-  const again = await openDatabases(directory, cleanup, clock);
+  const again = await openDatabases(directory, cleanup, runtime);
   expect(again.raft.getSync(Buffer.from('key'))).toEqual(Buffer.from('value'));
   expect(again.kv.getSync(Buffer.from('key'))).toBeUndefined();
 });
 
 test('refuses a directory that is in use', async () => {
   const directory = await openDataDirectory(root);
-  await openDatabases(directory, cleanup, clock);
+  await openDatabases(directory, cleanup, runtime);
   const second = newCleanup();
-  await expect(openDatabases(directory, second, clock)).rejects.toMatchObject({
+  await expect(openDatabases(directory, second, runtime)).rejects.toMatchObject({
     code: 'directoryInUse',
     message: `${root} is in use by another process; stop it, or give this node a --data-dir of its own`,
   });
@@ -56,12 +56,12 @@ test('refuses a directory that is in use', async () => {
 
 test('refuses a database that is gone although the directory was in use before', async () => {
   const fresh = await openDataDirectory(root);
-  await openDatabases(fresh, cleanup, clock);
+  await openDatabases(fresh, cleanup, runtime);
   await cleanup.run();
   await recordIdentity(fresh, { clusterId: 1, storeId: 1 });
   await rm(fresh.logPath, { recursive: true });
   const directory = await openDataDirectory(root);
-  await expect(openDatabases(directory, cleanup, clock)).rejects.toMatchObject({ code: 'damagedData' });
+  await expect(openDatabases(directory, cleanup, runtime)).rejects.toMatchObject({ code: 'damagedData' });
 });
 
 describe('a directory whose raft logs are in a LevelDB database', () => {
@@ -88,7 +88,7 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
 
   async function expectTakenOver(): Promise<void> {
     const directory = await openDataDirectory(root);
-    const { raft } = await openDatabases(directory, cleanup, clock);
+    const { raft } = await openDatabases(directory, cleanup, runtime);
     const log = new RaftLogStore(raft);
     expect(await log.verifyRegion(7, 6)).toMatchObject({ firstIndex: 6, lastIndex: 605 });
     expect(log.entriesSync(7, 6, 606, 1e9).map(String)).toEqual(entries.map(String));
@@ -131,7 +131,7 @@ describe('a directory whose raft logs are in a LevelDB database', () => {
     if (!existsSync(archive)) return context.skip('the samples of released builds are not beside the checkout');
     execFileSync('tar', ['xzf', archive, '-C', root]);
     const directory = await openDataDirectory(join(root, 'node'));
-    const { raft } = await openDatabases(directory, cleanup, clock);
+    const { raft } = await openDatabases(directory, cleanup, runtime);
     const log = new RaftLogStore(raft);
     const { firstIndex, lastIndex } = await log.verifyRegion(2);
     expect(lastIndex).toBeGreaterThan(5);
@@ -143,7 +143,7 @@ test('a directory of format 3 keeps its format while another process has it open
   const marker = '{"format":3}\n';
   await writeFile(join(root, 'FLOTILLA'), marker);
   const other = await openClassicLevelEngine({ path: join(root, 'kv') });
-  const opening = openDatabases(await openDataDirectory(root), cleanup, clock).finally(() => other.close());
+  const opening = openDatabases(await openDataDirectory(root), cleanup, runtime).finally(() => other.close());
   await expect(opening).rejects.toMatchObject({ code: 'directoryInUse' });
   expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toBe(marker);
 });

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -27,19 +28,31 @@ test('a database is converted once, and has its checksums from then on, also if 
 test('a conversion shows progress, and goes on where it was interrupted', async () => {
   const path = await scratch();
   const plain = await openForTest(path);
-  const values = Array.from({ length: 5 }, (_, number) => Buffer.alloc(number === 4 ? 0 : 3_000_000, number));
+  const values = Array.from({ length: 5 }, (_, number) => randomBytes(number === 4 ? 0 : 3_000_000));
   const batch = plain.batch();
   for (const [number, value] of values.entries()) batch.put(keyOf(number), value);
   await plain.write(batch, { sync: false });
   await plain.close();
   const interruption = new AbortController();
-  const checksums = { signal: interruption.signal, onProgress: () => interruption.abort(new Error('interrupted')) };
+  const checksums = {
+    signal: interruption.signal,
+    logger: { info: () => interruption.abort(new Error('interrupted')) },
+  };
   await expect(openClassicLevelEngine({ path, checksums })).rejects.toThrow('interrupted');
   expect([(await storedValue(path, keyOf(0)))?.length, (await storedValue(path, keyOf(3)))?.length]).toEqual([
     3_000_004, 3_000_000,
   ]);
   const pairs = await (await openForTest(path)).scan({ start: new Uint8Array(0) });
   expect(pairs.map(({ value }, number) => values[number]?.equals(value))).toEqual(values.map(() => true));
+});
+
+test('a database that lacks the key of its supposed owner is left as it is', async () => {
+  const path = await scratch();
+  await storedValue(path, keyOf(1), Buffer.from('of another program'));
+  await (await openForTest(path, { checksums: { onlyWithKey: keyOf(2) } })).close();
+  expect(await storedValue(path, keyOf(1))).toHaveLength(18);
+  await (await openForTest(path, { checksums: { onlyWithKey: keyOf(1) } })).close();
+  expect(await storedValue(path, keyOf(1))).toHaveLength(22);
 });
 
 test('a conversion gives no checksum to a damaged value', async () => {

@@ -146,3 +146,6 @@ export class SchedulerDataError extends Error {
 function letter(text: string): Uint8Array {
   return Buffer.from(text, 'latin1');
 }
+
+/** The key that shows a database to be a scheduler's: that of the layout's version. */
+export const schedulerMarkKey: Uint8Array = layoutKeys.version;

@@ -22,7 +22,7 @@ export type { Coordinator, SchedulerRun, SchedulerState } from './coordinator/co
 export { type Consideration, considerRegion, describePlan, describeRecord } from './coordinator/explanation.ts';
 export type { Outlook } from './coordinator/plan-ahead.ts';
 export { delayAfter } from './coordinator/schedule-loop.ts';
-export { SchedulerDataError } from './data-layout.ts';
+export { SchedulerDataError, schedulerMarkKey } from './data-layout.ts';
 export type { IdAllocator } from './id-allocator.ts';
 export { inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
 export { LocalSchedulerClient } from './local-scheduler-client.ts';

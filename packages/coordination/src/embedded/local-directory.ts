@@ -16,6 +16,7 @@ import {
   checkDatabaseMark,
   copyLevelLog,
   type DirectoryMarker,
+  databaseMarkKey,
   type Engine,
   EngineError,
   embeddedFormats,
@@ -26,7 +27,8 @@ import {
   readDirectoryMarker,
   writeDirectoryMarker,
 } from '@flotilla/engine';
-import { type Clock, makeDirectoryDurably } from '@flotilla/runtime';
+import { type Clock, makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
+import { schedulerMarkKey } from '@flotilla/scheduler';
 
 /** As in a storage node: twice the engine's default, with which compactions of a large database have much less to rewrite. */
 const kvWriteBufferBytes = 64 * 1024 * 1024;
@@ -47,7 +49,7 @@ export interface LocalDirectory {
  */
 export async function openLocalDirectory(
   directory: string,
-  clock: Clock,
+  { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
   onOpen: (engine: Engine) => void,
 ): Promise<LocalDirectory> {
   await makeDirectoryDurably(directory, 0o700);
@@ -65,7 +67,7 @@ export async function openLocalDirectory(
       createIfMissing,
       exclusive: true,
       writeBufferBytes,
-      checksums: true,
+      checksums: { onlyWithKey: name === 'kv' ? databaseMarkKey : schedulerMarkKey, logger },
     });
     onOpen(engine);
     return engine;

@@ -58,7 +58,7 @@ async function openParts(
   const { schedulerEngine, ...storage } =
     dataDirectory === undefined
       ? memoryStorage(runtime)
-      : await openLocalDirectory(dataDirectory, runtime.clock, (engine) => closing.push(() => engine.close()));
+      : await openLocalDirectory(dataDirectory, runtime, (engine) => closing.push(() => engine.close()));
   const core = await SchedulerCore.open({ engine: schedulerEngine, runtime, config: { maxPeerCount: 1 } });
   closing.push(() => core.close());
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);

@@ -1,7 +1,7 @@
 // Gives every value of a database its checksum, in the order of the keys. Each synced batch also holds the last key that is done, under
 // the empty key, which no user has. So an interrupted conversion goes on where it was. At the end the file CHECKSUMS is made.
 import { existsSync } from 'node:fs';
-import { replaceFileDurably } from '@flotilla/runtime';
+import { type Logger, replaceFileDurably } from '@flotilla/runtime';
 import type { ByteLevel } from '../open-level.ts';
 import { DamageError } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
@@ -9,8 +9,10 @@ import { withChecksum, withoutChecksum } from './value-checksums.ts';
 
 /** Asks for checksums on all values of a database. */
 export interface ChecksumOptions {
-  /** Called while an existing database is converted, with the part that is done, from 0 to 1. */
-  readonly onProgress?: ((done: number) => void) | undefined;
+  /** A database that has data is converted only if it has this key, so that another program's database is left as it is. */
+  readonly onlyWithKey?: Uint8Array | undefined;
+  /** Is told how far the conversion of a large database has come. */
+  readonly logger?: Pick<Logger, 'info'> | undefined;
   /** Interrupts a conversion. The next opening goes on with it. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -19,6 +21,7 @@ const progressKey = new Uint8Array(0);
 const keySpaceEnd = new Uint8Array(64).fill(0xff);
 const batchBytes = 4 * 1024 * 1024;
 const batchPairs = 20_000;
+const progressStepPercent = 5;
 
 /** Whether a database is known to have checksums on all its values. */
 export function hasChecksums(paths: DatabasePaths): boolean {
@@ -33,19 +36,18 @@ export async function addChecksums(
 ): Promise<boolean> {
   const progress = level.getSync(progressKey);
   if (!hasChecksums(paths)) {
-    const isFileLost = progress === undefined && (await beginsWithChecksum(level));
-    if (wanted === undefined && progress === undefined && !isFileLost) return false;
+    const [first] = await level.iterator({ limit: 1 }).all();
+    // A second conversion would make the first checksum a part of each value.
+    const isFileLost = progress === undefined && first !== undefined && withoutChecksum(...first) !== undefined;
+    const key = wanted?.onlyWithKey;
+    const mayBegin =
+      wanted !== undefined && (first === undefined || key === undefined || level.getSync(key) !== undefined);
+    if (!mayBegin && progress === undefined && !isFileLost) return false;
     if (!isFileLost) await convert(level, lastKeyOf(progress, paths), wanted ?? {});
     await replaceFileDurably(paths.checksums, '');
   }
   if (level.getSync(progressKey) !== undefined) await level.del(progressKey, { sync: true });
   return true;
-}
-
-/** A second conversion would make the first checksum a part of each value. */
-async function beginsWithChecksum(level: ByteLevel): Promise<boolean> {
-  const [first] = await level.iterator({ limit: 1 }).all();
-  return first !== undefined && withoutChecksum(...first) !== undefined;
 }
 
 function lastKeyOf(progress: Uint8Array | undefined, { directory }: DatabasePaths): Uint8Array {
@@ -55,8 +57,9 @@ function lastKeyOf(progress: Uint8Array | undefined, { directory }: DatabasePath
   throw new DamageError([{ file: directory, reason, range: undefined }], directory);
 }
 
-async function convert(level: ByteLevel, after: Uint8Array, { onProgress, signal }: ChecksumOptions): Promise<void> {
+async function convert(level: ByteLevel, after: Uint8Array, { logger, signal }: ChecksumOptions): Promise<void> {
   const totalBytes = await level.approximateSize(progressKey, keySpaceEnd);
+  let toldPercent = Number.NEGATIVE_INFINITY;
   for (let last = after; ; ) {
     signal?.throwIfAborted();
     // The iterator is closed before the write, as `snapshot-epochs.ts` demands.
@@ -70,6 +73,10 @@ async function convert(level: ByteLevel, after: Uint8Array, { onProgress, signal
     }
     batch.put(progressKey, withChecksum(progressKey, last));
     await batch.write({ sync: true });
-    onProgress?.(Math.max(0, 1 - (await level.approximateSize(last, keySpaceEnd)) / Math.max(1, totalBytes)));
+    const leftBytes = await level.approximateSize(last, keySpaceEnd);
+    const percent = Math.max(0, Math.floor(100 - (100 * leftBytes) / Math.max(1, totalBytes)));
+    if (leftBytes < batchBytes || percent < toldPercent + progressStepPercent) continue;
+    toldPercent = percent;
+    logger?.info('adding checksums to the values of a database, once', { path: level.location, percent });
   }
 }

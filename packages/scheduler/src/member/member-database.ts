@@ -8,6 +8,7 @@ import {
   openClassicLevelEngine,
 } from '@flotilla/engine';
 import { makeDirectoryDurably, type Runtime, syncDirectory } from '@flotilla/runtime';
+import { schedulerMarkKey } from '../data-layout.ts';
 
 /** A member's database is small, so that even this rate reads all of it within minutes. */
 const scrubBytesPerSecond = 64 * 1024;
@@ -20,7 +21,8 @@ const scrubBytesPerSecond = 64 * 1024;
 export async function openMemberDatabase(options: ClassicLevelOptions, runtime: Runtime): Promise<Engine> {
   // LevelDB would take a directory that has lost the file CURRENT for a new one, and delete the data.
   const createIfMissing = !(await namesIn(options.path)).some((name) => /^\d+\.(log|ldb|sst)$/.test(name));
-  const engine: Engine = await openClassicLevelEngine({ ...options, createIfMissing });
+  const checksums = { onlyWithKey: schedulerMarkKey, logger: runtime.logger };
+  const engine: Engine = await openClassicLevelEngine({ ...options, createIfMissing, checksums });
   try {
     const { integrity } = engine;
     await integrity?.verify([{ start: new Uint8Array(0) }]);
