@@ -8,7 +8,7 @@ import { applyStateKey, type Engine, openClassicLevelEngine, putRegionState, rea
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { readStoredReplicas } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-file.ts';
 import { CommandBench } from '../run-command.ts';
 
@@ -46,7 +46,7 @@ beforeAll(async () => {
   const template = join(root, 'template');
   await withStore(template, async (client, { store }) => {
     // Writes from before a split cannot be repeated from the raft log.
-    await expect.poll(() => store.status().length, { timeout: 30_000 }).toBe(3);
+    await vi.waitUntil(() => store.status().length === 3, { timeout: 30_000 });
     await Promise.all(keys.map((key) => client.put(Buffer.from(key), Buffer.from(valueFor(key)))));
   });
   // The second start turns LevelDB's log into a table.
