@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { nodeFormats } from '@flotilla/engine';
+import { nodeFormats, parsePlainMarker } from '@flotilla/engine';
 import { reasonOf } from '@flotilla/program';
-import { type CheckedRecord, readCheckedFile, writeCheckedFile } from '@flotilla/runtime';
+import { readCheckedFile, writeCheckedFile } from '@flotilla/runtime';
 import type { RenewalRecord } from '@flotilla/server';
-import * as z from 'zod';
 import { NodeError } from './node-error.ts';
 
 /**
@@ -39,16 +38,6 @@ export interface Marker extends DirectoryIdentity {
   readonly renewal?: StoreRenewal | undefined;
 }
 
-/** A marker of format 2 or 3. It is strict, so that a damaged name of a field does not pass for a missing field. */
-const uncheckedSchema = z.strictObject({
-  format: z.number().int().lt(nodeFormats.firstChecked),
-  clusterId: z.number().int().min(1).optional(),
-  storeId: z.number().int().min(1).optional(),
-  address: z.string().optional(),
-});
-
-const laterSchema = z.object({ format: z.number().int().gt(formatVersion), checksum: z.never().optional() });
-
 /**
  * Reads the marker of a directory; `undefined` if there is none. `isFromCopy` tells that only its copy is whole.
  *
@@ -56,7 +45,7 @@ const laterSchema = z.object({ format: z.number().int().gt(formatVersion), check
  */
 export async function readMarker(directory: string): Promise<{ marker: Marker; isFromCopy: boolean } | undefined> {
   const path = markerPath(directory);
-  const file = await readCheckedFile(path, parseUnchecked).catch((cause: unknown) => {
+  const file = await readCheckedFile(path, (text) => parsePlainMarker(text, nodeFormats)).catch((cause: unknown) => {
     throw new NodeError('directoryNotWritable', `cannot read ${path}`, { cause });
   });
   if (file.type === 'missing') return undefined;
@@ -89,12 +78,4 @@ export async function updateMarker(directory: string, changes: Omit<Marker, 'for
 /** The path of a directory's marker. */
 export function markerPath(directory: string): string {
   return join(directory, nodeFormats.markerName);
-}
-
-function parseUnchecked(text: string): CheckedRecord | undefined {
-  try {
-    return uncheckedSchema.or(laterSchema).parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
 }

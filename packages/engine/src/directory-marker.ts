@@ -39,13 +39,14 @@ export interface DirectoryMarker {
  */
 export async function readDirectoryMarker(
   directory: string,
-  { firstChecked, latest, markerName, oldest }: DirectoryFormats,
+  formats: DirectoryFormats,
 ): Promise<DirectoryMarker | undefined> {
+  const { firstChecked, latest, markerName, oldest } = formats;
   const path = join(directory, markerName);
   // Format 1 wrote its marker in place, so that a crash could leave the file empty.
   const mayBeEmpty = oldest === 1 && existsSync(join(directory, 'raft')) && !existsSync(`${path}.copy`);
   const file = await readCheckedFile(path, (text) =>
-    text === '' && mayBeEmpty ? { format: 1 } : parsePlain(text, firstChecked),
+    text === '' && mayBeEmpty ? { format: 1 } : parsePlainMarker(text, formats),
   );
   if (file.type === 'missing') return undefined;
   if (file.type !== 'read')
@@ -70,13 +71,20 @@ export async function writeDirectoryMarker(
   await writeCheckedFile(join(directory, markerName), { format: latest, ...fields });
 }
 
-/** A flipped bit must not make a checked marker pass for a plain one, nor a plain one for a later format. */
-function parsePlain(text: string, firstChecked: number): CheckedRecord | undefined {
+/**
+ * Reads a marker that has no checksum; `undefined` for any other text. It is strict, so that a flipped bit does not make a checked
+ * marker pass for a plain one, nor a damaged name of a field for a missing field. Of a later format only the number is read.
+ */
+export function parsePlainMarker(text: string, { firstChecked, latest }: DirectoryFormats): CheckedRecord | undefined {
   try {
-    const record = JSON.parse(text) as CheckedRecord;
-    const { format } = record;
-    const isPlain = Object.keys(record).every((name) => ['format', 'clusterId', 'storeId', 'address'].includes(name));
-    return isPlain && typeof format === 'number' && format >= 1 && format < firstChecked ? record : undefined;
+    const { format, checksum, ...fields } = JSON.parse(text) as CheckedRecord;
+    if (typeof format !== 'number' || !Number.isInteger(format) || checksum !== undefined) return undefined;
+    if (format > latest) return { format };
+    const isKnown = ([name, value]: [string, unknown]): boolean =>
+      name === 'address'
+        ? typeof value === 'string'
+        : ['clusterId', 'storeId'].includes(name) && Number.isSafeInteger(value) && Number(value) > 0;
+    return format < firstChecked && Object.entries(fields).every(isKnown) ? { format, ...fields } : undefined;
   } catch {
     return undefined;
   }

@@ -9,6 +9,7 @@ export {
   type DirectoryMarker,
   embeddedFormats,
   nodeFormats,
+  parsePlainMarker,
   readDirectoryMarker,
   writeDirectoryMarker,
 } from './directory-marker.ts';
