@@ -57,11 +57,12 @@ export class RegionSnapshots {
     return this.#open.size;
   }
 
-  /** The region as it is now; `undefined` when too many are open. */
-  open(region: metapb.Region, flow: RegionFlow): RegionSnapshot | undefined {
+  /** The region as it is now, for reads from `startKey` on; `undefined` when too many are open. */
+  open(region: metapb.Region, flow: RegionFlow, startKey?: Uint8Array): RegionSnapshot | undefined {
     const { maxRegionSnapshots, regionSnapshotMaxAgeMs } = this.#limits;
     if (this.#open.size >= maxRegionSnapshots) return undefined;
-    const data = this.#engine.snapshot(dataRanges(region.startKey, region.endKey));
+    const start = startKey !== undefined && isKeyInRegion(startKey, region) ? startKey : region.startKey;
+    const data = this.#engine.snapshot(dataRanges(start, region.endKey));
     const snapshot = new EngineRegionSnapshot(region, data, flow, () => this.#open.delete(snapshot));
     this.#open.set(snapshot, this.#runtime.clock.monotonicMs() + regionSnapshotMaxAgeMs);
     this.#timer ??= this.#runtime.timers.after(regionSnapshotMaxAgeMs, () => this.#expire());

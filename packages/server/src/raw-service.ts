@@ -99,7 +99,7 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
       const required = requireContext(context);
       checkScan(startKey, limit, config);
       const family = resolveColumnFamily(cf);
-      return withSnapshot(store, required, {
+      return withSnapshot(store, required, startKey, {
         refused: (regionError) => kvrpcpb.RawScanResponse.create({ regionError }),
         async read(snapshot) {
           const outside = keyOutside(snapshot, startKey);
@@ -122,13 +122,14 @@ function commandOf(header: RequiredContext, request: raft_cmdpb.Request): raft_c
   return { header, requests: [request], adminRequest: undefined };
 }
 
-/** Reads through a linearizable snapshot of the region, which is closed whatever happens. */
+/** Reads through a linearizable snapshot of the region from a key on, which is closed whatever happens. */
 async function withSnapshot<Response>(
   store: RaftStoreHandle,
   context: RequiredContext,
+  startKey: Uint8Array,
   outcome: { refused(error: errorpb.Error): Response; read(snapshot: RegionSnapshot): Promise<Response> },
 ): Promise<Response> {
-  const snap = raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Snap, snap: {} });
+  const snap = raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Snap, snap: { startKey } });
   const result = await store.execute(commandOf(context, snap));
   const { snapshot } = result;
   try {
