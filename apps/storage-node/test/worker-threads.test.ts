@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
+import type { RaftStore } from '@flotilla/raftstore';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { testStorageNodeConfig } from '../src/config.ts';
@@ -47,7 +48,7 @@ async function logBytes(): Promise<number> {
 }
 
 const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000 });
-const statsOf = (name: string) => node.store.metrics().workers[name]!;
+const statsOf = (name: string) => (node.store as RaftStore).metrics().workers[name]!;
 const threadOf = (name: string) => threads.find(({ threadId }) => threadId === statsOf(name).threadId)!;
 
 test('a node with the scheduler inside runs four workers on threads, replaces them, and ends them', async () => {

@@ -9,6 +9,7 @@ import {
   CoordinationError,
   type CoordinationErrorCode,
   coordinationErrorOf,
+  DamagedDataError,
   OutcomeUnknownError,
   TimeoutError,
   ValidationError,
@@ -32,6 +33,7 @@ const codes: Record<BackendErrorCode, CoordinationErrorCode> = {
   outcomeUnknown: 'outcomeUnknown',
   cancelled: 'cancelled',
   closed: 'closed',
+  damaged: 'damaged',
 };
 
 const classes = {
@@ -42,6 +44,7 @@ const classes = {
   outcomeUnknown: OutcomeUnknownError,
   cancelled: CancelledError,
   closed: ClosedError,
+  damaged: DamagedDataError,
 } satisfies Record<CoordinationErrorCode, unknown>;
 
 test.each(Object.entries(codes))('a backend error %s is %s to callers, with its cause', (from, to) => {
