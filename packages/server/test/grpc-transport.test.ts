@@ -132,10 +132,13 @@ it('bounds its queue when the receiver stands still, and goes on when it moves',
 it('tells that a store is unknown once it knows, and asks again later', async () => {
   const { store, target } = await startStore();
   let address: string | undefined;
-  const { transport, unreachable } = createTransport({ resolve: async () => address });
+  const outcomes: string[] = [];
+  // The transport asks again after a few milliseconds, so the message is sent in the turn in which the transport knows.
+  const onUnreachable = (): void => void outcomes.push(transport.send(messageTo(2, 1)));
+  const { transport } = createTransport({ resolve: async () => address, onUnreachable });
   expect(transport.send(messageTo(2, 1))).toBe('accepted');
-  await until(() => unreachable.length === 1);
-  expect(transport.send(messageTo(2, 1))).toBe('unknownStore');
+  await until(() => outcomes.length === 1);
+  expect(outcomes).toEqual(['unknownStore']);
   expect(transport.send(raft_serverpb.RaftMessage.create({}))).toBe('unknownStore');
   address = target;
   await until(() => transport.send(messageTo(2, 5)) === 'accepted');
