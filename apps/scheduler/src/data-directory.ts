@@ -1,13 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { isDatabaseFile } from '@flotilla/engine';
 import { keepPrivate, makeWritable, reasonOf } from '@flotilla/program';
 import { StartError } from './start-error.ts';
-
-/** Names that LevelDB gives its files. */
-const databaseFile = /^(CURRENT|LOCK|LOG(\.old)?|MANIFEST-\d+|\d+\.(log|ldb|sst|dbtmp)|lost)$/;
-
-/** Names that the engine gives its files beside them. */
-const engineFile = /^((LAST-SAFE-MANIFEST|CHECKSUMS|DAMAGE).*|SYNCED-LOG|UNVERIFIED|verify|damaged|\d+\.ldb\.tmp)$/;
 
 /** The list of the other members, its copy, and what a crash leaves of writing them. */
 const ownFile = /^MEMBERS(\..*)?$/;
@@ -24,9 +19,7 @@ export async function openDataDirectory(dataDir: string): Promise<string> {
   const path = resolve(dataDir);
   await makeWritable(path, notWritable);
   const names = await namesIn(path);
-  const stranger = names.find(
-    (name) => ![databaseFile, engineFile, ownFile, desktopFile].some((known) => known.test(name)),
-  );
+  const stranger = names.find((name) => !isDatabaseFile(name) && !ownFile.test(name) && !desktopFile.test(name));
   if (stranger === undefined) {
     await keepPrivate(path);
     return path;

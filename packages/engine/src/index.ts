@@ -2,6 +2,7 @@ export { prefixEnd } from '@flotilla/region';
 export { compareBytes } from './byte-order.ts';
 export { ClassicLevelEngine, type ClassicLevelOptions, openClassicLevelEngine } from './classic-level-engine.ts';
 export { CorruptedRecordError, type RecordDamage, type RecordKind } from './corrupted-record-error.ts';
+export { isDatabaseFile } from './database-files.ts';
 export { checkDatabaseMark, databaseFormatVersion, isBlank, restoreDatabaseMark } from './database-mark.ts';
 export { lockDirectory, type Unlock } from './directory-lock.ts';
 export {

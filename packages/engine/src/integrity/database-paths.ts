@@ -1,15 +1,7 @@
-// What the engine keeps in a database's directory beside LevelDB's files. LevelDB ignores names that it does not know.
-//
-//   SYNCED-LOG     how much of the write-ahead log is durable                           synced-log.ts
-//   CHECKSUMS      empty; says that every value ends with a checksum                    value-checksums.ts
-//   DAMAGE         the damaged key ranges, while there are any                          damage-file.ts
-//   UNVERIFIED     empty; says that LevelDB was given tables that were not verified      inspection.ts
-//   verify/        hard links that keep tables until they are verified                  table-links.ts
-//   damaged/       damaged files as they were found, until their ranges are repaired    table-repair.ts
 import { join } from 'node:path';
 import { numberedName } from '../level-format/manifest.ts';
 
-/** The paths of one database's files. */
+/** The paths of one database's files; `database-files.ts` says what they are. */
 export class DatabasePaths {
   readonly directory: string;
   readonly current: string;
