@@ -13,7 +13,7 @@ export interface ValueKeeper {
   /** Keeps what a key was, `undefined` where there was none. Invariant: before the first write that changes it begins. */
   keep(key: Uint8Array, value: Uint8Array | undefined): void;
   /** Tells that a value is about to change which could not be read, so that the keeper's moment is lost. */
-  lose(error: EngineError): void;
+  lose?(error: EngineError): void;
 }
 
 /** The values that some ranges of a database had at one moment, where LevelDB has other ones now. */

@@ -139,7 +139,7 @@ export class LevelEngine extends ViewEngine {
     for (const [position, key] of keys.entries()) {
       const value = Array.isArray(values) ? values[position] : await this.#reader.get(key).catch(onlyDamage);
       for (const keeper of keepers[position] ?? []) {
-        if (value instanceof DamageError) keeper.lose(value);
+        if (value instanceof DamageError) keeper.lose?.(value);
         else keeper.keep(key, value);
       }
     }

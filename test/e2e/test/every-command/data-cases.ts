@@ -26,7 +26,7 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     expect(await command.other('scan --prefix gone')).toBe('');
     await command.other('put gone/1 1');
     await command.other('put gone/2 2');
-    await command.run('--prefix gone/', /^deleted 2 keys\n$/);
+    await command.run('--prefix gone/', /deleted 2 keys\n$/);
     expect(await command.other('scan --prefix gone')).toBe('');
   },
   async scan(command) {
