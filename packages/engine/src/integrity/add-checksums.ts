@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { type Logger, replaceFileDurably } from '@flotilla/runtime';
 import type { ByteLevel } from '../open-level.ts';
+import { keySpaceEnd } from '../view-engine.ts';
 import { DamageError } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import { withChecksum, withoutChecksum } from './value-checksums.ts';
@@ -18,7 +19,6 @@ export interface ChecksumOptions {
 }
 
 const progressKey = new Uint8Array(0);
-const keySpaceEnd = new Uint8Array(64).fill(0xff);
 const batchBytes = 4 * 1024 * 1024;
 const batchPairs = 20_000;
 const progressStepPercent = 5;
