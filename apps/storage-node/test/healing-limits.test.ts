@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { FoundDamage } from '../src/healing/found-damage.ts';
+import { toPartError } from '../src/healing/damage-of-error.ts';
+import { FoundDamage, manualRefusalOf, refusalOf } from '../src/healing/found-damage.ts';
 import { HealingState } from '../src/healing/healing-state.ts';
 import { crowdsDisk } from '../src/healing/renewal-follow-up.ts';
 
@@ -31,4 +32,17 @@ test.each([
   [1, 150, false],
 ])('a copy of %i with %i of 1,000 free is in the way: %s', (bytes, availableBytes, crowds) => {
   expect(crowdsDisk(bytes, { availableBytes, capacityBytes: 1_000 })).toBe(crowds);
+});
+
+test('a store that has lost acknowledged entries and cannot be renewed ends as an outdated one, with 77', () => {
+  const lost = Object.assign(new Error('the log ends at 7, and 9 was acknowledged'), { code: 'entriesLost' });
+  const stop = Object.assign(new Error('the store is out of date', { cause: lost }), { code: 'storeOutdated' });
+  const found = toPartError('store', 'the store has stopped', stop) as FoundDamage;
+  expect(found).toBeInstanceOf(FoundDamage);
+  expect(refusalOf(found, 'region 2 has no majority', 'data').exitCode).toBe(77);
+  expect(manualRefusalOf(found, 'it runs with --renewal off', { dataDir: 'data', storeId: 4 })).toMatchObject({
+    exitCode: 77,
+    message: expect.stringMatching(/--renewal off.*out of date.*start with an empty one.*flotilla store remove 4$/),
+  });
+  expect(refusalOf(damage(), 'region 2 has no majority', 'data').exitCode).toBe(65);
 });

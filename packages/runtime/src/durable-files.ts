@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hasCode } from './error-code.ts';
 
 /*
  * Makes files and their names survive a power cut, on every platform. Node's `sync` is `fsync` on Linux, `F_FULLFSYNC` on macOS (which
@@ -36,8 +37,8 @@ export async function syncDirectory(path: string): Promise<void> {
       await openAndSync(path, flags);
       return;
     } catch (error) {
-      if (hasCode(error, unsupportedCodes)) return;
-      if (!hasCode(error, deniedCodes)) throw error;
+      if (hasCode(error, ...unsupportedCodes)) return;
+      if (!hasCode(error, ...deniedCodes)) throw error;
     }
   }
 }
@@ -53,7 +54,7 @@ export async function makeDirectoryDurably(path: string, mode?: number): Promise
     for (const parent of parents) await syncDirectory(parent);
   } catch (error) {
     // A writable volume may be mounted in a read-only file system.
-    if (isNew || !hasCode(error, ['EROFS'])) throw error;
+    if (isNew || !hasCode(error, 'EROFS')) throw error;
   }
 }
 
@@ -72,7 +73,7 @@ export async function renameFile(from: string, to: string): Promise<void> {
     try {
       return await rename(from, to);
     } catch (error) {
-      if (!hasCode(error, deniedCodes)) throw error;
+      if (!hasCode(error, ...deniedCodes)) throw error;
       await sleep(pauseMs);
     }
   }
@@ -107,8 +108,4 @@ async function openAndSync(path: string, flags: string): Promise<void> {
   } finally {
     await handle.close();
   }
-}
-
-function hasCode(error: unknown, codes: readonly string[]): boolean {
-  return codes.includes((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

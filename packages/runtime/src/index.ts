@@ -18,11 +18,13 @@ export {
   syncFile,
 } from './durable-files.ts';
 export { createElapsedClock } from './elapsed-clock.ts';
+export { hasCode } from './error-code.ts';
 export { hostOf, isDialable, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { onceAborted, untilAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
+export { namesIfThere, readIfThere } from './optional-files.ts';
 export { copyBytes, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';

@@ -1,5 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { hasCode } from './table-reads.ts';
+import { hasCode } from './error-code.ts';
 
 /** The bytes of a file; `undefined` if there is no such file. */
 export async function readIfThere(path: string): Promise<Buffer | undefined> {
