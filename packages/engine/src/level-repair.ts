@@ -6,9 +6,8 @@
 // a file of its own beside it. Where the two differ, another program, or an earlier build, has opened the database since.
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFileDurably } from '@flotilla/runtime';
+import { readIfThere, replaceFileDurably } from '@flotilla/runtime';
 import type { ClassicLevel } from 'classic-level';
-import { readIfThere } from './integrity/optional-files.ts';
 
 const markFile = 'LAST-SAFE-MANIFEST';
 

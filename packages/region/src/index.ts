@@ -6,6 +6,7 @@ export {
   type KeyRange,
   keyBefore,
   keyText,
+  overlap,
   prefixEnd,
   successorOf,
 } from './key-range.ts';

@@ -64,3 +64,8 @@ export function isStrictlyWithin(key: Uint8Array, region: KeyRange): boolean {
 export function endsAfter({ endKey }: KeyRange, key: Uint8Array): boolean {
   return endKey.length === 0 || compareKeys(key, endKey) < 0;
 }
+
+/** Whether two ranges have a key in common. */
+export function overlap(left: KeyRange, right: KeyRange): boolean {
+  return endsAfter(left, right.startKey) && endsAfter(right, left.startKey);
+}

@@ -1,4 +1,4 @@
-import { compareBytes, dataRanges, type Engine, type KeyRange } from '@flotilla/engine';
+import { dataRanges, type Engine, rangesOverlap } from '@flotilla/engine';
 import { flotillapb, metapb } from '@flotilla/protocol';
 import type { RaftStore } from '@flotilla/raftstore';
 import type { RememberedMembers } from '@flotilla/server';
@@ -19,7 +19,7 @@ export function damageReportOf(store: RaftStore, { followUp, kv, members }: Dama
   const regions = damage.length === 0 ? [] : store.status().flatMap(({ region }) => region ?? []);
   const damaged = regions.filter(({ endKey, peers, startKey }) => {
     const own = peers.length === 0 ? [] : dataRanges(startKey, endKey);
-    return own.some((part) => damage.some(({ range }) => range === undefined || overlap(range, part)));
+    return own.some((part) => damage.some(({ range }) => range === undefined || rangesOverlap(range, part)));
   });
   const isOtherVoter = ({ role, storeId }: metapb.Peer) =>
     storeId !== store.storeId && role !== metapb.PeerRole.Learner;
@@ -40,9 +40,4 @@ export function damageReportOf(store: RaftStore, { followUp, kv, members }: Dama
     },
     memberRenewal: memberRenewal && { ...memberRenewal, formerStoreId: 0, isFinished: true },
   });
-}
-
-function overlap(left: KeyRange, right: KeyRange): boolean {
-  const endsBehind = ({ end }: KeyRange, key: Uint8Array) => !end?.length || compareBytes(end, key) > 0;
-  return endsBehind(left, right.start) && endsBehind(right, left.start);
 }

@@ -1,9 +1,9 @@
 import { successorOf } from '@flotilla/region';
+import { hasCode } from '@flotilla/runtime';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
 import type { Level, LevelBatch, LevelIterator, LevelIteratorOptions } from '../level.ts';
 import { DamageError } from './damage.ts';
-import { hasCode } from './table-reads.ts';
 import { damagedValue, withChecksum, withoutChecksum } from './value-checksums.ts';
 
 /** Decides whether what LevelDB has read may be served. */

@@ -2,11 +2,10 @@
 // are in hex, and files are named within the database's directory, which may be moved.
 import { rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { replaceFileDurably, syncDirectory } from '@flotilla/runtime';
+import { readIfThere, replaceFileDurably, syncDirectory } from '@flotilla/runtime';
 import { openRecord, sealRecord } from '../sealed-record.ts';
 import type { Damage } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { readIfThere } from './optional-files.ts';
 
 interface StoredDamage {
   readonly file: string;

@@ -2,13 +2,12 @@
 // table is made harmless.
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
-import { renameDurably } from '@flotilla/runtime';
+import { namesIfThere, renameDurably } from '@flotilla/runtime';
 import { fileNumbers, type Manifest, type TableFile } from '../level-format/manifest.ts';
 import { type Damage, DamageError } from './damage.ts';
 import { readDamageFile, writeDamageFile } from './damage-file.ts';
 import { DamageList } from './damage-list.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { namesIfThere } from './optional-files.ts';
 import { checkStructure } from './structure-check.ts';
 import { type CheckedTable, checkTable } from './table-check.ts';
 import { linkedTables, linkTables, unlinkTables, unlistedTable } from './table-links.ts';

@@ -1,7 +1,9 @@
 // Work on a database that is not in use: verifying it, copying it, and giving up what is damaged.
+
 import { constants } from 'node:fs';
 import { copyFile, link, mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { hasCode } from '@flotilla/runtime';
 import { ClassicLevel } from 'classic-level';
 import { lockDirectory } from '../directory-lock.ts';
 import { toEngineError } from '../level-failure.ts';
@@ -17,7 +19,7 @@ import { checkCompactedTables, mendTable } from './inspection.ts';
 import { checkStructure, manifestPathOf } from './structure-check.ts';
 import { type CheckedTable, checkTable } from './table-check.ts';
 import { unlistedTable } from './table-links.ts';
-import { hasCode, type Pace, readTable } from './table-reads.ts';
+import { type Pace, readTable } from './table-reads.ts';
 import { damageOf, keepOriginal } from './table-repair.ts';
 import { damagedValue, withoutChecksum } from './value-checksums.ts';
 

@@ -1,13 +1,14 @@
 // Verifies the files that LevelDB reads when it opens a database: CURRENT, the manifest and the write-ahead logs. LevelDB skips what it
 // cannot read in a log, and believes a manifest that has lost its end; then it deletes the evidence. So this check comes first.
+
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { readIfThere } from '@flotilla/runtime';
 import { FormatError } from '../level-format/byte-reader.ts';
 import { logBlockBytes, readLogRecords } from '../level-format/log-file.ts';
 import { fileNumbers, Manifest } from '../level-format/manifest.ts';
 import type { Damage } from './damage.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { readIfThere } from './optional-files.ts';
 import { readSyncedLog, type SyncedLog } from './synced-log.ts';
 
 /** The outcome of the check. A database with any of this damage must not be opened. */

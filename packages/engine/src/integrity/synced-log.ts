@@ -4,12 +4,13 @@
 //   number of the log (f64)   its durable length (f64)   CRC32C of both (u32)        all little-endian
 //
 // The file is written after a sync has ended, and is not synced itself. So it may say less than is true, and never more.
+
 import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { readIfThere } from '@flotilla/runtime';
 import { crc32c } from '../checksum.ts';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { readIfThere } from './optional-files.ts';
 
 /** One log is durable up to `length`, and every log before it is durable as a whole. */
 export interface SyncedLog {

@@ -1,11 +1,11 @@
 // A compaction copies a table without verifying it, and deletes it. A hard link keeps the table until it has been verified after that
 // compaction, also across a crash. Only then is it certain that the compaction's output has no damage under a valid checksum.
+
 import { link, mkdir, rm, stat } from 'node:fs/promises';
+import { hasCode, namesIfThere } from '@flotilla/runtime';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { namesIfThere } from './optional-files.ts';
 import type { CheckedTable } from './table-check.ts';
-import { hasCode } from './table-reads.ts';
 
 /** Links that are made or removed at once. More would keep reads and writes waiting for Node's four threads. */
 const parallelCalls = 2;

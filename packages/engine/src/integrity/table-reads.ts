@@ -1,17 +1,14 @@
 // Gives a check the parts of a file that it asks for. What lies behind the file's end, and what the disk cannot read, is given as zeros,
 // which match no checksum.
+
 import { closeSync, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { hasCode } from '@flotilla/runtime';
 import type { Span } from '../level-format/table-block.ts';
 import type { Reading } from './table-check.ts';
 
 /** Called after each read with the number of bytes. It may pause the reading, or end it by throwing. */
 export type Pace = (bytes: number) => Promise<void> | void;
-
-/** Whether the system failed with one of these codes. */
-export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && 'code' in error && codes.includes(String(error.code));
-}
 
 /** Memory that an earlier reading has left. A scrub would otherwise give the garbage collector a megabyte for each read. */
 let spare: Buffer | undefined;

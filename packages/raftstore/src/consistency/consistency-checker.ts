@@ -1,9 +1,9 @@
 import { dataRanges } from '@flotilla/engine';
 import { type flotillapb, type metapb, raft_serverpb } from '@flotilla/protocol';
-import { findPeer, type KeyRange } from '@flotilla/region';
+import { findPeer, type KeyRange, overlap } from '@flotilla/region';
 import { Comparison, type Verdict } from './comparison.ts';
 import { ComparisonSchedule, type ComparisonScheduleOptions } from './comparison-schedule.ts';
-import { Disputes, overlap, unknownStore } from './disputes.ts';
+import { Disputes, unknownStore } from './disputes.ts';
 import { hashMessage } from './hash-message.ts';
 import type { Inconsistency } from './inconsistency.ts';
 import { isSameHash } from './majority.ts';

@@ -1,5 +1,5 @@
 import type { metapb } from '@flotilla/protocol';
-import { compareKeys, endsAfter, findPeerOnStore, type KeyRange } from '@flotilla/region';
+import { compareKeys, endsAfter, findPeerOnStore, type KeyRange, overlap } from '@flotilla/region';
 
 /** Stands for the store of a leader whose hash came through the log, which does not say who proposed an entry. */
 export const unknownStore = 0;
@@ -35,11 +35,6 @@ export class Disputes {
       storeId === unknownStore ? region.peers.length > 1 : findPeerOnStore(region, storeId) !== undefined;
     return this.#disputes.some((dispute) => overlap(dispute, region) && isMember(dispute.storeId));
   }
-}
-
-/** Whether two ranges have a key in common. */
-export function overlap(left: KeyRange, right: KeyRange): boolean {
-  return endsAfter(left, right.startKey) && endsAfter(right, left.startKey);
 }
 
 function without(dispute: Dispute, { startKey, endKey }: KeyRange): Dispute[] {

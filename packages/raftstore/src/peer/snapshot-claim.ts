@@ -1,5 +1,5 @@
 import type { eraftpb, metapb } from '@flotilla/protocol';
-import { epochOf, findPeer } from '@flotilla/region';
+import { epochOf, findPeer, overlap } from '@flotilla/region';
 import { covers } from '../merge/merge-plan.ts';
 import { readSnapshotContent } from '../snapshot/snapshot-content.ts';
 import type { Replica } from './replica.ts';
@@ -17,7 +17,7 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   const others = context.regions.overlapping(region.startKey, region.endKey).map((entry) => entry.region);
   if (others.some((other) => other.id !== regionId && !hasTakenIn(region, other, peer))) return false;
   for (const claimed of context.claimedRegions.values()) {
-    if (claimed.id !== regionId && overlaps(claimed, region)) return false;
+    if (claimed.id !== regionId && overlap(claimed, region)) return false;
   }
   const { term = 0, index = 0 } = message.snapshot?.metadata ?? {};
   if (!context.snapshots.isReceived({ direction: 'rev', regionId, term, index })) return false;
@@ -33,12 +33,4 @@ function hasTakenIn(region: metapb.Region, other: metapb.Region, { context, meta
   const target = context.mergeTargetOf(other.id);
   if (target?.id !== region.id || epochOf(region).version <= epochOf(other).version) return false;
   return covers(region, other) || findPeer(target, meta.id) !== undefined;
-}
-
-function overlaps(
-  left: { readonly startKey: Uint8Array; readonly endKey: Uint8Array },
-  right: { readonly startKey: Uint8Array; readonly endKey: Uint8Array },
-): boolean {
-  const before = (end: Uint8Array, start: Uint8Array): boolean => end.length > 0 && Buffer.compare(end, start) <= 0;
-  return !before(left.endKey, right.startKey) && !before(right.endKey, left.startKey);
 }

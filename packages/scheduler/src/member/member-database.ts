@@ -1,4 +1,4 @@
-import { readdir, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type ClassicLevelOptions,
@@ -7,7 +7,7 @@ import {
   lockDirectory,
   openClassicLevelEngine,
 } from '@flotilla/engine';
-import { makeDirectoryDurably, type Runtime, syncDirectory } from '@flotilla/runtime';
+import { makeDirectoryDurably, namesIfThere, type Runtime, syncDirectory } from '@flotilla/runtime';
 import { schedulerMarkKey } from '../data-layout.ts';
 
 /** A member's database is small, so that even this rate reads all of it within minutes. */
@@ -20,7 +20,7 @@ const scrubBytesPerSecond = 64 * 1024;
  */
 export async function openMemberDatabase(options: ClassicLevelOptions, runtime: Runtime): Promise<Engine> {
   // LevelDB would take a directory that has lost the file CURRENT for a new one, and delete the data.
-  const createIfMissing = !(await namesIn(options.path)).some((name) => /^\d+\.(log|ldb|sst)$/.test(name));
+  const createIfMissing = !(await namesIfThere(options.path)).some((name) => /^\d+\.(log|ldb|sst)$/.test(name));
   const checksums = { onlyWithKey: schedulerMarkKey, logger: runtime.logger };
   const engine: Engine = await openClassicLevelEngine({ ...options, createIfMissing, checksums });
   try {
@@ -37,7 +37,7 @@ export async function openMemberDatabase(options: ClassicLevelOptions, runtime: 
 
 /** Deletes a member's database durably. The lock file stays, and so does `MEMBERS`, which a scheduler's process keeps beside the data. */
 export async function deleteMemberDatabase(path: string): Promise<void> {
-  const doomed = (await namesIn(path)).filter((name) => !/^MEMBERS|\.lock$/.test(name));
+  const doomed = (await namesIfThere(path)).filter((name) => !/^MEMBERS|\.lock$/.test(name));
   for (const name of doomed) await rm(join(path, name), { recursive: true, force: true });
   if (doomed.length > 0) await syncDirectory(path);
 }
@@ -59,14 +59,5 @@ export async function withMemberDatabaseLocked(path: string, work: () => Promise
     await work();
   } finally {
     unlock();
-  }
-}
-
-async function namesIn(path: string): Promise<string[]> {
-  try {
-    return await readdir(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
   }
 }
