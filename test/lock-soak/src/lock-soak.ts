@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, untilAborted } from '@flotilla/runtime';
 import { buildGoProgram } from '@flotilla/test-harness';
 import { GuardedFile } from './guarded-file.ts';
 import { endOf, type LockStore, startLockStore } from './lock-store.ts';
@@ -33,6 +33,8 @@ const entry = fileURLToPath(new URL('../dist/holder.js', import.meta.url));
 const goSource = fileURLToPath(new URL('../go-holder/main.go', import.meta.url));
 /** The most holders that are paused or dead at once: with more, none might be left to contend. */
 const mostOut = 2;
+/** A run in which nobody gets the lock for this long is given up. */
+const startLimitMs = 120_000;
 
 /** Runs a soak and judges it. @throws when `mixed` is asked for and Go, or the sources of etcd's client, are missing. */
 export async function runLockSoak(options: LockSoakOptions): Promise<SoakVerdict> {
@@ -68,6 +70,7 @@ class LockSoak {
   readonly #holders: Holder[] = [];
   readonly #ending = new AbortController();
   readonly #goHolder: string | undefined;
+  #onAcquired: (() => void) | undefined;
 
   /** `goHolder` is the program of every other holder, if given. */
   constructor(options: LockSoakOptions, store: LockStore, file: GuardedFile, goHolder: string | undefined) {
@@ -87,6 +90,10 @@ class LockSoak {
     }
     const stop = (): void => this.#ending.abort();
     signal?.addEventListener('abort', stop, { once: true });
+    // The time counts from the first acquisition, because processes may need longer to start than a short run lasts.
+    const startLimit = runtime.timers.after(startLimitMs, stop);
+    await this.#someoneHolds();
+    startLimit.cancel();
     const timer = runtime.timers.after(seconds * 1000, stop);
     while (!this.#ending.signal.aborted) await this.#strike();
     timer.cancel();
@@ -129,6 +136,7 @@ class LockSoak {
     switch (message.type) {
       case 'acquired':
         this.#tally.acquired(number);
+        this.#onAcquired?.();
         break;
       case 'use': {
         this.#tally.used(number);
@@ -155,10 +163,20 @@ class LockSoak {
     if (child.connected) child.send(message, () => undefined);
   }
 
+  /** Resolves when somebody holds the lock, or the run ends. */
+  async #someoneHolds(): Promise<void> {
+    if (this.#tally.holding !== 0) return;
+    const acquired = new Promise<void>((resolve) => {
+      this.#onAcquired = resolve;
+    });
+    await untilAborted(acquired, this.#ending.signal).catch(() => undefined);
+  }
+
   /** Waits a while and then pauses or kills whoever holds the lock. */
   async #strike(): Promise<void> {
     const { random, timers } = this.#options.runtime;
     await timers.sleep(400 + random.integer(0, 1600), this.#ending.signal).catch(() => undefined);
+    await this.#someoneHolds();
     const holder = this.#holders.find(({ number }) => number === this.#tally.holding);
     if (holder === undefined || holder.isOut || this.#ending.signal.aborted) return;
     if (this.#holders.filter(({ isOut }) => isOut).length >= mostOut) return;
