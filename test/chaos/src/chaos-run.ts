@@ -32,8 +32,10 @@ const rate = 200;
 const startLimitMs = 120_000;
 /** How long a cluster may take to be whole and writable again after the end of a fault, and at rest after the last. */
 const recoveryLimitMs = 60_000;
-/** How long a short run goes on after its last fault, if it has seen no merge or no move yet. */
+/** How long a run goes on after its last fault, if it has seen no merge or no move yet. */
 const reshapeLimitMs = 30_000;
+/** A shorter run need not see a merge or a move: a split cancels either, so a few seconds may pass without one. */
+const leastReshapingMinutes = 1;
 /** A fault is held for no more than this share of the run. */
 const longestShare = 1 / 10;
 
@@ -180,7 +182,8 @@ export class ChaosRun {
     const restByMs = wallMs() + recoveryLimitMs;
     const isCutShort = (): boolean => this.#signal.aborted || this.#violations.recovery.length > 0;
     const hasReshaped = async (): Promise<boolean> => isCutShort() || missingReshapes(reshaping.counts).length === 0;
-    await waitUntil('a merge and a move', hasReshaped, reshapeLimitMs).catch(() => {});
+    const mustReshape = this.#options.minutes >= leastReshapingMinutes;
+    if (mustReshape) await waitUntil('a merge and a move', hasReshaped, reshapeLimitMs).catch(() => {});
     const isWhole = !isCutShort();
     if (isWhole) await reshaping.end();
     this.#say(isWhole ? 'reading everything once more, waiting for rest, and comparing replicas' : 'ending');
@@ -205,6 +208,7 @@ export class ChaosRun {
       clientViolations: this.#violations.client,
       regions: regions.size === 0 ? undefined : regions.size,
       reshapes: reshaping.counts,
+      mustReshape,
       unrest,
       originMs,
       isRead: isWhole && complaint === undefined,

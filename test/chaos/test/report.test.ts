@@ -16,6 +16,7 @@ const clean: RunRecord = {
   clientViolations: [],
   regions: 4,
   reshapes: { merges: 5, moves: 2 },
+  mustReshape: true,
   unrest: [],
   originMs: 5_000,
   isRead: true,
@@ -117,6 +118,7 @@ it('counts merges and moves, and fails a run that lacks either or does not come 
   expect(report({ reshapes: { merges: 0, moves: 2 } }).lines).toContain('       no regions were merged');
   expect(report({ reshapes: { merges: 5, moves: 0 } }).lines).toContain('       no replica was moved');
   expect(report({ reshapes: { merges: 5, moves: undefined } }).failed).toBe(0);
+  expect(report({ reshapes: { merges: 0, moves: 0 }, mustReshape: false }).failed).toBe(0);
   expect(report({ unrest: ['node-1 is not ready'] }).lines).toContain(
     'FAIL everything is at rest within a minute of the last fault',
   );

@@ -31,7 +31,7 @@ test('a short run ends with a verdict, its history, and a summary', async () => 
   const { code, output } = await run.ended;
   const text = output.toString();
   expect(text).toContain('seed 1: the same plan again with --seed 1 --nodes 4');
-  expect(text).toMatch(/\n11 passed, 0 failed\n$/);
+  expect(text).toMatch(/\n10 passed, 0 failed\n$/);
   expect(code).toBe(0);
   const [, checked = ''] = /^operations +([\d,]+) checked/m.exec(text) ?? [];
   const operations = pairEvents(parseHistory(readFileSync(history, 'utf8')));

@@ -75,10 +75,10 @@ function checksOf(record: RunRecord, operations: readonly Operation[], acked: nu
 }
 
 /** The checks that a run which was ended early leaves out. */
-function checksOfEnd({ reshapes, unrest }: RunRecord): Check[] {
+function checksOfEnd({ mustReshape, reshapes, unrest }: RunRecord): Check[] {
   if (unrest === undefined) return [];
   return [
-    { name: 'regions merged and replicas moved', complaints: missingReshapes(reshapes) },
+    ...(mustReshape ? [{ name: 'regions merged and replicas moved', complaints: missingReshapes(reshapes) }] : []),
     { name: 'everything is at rest within a minute of the last fault', complaints: unrest },
   ];
 }

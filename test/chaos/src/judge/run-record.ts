@@ -15,6 +15,8 @@ export interface RunRecord {
   /** How many regions there were in the end; undefined where nobody could be asked. */
   readonly regions: number | undefined;
   readonly reshapes: Reshapes;
+  /** Whether the run was long enough to demand a merge and a move. */
+  readonly mustReshape: boolean;
   /** What was not at rest a minute after the last fault; undefined for a run that was ended early. */
   readonly unrest: readonly string[] | undefined;
   /** The origin of the history's times. */
