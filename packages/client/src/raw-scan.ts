@@ -72,7 +72,8 @@ export async function* scanPages(
 
 async function firstPage(ask: AskRegion, { start, end }: Bounds): Promise<Page> {
   const { response, region } = await ask(start, () => ({ start, end }));
-  const pairs = response.kvs.filter(({ key }) => isBefore(key, end));
+  // A store of an earlier version goes beyond the end. The pairs are in order, so they are searched from the last one.
+  const pairs = response.kvs.slice(0, response.kvs.findLastIndex(({ key }) => isBefore(key, end)) + 1);
   if (pairs.length < response.kvs.length) return { pairs, rest: undefined };
   const last = pairs.at(-1);
   const next = last === undefined ? region.endKey : successorOf(last.key);

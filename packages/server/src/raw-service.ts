@@ -158,7 +158,8 @@ async function scanRaw(
   while (end === undefined || Buffer.compare(start, end) < 0) {
     // With the end, the engine reads nothing beyond the range, where it might meet damage.
     const found = await snapshot.scan(family, start, limit, maxBytes, { end });
-    const wanted = end === undefined ? found : found.filter(({ key }) => Buffer.compare(key, end) < 0);
+    const lastWanted = found.findLastIndex(({ key }) => end === undefined || Buffer.compare(key, end) < 0);
+    const wanted = found.slice(0, lastWanted + 1);
     const pairs = wanted.filter(({ key }) => isForRawCalls(key, family));
     if (wanted.length < found.length) return pairs;
     const last = found.at(-1)?.key;
