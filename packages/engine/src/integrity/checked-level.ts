@@ -3,6 +3,8 @@ import { hasCode } from '@flotilla/runtime';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
 import type { Level, LevelBatch, LevelIterator, LevelIteratorOptions } from '../level.ts';
+import type { ByteLevel } from '../open-level.ts';
+import { ReusedBatches } from '../reused-batches.ts';
 import { DamageError } from './damage.ts';
 import { damagedValue, withChecksum, withoutChecksum } from './value-checksums.ts';
 
@@ -36,12 +38,14 @@ const noBytes = new Uint8Array(0);
 export class CheckedLevel implements Level {
   readonly location: string | undefined;
   readonly #level: Level;
+  readonly #batches: ReusedBatches;
   readonly #guard: ReadGuard;
   readonly #hasChecksums: boolean;
 
-  constructor(level: Level, guard: ReadGuard, hasChecksums: boolean) {
+  constructor(level: ByteLevel, guard: ReadGuard, hasChecksums: boolean) {
     this.location = level.location;
     this.#level = level;
+    this.#batches = new ReusedBatches(level);
     this.#guard = guard;
     this.#hasChecksums = hasChecksums;
   }
@@ -86,7 +90,7 @@ export class CheckedLevel implements Level {
   }
 
   batch(): LevelBatch {
-    const batch = this.#level.batch();
+    const batch = this.#batches.next();
     if (!this.#hasChecksums) return batch;
     return {
       get length() {
