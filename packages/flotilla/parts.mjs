@@ -1,4 +1,4 @@
-// What the package `flotilla` is made of: all packages and programs of the checkout, and the command. Manifests follow from that, and
+// What the package `flotilla` is made of: all packages and programs of the checkout. Manifests follow from that, and
 // nothing else names the parts, so that a new one joins by `npm run relock`.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -21,7 +21,7 @@ export function partsOf() {
   const folders = ['packages', 'apps'].flatMap((folder) => {
     return readdirSync(join(home, '../..', folder)).map((name) => join(home, '../..', folder, name));
   });
-  return [...folders, join(home, '../../tools/ctl')]
+  return folders
     .filter((directory) => existsSync(join(directory, 'package.json')) && directory !== home)
     .map((directory) => ({ directory, manifest: readManifest(directory) }))
     .map((part) => ({ ...part, name: part.manifest.name.replace('@flotilla/', '') }))

@@ -1,7 +1,7 @@
 import { commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
+import { openFramedConnection } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf, portOf } from '@flotilla/runtime';
-import { openFramedConnection } from '@flotilla/scheduler-client';
 import { type Client, type ClientDuplexStream, type Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { failedOutcome } from './call-failure.ts';
 import type { RawClientConfig } from './config.ts';

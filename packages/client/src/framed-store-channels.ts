@@ -1,6 +1,7 @@
 import { type MethodDefinition, metapb } from '@flotilla/protocol';
+import { FramedCalls } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
-import { FramedCalls, type SchedulerClient } from '@flotilla/scheduler-client';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { failedOutcome } from './call-failure.ts';
 import { type RawClientConfig, resolveRawClientConfig } from './config.ts';
 import { GrpcStoreChannels } from './grpc-store-channels.ts';

@@ -1,4 +1,5 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
+export { type BackoffBounds, backoffMs } from './backoff.ts';
 export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
 export {
   type CheckedFile,

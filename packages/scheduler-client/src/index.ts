@@ -9,32 +9,29 @@ export {
   type RegionEntry,
   RegionTree,
 } from '@flotilla/region';
-export { type BackoffBounds, backoffMs } from './backoff.ts';
-export { emptyFrame, FrameReader, frameHeader, textFrame } from './frame.ts';
-export { type FramedCallOptions, FramedCalls, type FramedCallsOptions, type FramedOutcome } from './framed-calls.ts';
 export {
+  emptyFrame,
+  type FramedCallOptions,
+  FramedCalls,
+  type FramedCallsOptions,
   type FramedConnection,
   type FramedConnectionEvents,
   type FramedConnectionOptions,
+  type FramedOutcome,
+  FrameReader,
+  frameHeader,
   openFramedConnection,
-} from './framed-connection.ts';
-export {
-  defaultGrpcSchedulerClientConfig,
-  type GrpcSchedulerClientConfig,
-  GrpcSchedulerClientConfigError,
-  resolveGrpcSchedulerClientConfig,
-  testGrpcSchedulerClientConfig,
-} from './grpc-client-config.ts';
-export { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from './grpc-scheduler-client.ts';
-export type { HeartbeatCounts } from './heartbeat-stream.ts';
+  textFrame,
+} from '@flotilla/rpc';
+export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';
 export { memberAddress, memberAddresses } from './member-address.ts';
-export type { MockRegion } from './mock-region-table.ts';
-export { type HeartbeatOutcome, MockScheduler } from './mock-scheduler.ts';
-export { MockSchedulerClient } from './mock-scheduler-client.ts';
+export type { MockRegion } from './mock/mock-region-table.ts';
+export { type HeartbeatOutcome, MockScheduler } from './mock/mock-scheduler.ts';
+export { MockSchedulerClient } from './mock/mock-scheduler-client.ts';
+export { OperatorQueue } from './mock/operator-queue.ts';
 export { OperatorHistory } from './operator/operator-history.ts';
-export { OperatorQueue } from './operator/operator-queue.ts';
 export {
   describeStep,
   fitHeir,
@@ -57,6 +54,16 @@ export {
   reportOf,
   unreportedRegion,
 } from './operator/region-report.ts';
+export { RegionMirror } from './region-mirror.ts';
+export {
+  defaultGrpcSchedulerClientConfig,
+  type GrpcSchedulerClientConfig,
+  GrpcSchedulerClientConfigError,
+  resolveGrpcSchedulerClientConfig,
+  testGrpcSchedulerClientConfig,
+} from './remote/grpc-client-config.ts';
+export { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from './remote/grpc-scheduler-client.ts';
+export type { HeartbeatCounts } from './remote/heartbeat-stream.ts';
 export {
   type ExplainedThing,
   type MemberFields,
@@ -65,8 +72,7 @@ export {
   type OrderFields,
   type SchedulerChangeFields,
   type StoreChangeFields,
-} from './operator-client.ts';
-export { RegionMirror } from './region-mirror.ts';
+} from './remote/operator-client.ts';
 export type {
   BootstrapOutcome,
   RegionWithLeader,

@@ -9,8 +9,8 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { type GrpcSchedulerClientConfig, testGrpcSchedulerClientConfig } from '../src/grpc-client-config.ts';
-import { GrpcSchedulerClient } from '../src/grpc-scheduler-client.ts';
+import { type GrpcSchedulerClientConfig, testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
+import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
 
 /** The cluster that fake schedulers serve. */
 export const clusterId = 77;

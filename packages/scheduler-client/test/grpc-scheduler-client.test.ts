@@ -4,8 +4,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { resolveGrpcSchedulerClientConfig } from '../src/grpc-client-config.ts';
-import { GrpcSchedulerClient } from '../src/grpc-scheduler-client.ts';
+import { resolveGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
+import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
 import { clusterId, connectTo, deadAddress, FakeScheduler, runtime } from './fake-scheduler.ts';
 
 const { Scheduler, ErrorType } = schedulerpb;

@@ -2,8 +2,8 @@ import { EventEmitter } from 'node:events';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, expect, test } from 'vitest';
-import { testGrpcSchedulerClientConfig } from '../src/grpc-client-config.ts';
-import { type HeartbeatConnection, HeartbeatStream } from '../src/heartbeat-stream.ts';
+import { testGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
+import { type HeartbeatConnection, HeartbeatStream } from '../src/remote/heartbeat-stream.ts';
 
 /** The client's side of a stream; what was written is kept. */
 class FakeStream extends EventEmitter {

@@ -1,6 +1,6 @@
 import { schedulerpb } from '@flotilla/protocol';
 import { describe, expect, it, vi } from 'vitest';
-import { SchedulerEndpoints } from '../src/scheduler-endpoints.ts';
+import { SchedulerEndpoints } from '../src/remote/scheduler-endpoints.ts';
 import { connectTo, FakeScheduler, okHeader } from './fake-scheduler.ts';
 
 const { Scheduler } = schedulerpb;

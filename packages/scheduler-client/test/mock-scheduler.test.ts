@@ -1,8 +1,8 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
-import { schedulerClientCompliance } from '../src/compliance-suite.ts';
-import { MockScheduler } from '../src/mock-scheduler.ts';
+import { schedulerClientCompliance } from '../src/compliance/compliance-suite.ts';
+import { MockScheduler } from '../src/mock/mock-scheduler.ts';
 
 const createRuntime = () => createSystemRuntime({ logger: silentLogger, seed: 1 });
 const peer = (id: number, storeId: number): metapb.Peer => metapb.Peer.create({ id, storeId });

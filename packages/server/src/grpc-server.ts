@@ -1,15 +1,12 @@
 import type { Socket } from 'node:net';
+import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
+import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
+import { createCallProtocol, Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { AccessList, type Identity } from '@flotilla/security';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
-import { CallGuard } from './call-guard.ts';
-import { createCallProtocol } from './call-protocol.ts';
+import { CallGuard } from './access/call-guard.ts';
 import { defaultServerConfig, type ServerConfig } from './config.ts';
-import type { GrpcService } from './grpc-service.ts';
-import { Http2Openings, http2Preface } from './http2-opening.ts';
-import { type ListenAddress, parseListenAddress } from './listen-address.ts';
-import { openListeningPort } from './listening-port.ts';
-import type { PortProtocol } from './port-protocol.ts';
 
 /** A gRPC server that listens. */
 export interface GrpcServer {

@@ -1,12 +1,12 @@
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
+import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity } from '@flotilla/security';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import { Gauge, type Registry } from 'prom-client';
-import { type ListenAddress, parseListenAddress } from './listen-address.ts';
-import { openListeningPort } from './listening-port.ts';
-import { Visitors } from './visitors.ts';
+import { Visitors } from './access/visitors.ts';
 
 /** Whether a store can serve, and if not, why. */
 export interface Readiness {

@@ -1,8 +1,31 @@
-export { type AdminServiceOptions, createAdminService, storeStatus } from './admin-service.ts';
-export { createBackupService } from './backup-service.ts';
-export { registerCallMetrics } from './call-metrics.ts';
-export { createCommandProtocol } from './command-protocol.ts';
-export { createCommandService } from './command-service.ts';
+export {
+  formatListenAddress,
+  type ListenAddress,
+  parseListenAddress,
+  RequestError,
+  type RequestErrorCode,
+  ServerError,
+  type ServerErrorCode,
+  statusOf,
+} from '@flotilla/rpc';
+export type {
+  CallContext,
+  CallObserver,
+  FramedProtocol,
+  GrpcService,
+  PortProtocol,
+  RequestStream,
+  UnaryHandler,
+} from '@flotilla/rpc/server';
+export {
+  decodeHuffman,
+  decodeRequest,
+  routeGrpcLogs,
+  serveClientStream,
+  serveUnary,
+  serveUnimplemented,
+  undecoded,
+} from '@flotilla/rpc/server';
 export {
   defaultServerConfig,
   defaultTransportConfig,
@@ -14,8 +37,6 @@ export {
   testServerConfig,
   testTransportConfig,
 } from './config.ts';
-export type { FramedProtocol } from './framed-protocol.ts';
-export { routeGrpcLogs } from './grpc-logging.ts';
 export {
   type GrpcServer,
   type GrpcServerOptions,
@@ -23,10 +44,6 @@ export {
   type ServedOnPort,
   startGrpcServer,
 } from './grpc-server.ts';
-export type { CallContext, CallObserver, GrpcService, RequestStream, UnaryHandler } from './grpc-service.ts';
-export { decodeRequest, serveClientStream, serveUnary, serveUnimplemented, undecoded } from './grpc-service.ts';
-export { GrpcTransport, type GrpcTransportOptions } from './grpc-transport.ts';
-export { decodeHuffman } from './hpack-text.ts';
 export {
   type HttpServer,
   type HttpServerOptions,
@@ -34,37 +51,39 @@ export {
   type RefusalOfRequest,
   startHttpServer,
 } from './http-server.ts';
-export { formatListenAddress, type ListenAddress, parseListenAddress } from './listen-address.ts';
-export { createLocalStore, createStoreCalls, type LocalStoreCalls } from './local-store.ts';
-export { createMachineService } from './machine-service.ts';
-export { GrpcMemberNetwork } from './member-network.ts';
+export { registerCallMetrics } from './metrics/call-metrics.ts';
+export { createSchedulerMetrics, type SchedulerMetrics } from './metrics/scheduler-metrics.ts';
+export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
+export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
+export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
   type MemberRenewalOptions,
   registerRenewalCount,
   renewMember,
   resumeMemberRenewal,
-} from './member-renewal.ts';
-export { createOperatorService, type OperatorServiceOptions } from './operator-service.ts';
-export type { PortProtocol } from './port-protocol.ts';
-export { createRaftProtocol, type RaftProtocolOptions } from './raft-protocol.ts';
-export { createRawBatchService } from './raw-batch-service.ts';
-export { type MembersRecord, RememberedMembers, type RenewalRecord } from './remembered-members.ts';
-export { RequestError, type RequestErrorCode, statusOf } from './request-error.ts';
-export { type HostedMemberOptions, SchedulerHost } from './scheduler-host.ts';
+} from './scheduler/member-renewal.ts';
+export { createOperatorService, type OperatorServiceOptions } from './scheduler/operator-service.ts';
+export { type MembersRecord, RememberedMembers, type RenewalRecord } from './scheduler/remembered-members.ts';
+export { type HostedMemberOptions, SchedulerHost } from './scheduler/scheduler-host.ts';
 export {
   createMemberServices,
   type KnownMembers,
   type MemberServicesOptions,
-} from './scheduler-member-services.ts';
-export { createSchedulerMetrics, type SchedulerMetrics } from './scheduler-metrics.ts';
-export { createSchedulerService, type SchedulerServiceOptions } from './scheduler-service.ts';
-export { createSchedulingService, type SchedulingServiceOptions } from './scheduling-service.ts';
-export type { LocalStream } from './served-streams.ts';
-export { ServerError, type ServerErrorCode } from './server-error.ts';
-export { SnapshotSendError, type SnapshotSendErrorCode } from './snapshot-sender.ts';
-export { type MeasuredStore, registerStoreMetrics } from './store-metrics.ts';
-export { createTinyKvService, type TinyKvServiceOptions } from './tinykv-service.ts';
-export { registerTransactionMetrics } from './transaction-metrics.ts';
-export { createTransactionService } from './transaction-service.ts';
-export type { StoreResolver } from './transport-stream.ts';
-export { createWaitNotice } from './wait-notice.ts';
+} from './scheduler/scheduler-member-services.ts';
+export { createSchedulerService, type SchedulerServiceOptions } from './scheduler/scheduler-service.ts';
+export { createSchedulingService, type SchedulingServiceOptions } from './scheduler/scheduling-service.ts';
+export { createWaitNotice } from './scheduler/wait-notice.ts';
+export { type AdminServiceOptions, createAdminService, storeStatus } from './store/admin-service.ts';
+export { createBackupService } from './store/backup-service.ts';
+export { createCommandProtocol } from './store/command-protocol.ts';
+export { createCommandService } from './store/command-service.ts';
+export { createLocalStore, createStoreCalls, type LocalStoreCalls } from './store/local-store.ts';
+export { createMachineService } from './store/machine-service.ts';
+export { createRawBatchService } from './store/raw-batch-service.ts';
+export type { LocalStream } from './store/served-streams.ts';
+export { createTinyKvService, type TinyKvServiceOptions } from './store/tinykv-service.ts';
+export { createTransactionService } from './store/transaction-service.ts';
+export { GrpcTransport, type GrpcTransportOptions } from './transport/grpc-transport.ts';
+export { createRaftProtocol, type RaftProtocolOptions } from './transport/raft-protocol.ts';
+export { SnapshotSendError, type SnapshotSendErrorCode } from './transport/snapshot-sender.ts';
+export type { StoreResolver } from './transport/transport-stream.ts';

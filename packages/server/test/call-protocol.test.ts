@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { callOpening, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { FramedCalls, textFrame } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { FramedCalls, textFrame } from '@flotilla/scheduler-client';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { testContext } from './fake-store.ts';

@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { commandOpening, encodeFrame, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { emptyFrame, FrameReader, openFramedConnection, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSeededRandom, createSystemRuntime } from '@flotilla/runtime';
-import { emptyFrame, FrameReader, openFramedConnection, textFrame } from '@flotilla/scheduler-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { createCommandProtocol, startGrpcServer, testServerConfig } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';

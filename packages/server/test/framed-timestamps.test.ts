@@ -6,7 +6,7 @@ import { type handleUnaryCall, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
-import { createSchedulerService } from '../src/scheduler-service.ts';
+import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 

@@ -2,11 +2,11 @@ import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type IncomingHttpHeaders } from 'node:http2';
 import { connect as connectSocket, type Socket } from 'node:net';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { recognise } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { createTinyKvService, type PortProtocol, startGrpcServer, testServerConfig } from '../src/index.ts';
-import { recognise } from '../src/port-protocol.ts';
 import { FakeStore, testContext } from './fake-store.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });

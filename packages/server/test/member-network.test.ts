@@ -1,7 +1,7 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { GrpcMemberNetwork } from '../src/member-network.ts';
+import { GrpcMemberNetwork } from '../src/scheduler/member-network.ts';
 
 test('a connection to a member that stays silent is given up for a new one', async () => {
   const sockets: Socket[] = [];

@@ -12,8 +12,8 @@ import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
-import { createOperatorService } from '../src/operator-service.ts';
-import { createSchedulerService } from '../src/scheduler-service.ts';
+import { createOperatorService } from '../src/scheduler/operator-service.ts';
+import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { OrderType } = flotillapb;

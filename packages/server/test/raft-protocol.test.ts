@@ -1,7 +1,7 @@
 import { connect, createServer, type Socket } from 'node:net';
 import { raft_serverpb } from '@flotilla/protocol';
+import { frameHeader, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
-import { frameHeader, textFrame } from '@flotilla/scheduler-client';
 import { expect, it, onTestFinished } from 'vitest';
 import {
   createRaftProtocol,
@@ -10,7 +10,7 @@ import {
   testServerConfig,
   testTransportConfig,
 } from '../src/index.ts';
-import { raftOpening } from '../src/raft-protocol.ts';
+import { raftOpening } from '../src/transport/raft-protocol.ts';
 import { FakeStore } from './fake-store.ts';
 import { until } from './test-server.ts';
 

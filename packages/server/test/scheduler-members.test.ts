@@ -6,7 +6,7 @@ import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client'
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
-import { SchedulerHost } from '../src/scheduler-host.ts';
+import { SchedulerHost } from '../src/scheduler/scheduler-host.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const context = {

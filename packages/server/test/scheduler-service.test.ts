@@ -15,7 +15,7 @@ import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
-import { createSchedulerService } from '../src/scheduler-service.ts';
+import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { Scheduler } = schedulerpb;

@@ -22,7 +22,7 @@ import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
-import { createSchedulerService } from '../src/scheduler-service.ts';
+import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
 
 const threads: Worker[] = [];
 const note = (thread: Worker): void => {

@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { registerStoreMetrics } from '../src/index.ts';
-import { storeMetricsMessage } from '../src/store-metrics-message.ts';
+import { storeMetricsMessage } from '../src/metrics/store-metrics-message.ts';
 import { RealCluster } from './real-cluster.ts';
 
 const context = Buffer.from('key');

@@ -6,7 +6,7 @@ import { project } from './package-under-test.ts';
 export const programs =
   project === undefined
     ? {
-        flotilla: pathOf('../../../tools/ctl/bin/flotilla.js'),
+        flotilla: pathOf('../../../apps/cli/bin/flotilla.js'),
         node: pathOf('../../../apps/storage-node/bin/flotilla-node.js'),
         scheduler: pathOf('../../../apps/scheduler/bin/flotilla-scheduler.js'),
       }

@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.close());
 
 test('the commands of the README print what it shows', async () => {
-  const readme = await readFile(new URL('../../../tools/ctl/README.md', import.meta.url), 'utf8');
+  const readme = await readFile(new URL('../../../apps/cli/README.md', import.meta.url), 'utf8');
   const steps = consoleSteps(readme);
   expect(steps.length).toBeGreaterThan(5);
   for (const { command, output } of steps) {

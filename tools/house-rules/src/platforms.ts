@@ -20,7 +20,7 @@ const restrictions: readonly Restriction[] = [
       'packages/engine/src/log/node-log-disk.ts',
       'packages/engine/src/log/segment-work.ts',
       'packages/raftstore/src/snapshot/node-snapshot-directory.ts',
-      'tools/ctl/src/whole-file.ts',
+      'apps/cli/src/whole-file.ts',
     ],
   },
   {
@@ -47,9 +47,7 @@ const posixSyntax = /(?:^|&& |\|\| )(?:\w+=|(?:rm|cp|mv|cat|export|env|sh|bash|m
 export const platformsRule: Rule = {
   name: 'platforms',
   check: ({ files }) => [
-    ...files
-      .filter(({ path }) => /^(?:(?:packages|apps)\/[^/]+|tools\/(?:ctl|dev))\/src\//.test(path))
-      .flatMap(checkSource),
+    ...files.filter(({ path }) => /^(?:(?:packages|apps)\/[^/]+|tools\/dev)\/src\//.test(path)).flatMap(checkSource),
     ...files.filter(({ path }) => /^(?:[^/]+\/[^/]+\/)?package\.json$/.test(path)).flatMap(checkScripts),
     ...checkSkippedTests(files),
   ],

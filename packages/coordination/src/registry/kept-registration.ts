@@ -1,5 +1,4 @@
-import { optionCheck, type Runtime } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/scheduler-client';
+import { backoffMs, optionCheck, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';

@@ -1,5 +1,5 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/scheduler-client';
+import { backoffMs } from '@flotilla/runtime';
 import { Subject } from 'rxjs';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';

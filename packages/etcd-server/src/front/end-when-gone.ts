@@ -1,5 +1,5 @@
+import type { Http2Connection } from '@flotilla/rpc/server';
 import type { Timers } from '@flotilla/runtime';
-import type { Http2Connection } from '../http2/http2-connection.ts';
 
 /** When a connection is probed. */
 export interface ProbeTimes {

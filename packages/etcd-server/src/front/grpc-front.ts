@@ -1,15 +1,13 @@
 import type { Socket } from 'node:net';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
+import type { Call, CallStream, Http2Stream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
+import { FrameError, FrameReader, frameOf, Http2Connection } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
-import { Http2Connection } from '../http2/http2-connection.ts';
-import type { Http2Stream } from '../http2/http2-stream.ts';
 import { endWhenGone } from './end-when-gone.ts';
-import { FrameError, FrameReader, frameOf } from './grpc-message.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { MessageQueue } from './message-queue.ts';
-import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from './served-method.ts';
 
 /** The largest request that is read: what etcd refuses as too large, and some more, so that the refusal is etcd's own. */
 const maxMessageBytes = 2 * 1024 * 1024;

@@ -1,9 +1,9 @@
 import { etcdserverpb } from '@flotilla/protocol';
+import type { Call, ServedMethod } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, type Identity, isBound } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { methodAccess } from './method-access.ts';
-import type { Call, ServedMethod } from './served-method.ts';
 
 /** The dependencies of the permission checks. */
 export interface MethodGuardOptions {

@@ -1,13 +1,13 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Codec, WireError } from '@flotilla/protocol';
+import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { AccessList, Identity } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
 import { parseJson } from './parse-json.ts';
-import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from './served-method.ts';
 
 /** A plain HTTP page: body, content type and status. */
 export interface Page {
@@ -116,7 +116,7 @@ export class HttpFront {
 
   async #serveStream(response: ServerResponse, served: StreamMethod, message: unknown, call: Call): Promise<void> {
     const codec = served.method.response as Codec<object>;
-    let fail: (error: EtcdError) => void = ignore;
+    let fail: (error: Error) => void = ignore;
     const send = async (answer: unknown): Promise<void> => {
       if (!response.headersSent) response.writeHead(200, { 'Content-Type': 'application/json' });
       const line = `${JSON.stringify({ result: toJson(codec, answer as object) })}\n`;

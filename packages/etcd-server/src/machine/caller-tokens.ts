@@ -1,8 +1,8 @@
 import { coordinationpb } from '@flotilla/protocol';
+import type { Call } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { isBound, issueToken, type Login, readToken } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
-import type { Call } from '../front/served-method.ts';
 import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';
 

@@ -1,8 +1,8 @@
 import { ClientError, type MachineClient, type MachineStream, RegionRefusalError } from '@flotilla/client';
 import { coordinationpb, isBusyBy } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
+import type { Call } from '@flotilla/rpc/server';
 import { etcdError } from '../etcd-error.ts';
-import type { Call } from '../front/served-method.ts';
 import { LocalReplica, type MachineKeys } from './local-replica.ts';
 
 /** As long as etcd gives a request, with its default election timeout. */

@@ -1,5 +1,5 @@
 import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
-import type { Call } from '../front/served-method.ts';
+import type { Call } from '@flotilla/rpc/server';
 import type { CallerTokens } from './caller-tokens.ts';
 import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';

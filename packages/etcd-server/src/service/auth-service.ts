@@ -1,9 +1,9 @@
 import { randomFillSync } from 'node:crypto';
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
+import { type Call, type ServedMethod, unary } from '@flotilla/rpc/server';
 import type { Audit } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
 import { nameOf } from '../front/guarded-method.ts';
-import { type Call, type ServedMethod, unary } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 
 const { Auth } = etcdserverpb;

@@ -1,8 +1,8 @@
 import { type coordinationpb, etcdserverpb } from '@flotilla/protocol';
+import { type Call, type ServedMethod, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
-import { type Call, type ServedMethod, unary } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { listStores, type StoreDirectory } from './cluster-members.ts';
 

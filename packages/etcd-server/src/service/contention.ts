@@ -1,6 +1,6 @@
 import { etcdserverpb, type mvccpb } from '@flotilla/protocol';
+import type { Call } from '@flotilla/rpc/server';
 import { EtcdError, grpcCode } from '../etcd-error.ts';
-import type { Call } from '../front/served-method.ts';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import type { MachineCalls } from '../machine/machine-calls.ts';
 

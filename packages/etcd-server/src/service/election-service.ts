@@ -1,6 +1,6 @@
 import { etcdserverpb, mvccpb, v3electionpb } from '@flotilla/protocol';
+import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import { EtcdError, grpcCode } from '../etcd-error.ts';
-import { type Call, type CallStream, type ServedMethod, streamed, unary } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { Contention, prefixRange } from './contention.ts';
 

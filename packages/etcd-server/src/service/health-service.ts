@@ -1,6 +1,6 @@
 import { healthpb } from '@flotilla/protocol';
+import { type ServedMethod, unary } from '@flotilla/rpc/server';
 import { healthCheckPath } from '../front/method-access.ts';
-import { type ServedMethod, unary } from '../front/served-method.ts';
 import type { LocalReplica } from '../machine/local-replica.ts';
 
 const { HealthCheckResponseServingStatus: Status } = healthpb;

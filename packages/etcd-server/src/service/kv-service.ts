@@ -1,6 +1,6 @@
 import { isReadOnlyTransaction } from '@flotilla/coordination/machine';
 import { coordinationpb, etcdserverpb, Writer } from '@flotilla/protocol';
-import type { Call, ServedMethod, UnaryMethod } from '../front/served-method.ts';
+import type { Call, ServedMethod, UnaryMethod } from '@flotilla/rpc/server';
 import { answerBody } from '../machine/machine-answer.ts';
 import type { ServiceContext } from '../machine/machine-calls.ts';
 

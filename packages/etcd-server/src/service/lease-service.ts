@@ -1,7 +1,7 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
+import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { EtcdError } from '../etcd-error.ts';
-import { type Call, type CallStream, type ServedMethod, streamed, unary } from '../front/served-method.ts';
 import { MachineRefusal } from '../machine/machine-answer.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 

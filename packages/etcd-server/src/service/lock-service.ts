@@ -1,5 +1,5 @@
 import { etcdserverpb, v3lockpb } from '@flotilla/protocol';
-import { type ServedMethod, unary } from '../front/served-method.ts';
+import { type ServedMethod, unary } from '@flotilla/rpc/server';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { Contention } from './contention.ts';
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { etcdserverpb, type flotillapb } from '@flotilla/protocol';
+import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { etcdError } from '../etcd-error.ts';
-import { type Call, type CallStream, type ServedMethod, streamed, unary } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { readDump } from '../machine/machine-dump.ts';
 import { writeSnapshot } from '../snapshot/write-snapshot.ts';

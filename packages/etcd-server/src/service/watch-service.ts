@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
+import { type ServedMethod, streamed } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { type ServedMethod, streamed } from '../front/served-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { WatchStream } from './watch-stream.ts';
 

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@flotilla/protocol';
+import type { CallStream } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
-import type { CallStream } from '../front/served-method.ts';
 import type { MachineCalls, ServiceContext } from '../machine/machine-calls.ts';
 import { ServedWatch } from './served-watch.ts';
 

@@ -1,6 +1,6 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable } from '@flotilla/runtime';
-import { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from '../grpc-scheduler-client.ts';
+import { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from '../remote/grpc-scheduler-client.ts';
 import type { SchedulerClient } from '../scheduler-client.ts';
 import { isSchedulerError } from '../scheduler-error.ts';
 import type { FromSchedulerThread, SchedulerCall, SchedulerThreadData, ToSchedulerThread } from './message.ts';

@@ -1,6 +1,6 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { CertificatePlace, LogLevel } from '@flotilla/runtime';
-import type { GrpcSchedulerClientConfig } from '../grpc-client-config.ts';
+import type { GrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
 import type { BootstrapOutcome, RegionWithLeader } from '../scheduler-client.ts';
 import type { SchedulerErrorCode } from '../scheduler-error.ts';
 

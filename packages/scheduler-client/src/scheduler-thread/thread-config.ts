@@ -1,5 +1,5 @@
 import { checkConfig, wholeNumberViolations } from '@flotilla/runtime';
-import { GrpcSchedulerClientConfigError } from '../grpc-client-config.ts';
+import { GrpcSchedulerClientConfigError } from '../remote/grpc-client-config.ts';
 
 /** How the thread of a scheduler client is watched; all durations in milliseconds. */
 export interface SchedulerThreadConfig {

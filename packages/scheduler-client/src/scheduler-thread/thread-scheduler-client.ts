@@ -1,7 +1,7 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import { assert, onceAborted, type Runtime, unreachable } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
-import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from '../grpc-client-config.ts';
+import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient, SchedulerWorkerStats } from '../scheduler-client.ts';
 import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import { CallTable } from './call-table.ts';

@@ -1,5 +1,5 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { backoffMs } from '../backoff.ts';
+import { backoffMs } from '@flotilla/runtime';
 import type { FromSchedulerThread, SchedulerThreadData, ToSchedulerThread } from './message.ts';
 import type { SchedulerThread, SpawnSchedulerThread } from './spawn.ts';
 import type { SchedulerThreadConfig } from './thread-config.ts';

@@ -1,6 +1,6 @@
 import { eraftpb, metapb, schedulerpb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
-import { OperatorQueue } from '../../src/operator/operator-queue.ts';
+import { OperatorQueue } from '../../src/mock/operator-queue.ts';
 import type { OperatorStep } from '../../src/operator/operator-step.ts';
 import type { RegionOperator } from '../../src/operator/region-operator.ts';
 import { type RegionReport, unreportedRegion } from '../../src/operator/region-report.ts';

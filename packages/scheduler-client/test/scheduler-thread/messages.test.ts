@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { afterAll, describe, expect, it } from 'vitest';
-import { defaultGrpcSchedulerClientConfig } from '../../src/grpc-client-config.ts';
+import { defaultGrpcSchedulerClientConfig } from '../../src/remote/grpc-client-config.ts';
 import type {
   FromSchedulerThread,
   SchedulerAnswers,

@@ -1,7 +1,7 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, type Runtime, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { testGrpcSchedulerClientConfig } from '../../src/grpc-client-config.ts';
+import { testGrpcSchedulerClientConfig } from '../../src/remote/grpc-client-config.ts';
 import type {
   FromSchedulerThread,
   SchedulerThreadData,

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Workshop } from './workshop.ts';
 
-const flotilla = fileURLToPath(new URL('../../../ctl/bin/flotilla.js', import.meta.url));
+const flotilla = fileURLToPath(new URL('../../../../apps/cli/bin/flotilla.js', import.meta.url));
 
 /** Has the command line make the certificates of a cluster on this machine, and returns their directory. */
 export async function makeCertificates(workshop: Workshop): Promise<string> {

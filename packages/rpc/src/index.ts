@@ -1,0 +1,17 @@
+export { emptyFrame, FrameReader, frameHeader, textFrame } from './frame/frame.ts';
+export {
+  type FramedCallOptions,
+  FramedCalls,
+  type FramedCallsOptions,
+  type FramedOutcome,
+} from './frame/framed-calls.ts';
+export {
+  type FramedConnection,
+  type FramedConnectionEvents,
+  type FramedConnectionOptions,
+  openFramedConnection,
+} from './frame/framed-connection.ts';
+export { grpcStatus } from './grpc/grpc-status.ts';
+export { formatListenAddress, type ListenAddress, parseListenAddress } from './port/listen-address.ts';
+export { ServerError, type ServerErrorCode } from './port/server-error.ts';
+export { type CallStatus, RequestError, type RequestErrorCode, statusOf } from './request-error.ts';

@@ -1,0 +1,212 @@
+import { lookup } from 'node:dns/promises';
+import { createServer, type Server, type Socket } from 'node:net';
+import type { Runtime } from '@flotilla/runtime';
+import {
+  Audit,
+  type ConnectedPeer,
+  describeIdentity,
+  type Identity,
+  refuseHttp1,
+  refuseHttp2,
+  SecureConnections,
+  tlsOpening,
+} from '@flotilla/security';
+import { http2Preface } from '../http2/http2-opening.ts';
+import { formatListenAddress, type ListenAddress } from './listen-address.ts';
+import { type PortProtocol, recognise } from './port-protocol.ts';
+import { listenError } from './server-error.ts';
+
+/** The protocols that connections are dispatched to, after TLS where it is required. */
+interface Served {
+  readonly protocols: readonly PortProtocol[];
+  /** Takes connections that begin like none of the protocols; without it they are closed. */
+  readonly serveOther?: ((socket: Socket, identity?: Identity) => void) | undefined;
+}
+
+/**
+ * The options of `openListeningPort`. With `runtime.certificates`, all traffic is encrypted and clients must present a
+ * certificate.
+ */
+export interface ListeningPortOptions extends Served {
+  readonly address: ListenAddress;
+  readonly runtime: Runtime;
+  /**
+   * Takes encrypted connections of unauthenticated clients, with the reason for the refusal. By default they are sent
+   * the reason and closed.
+   */
+  readonly serveStranger?: ((socket: Socket, refusal: string) => void) | undefined;
+}
+
+/** A port that listens. */
+export interface ListeningPort {
+  /** Where it listens, with the real port. */
+  readonly address: ListenAddress;
+  /** Takes no more connections. Those that a protocol has taken over are that protocol's to end; the others are closed. */
+  close(): void;
+}
+
+/** A connection whose protocol is not recognised within this time is closed. */
+const openingTimeoutMs = 60_000;
+
+/**
+ * Listens on an address and hands each connection to the protocol that its first bytes belong to. A name is listened on at all of
+ * its addresses that this machine has.
+ *
+ * @throws {ServerError} with code `addressInUse`, `addressNotAvailable`, `permissionDenied` or `listenFailed`.
+ */
+export async function openListeningPort(options: ListeningPortOptions): Promise<ListeningPort> {
+  const reception = new Reception(options);
+  const servers: Server[] = [];
+  const close = (): void => {
+    for (const server of servers) server.close();
+    reception.close();
+  };
+  const { host } = options.address;
+  let { port } = options.address;
+  let missing: unknown;
+  try {
+    for (const address of await addressesOf(host)) {
+      const server = createServer({ noDelay: true }, (socket) => reception.accept(socket));
+      try {
+        port = await listen(server, address, port);
+        servers.push(server);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== 'EADDRNOTAVAIL') throw error;
+        missing = error;
+      }
+    }
+    if (servers.length === 0) throw missing;
+  } catch (error) {
+    close();
+    throw listenError(formatListenAddress(options.address), error);
+  }
+  return { address: { host, port }, close };
+}
+
+async function addressesOf(host: string): Promise<string[]> {
+  const found = await lookup(host, { all: true, verbatim: true });
+  return [...new Set(found.map(({ address }) => address))];
+}
+
+function listen(server: Server, host: string, port: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen({ host, port }, () => {
+      server.off('error', reject);
+      const bound = server.address();
+      resolve(typeof bound === 'object' && bound !== null ? bound.port : port);
+    });
+  });
+}
+
+/** The refusal sent to a client that connects without TLS where TLS is required. */
+const clearRefusal =
+  'this cluster uses TLS, and you do not: give --certs with the directory of a certificate, which `flotilla cert` makes';
+
+/** Takes in connections: encrypts them where there are certificates, and hands each to its protocol. */
+class Reception {
+  readonly #options: ListeningPortOptions;
+  readonly #undecided = new Set<Socket>();
+  readonly #refused = new Set<Socket>();
+  readonly #audit: Audit;
+  readonly #secure: SecureConnections | undefined;
+  readonly #outside: Served;
+
+  constructor(options: ListeningPortOptions) {
+    this.#options = options;
+    this.#audit = new Audit(options.runtime.logger);
+    const { certificates, logger } = options.runtime;
+    if (certificates === undefined) {
+      this.#outside = options;
+      return;
+    }
+    const secure = new SecureConnections({
+      ...{ certificates, logger, offersHttp2: options.protocols.some(({ opening }) => opening === http2Preface) },
+      serve: (socket, peer) => this.#serveSecure(socket, peer),
+    });
+    this.#secure = secure;
+    const tls: PortProtocol = { name: 'TLS', opening: tlsOpening, serve: (socket) => secure.accept(socket) };
+    const refusing = this.#refusing(clearRefusal);
+    this.#outside = { ...refusing, protocols: [tls, ...refusing.protocols] };
+  }
+
+  accept(socket: Socket): void {
+    this.#greet(socket, this.#outside);
+  }
+
+  /** Ends the connections that no protocol has taken over. */
+  close(): void {
+    this.#secure?.close();
+    for (const socket of [...this.#undecided, ...this.#refused]) socket.destroy();
+  }
+
+  #serveSecure(socket: Socket, { identity, refusal }: ConnectedPeer): void {
+    const { serveStranger } = this.#options;
+    if (identity !== undefined) {
+      this.#greet(socket, this.#options, identity);
+      return;
+    }
+    if (serveStranger !== undefined) {
+      serveStranger(socket, refusal);
+      return;
+    }
+    this.#greet(socket, this.#refusing(refusal));
+  }
+
+  #refusing(reason: string): Served {
+    const refuse = (answer: (socket: Socket, reason: string) => void) => (socket: Socket) => {
+      this.#audit.note('refusal', 'nobody', { from: socket.remoteAddress, reason });
+      this.#refused.add(socket);
+      socket.once('close', () => this.#refused.delete(socket));
+      answer(socket, reason);
+    };
+    const http2: PortProtocol = { name: 'HTTP/2', opening: http2Preface, serve: refuse(refuseHttp2) };
+    return { protocols: [http2], serveOther: refuse(refuseHttp1) };
+  }
+
+  /** Reads a connection's first bytes, puts them back, and hands it on. */
+  #greet(socket: Socket, { protocols, serveOther }: Served, identity?: Identity): void {
+    let head: Buffer = Buffer.alloc(0);
+    const timer = this.#options.runtime.timers.after(openingTimeoutMs, () => socket.destroy());
+    const leave = (): void => {
+      timer.cancel();
+      this.#undecided.delete(socket);
+      socket.off('readable', read);
+      socket.off('error', ignore);
+      socket.off('close', leave);
+    };
+    const read = (): void => {
+      const chunk = socket.read() as Buffer | null;
+      if (chunk === null) return;
+      head = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
+      const protocol = recognise(head, protocols);
+      if (protocol === undefined) return;
+      leave();
+      const serve = protocol === 'none' ? serveOther : serveOf(protocol, identity);
+      if (serve === undefined) {
+        if (protocol !== 'none') {
+          const reason = `${protocol.name}: for nodes of the cluster`;
+          this.#audit.note('refusal', describeIdentity(identity), { from: socket.remoteAddress, reason });
+        }
+        socket.on('error', ignore);
+        socket.destroy();
+        return;
+      }
+      socket.unshift(head);
+      serve(socket, identity);
+    };
+    this.#undecided.add(socket);
+    socket.on('error', ignore);
+    socket.on('close', leave);
+    socket.on('readable', read);
+  }
+}
+
+/** The protocol's handler for a connection; `undefined` when the client is not allowed to use the protocol. */
+function serveOf(protocol: PortProtocol, identity: Identity | undefined): PortProtocol['serve'] | undefined {
+  const isRefused = protocol.isForNodes === true && identity !== undefined && identity.type !== 'node';
+  return isRefused ? undefined : (socket) => protocol.serve(socket, identity);
+}
+
+/** An error of a connection is followed by its close. */
+function ignore(): void {}

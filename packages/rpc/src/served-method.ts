@@ -1,0 +1,67 @@
+import { asBuffer, type CodedMethod, decodeLimited } from '@flotilla/protocol';
+import type { Identity } from '@flotilla/security';
+
+/** The credentials and the abort signal of a call. */
+export interface Call {
+  /** The caller's login token. */
+  readonly token: string | undefined;
+  /** The identity in the caller's certificate, where there are certificates. */
+  readonly identity?: Identity | undefined;
+  /** Aborts when the caller has gone. */
+  readonly signal: AbortSignal;
+}
+
+/** A call whose requests and responses come one after another. */
+export interface CallStream<Request, Response> extends Call {
+  /** Ends after the caller's last request; throws when the caller has gone. */
+  readonly requests: AsyncIterable<Request>;
+  /** Resolves once there is room for another response. A caller who has gone gets nothing. */
+  send(response: Response): Promise<void>;
+  /** The same for a response that is encoded already. */
+  sendBytes(response: Uint8Array): Promise<void>;
+  /** Has `requests` throw, which ends the stream with the error. */
+  fail(error: Error): void;
+}
+
+/** A method with one request and one response, both as bytes. */
+export interface UnaryMethod {
+  readonly type: 'unary';
+  // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
+  readonly method: CodedMethod<any, any>;
+  /** Rejects with what the caller is told. */
+  answer(request: Uint8Array, call: Call): Promise<Uint8Array>;
+}
+
+/** A method with a stream of requests, of responses, or both. */
+export interface StreamMethod {
+  readonly type: 'stream';
+  // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
+  readonly method: CodedMethod<any, any>;
+  /** Resolves when all responses are sent. Rejects as `answer` does. */
+  // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
+  serve(stream: CallStream<any, any>): Promise<void>;
+}
+
+/** A method that this server answers, however its messages come. */
+export type ServedMethod = UnaryMethod | StreamMethod;
+
+/** A method whose handler takes and gives messages. */
+export function unary<Request, Response>(
+  method: CodedMethod<Request, Response>,
+  handle: (request: Request, call: Call) => Promise<Response>,
+): UnaryMethod {
+  const { request, response } = method;
+  return {
+    type: 'unary',
+    method,
+    answer: async (bytes, call) => response.encode(await handle(decodeLimited(request.decode, asBuffer(bytes)), call)),
+  };
+}
+
+/** A method whose handler serves the whole stream. */
+export function streamed<Request, Response>(
+  method: CodedMethod<Request, Response>,
+  serve: (stream: CallStream<Request, Response>) => Promise<void>,
+): StreamMethod {
+  return { type: 'stream', method, serve };
+}

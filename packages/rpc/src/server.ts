@@ -1,0 +1,32 @@
+export { type CallProtocol, createCallProtocol } from './frame/call-protocol.ts';
+export { createFramedProtocol, type FramedProtocol } from './frame/framed-protocol.ts';
+export { checkCluster, clusterHeaders, requireCluster } from './grpc/cluster-header.ts';
+export { routeGrpcLogs } from './grpc/grpc-logging.ts';
+export { FrameError, FrameReader, frameOf } from './grpc/grpc-message.ts';
+export {
+  type CallContext,
+  type CallObserver,
+  decodeRequest,
+  type GrpcService,
+  type RequestStream,
+  serveClientStream,
+  serveUnary,
+  serveUnimplemented,
+  type UnaryHandler,
+  undecoded,
+} from './grpc/grpc-service.ts';
+export { decodeHuffman } from './http2/hpack-text.ts';
+export { Http2Connection } from './http2/http2-connection.ts';
+export { Http2Openings, http2Preface } from './http2/http2-opening.ts';
+export type { Http2Stream } from './http2/http2-stream.ts';
+export { openListeningPort } from './port/listening-port.ts';
+export { type PortProtocol, recognise } from './port/port-protocol.ts';
+export {
+  type Call,
+  type CallStream,
+  type ServedMethod,
+  type StreamMethod,
+  streamed,
+  type UnaryMethod,
+  unary,
+} from './served-method.ts';

@@ -1,0 +1,243 @@
+import { flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { RegionMirror } from '../region-mirror.ts';
+import { SchedulerError } from '../scheduler-error.ts';
+import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
+import { learnClusterId } from './learn-cluster-id.ts';
+import { SchedulerConnection } from './scheduler-connection.ts';
+
+/** Options of `OperatorClient.connect`. */
+export interface OperatorClientOptions {
+  /** Schedulers of one cluster, each `host:port`. */
+  readonly endpoints: readonly string[];
+  readonly runtime: Runtime;
+  readonly config?: Partial<GrpcSchedulerClientConfig>;
+  readonly signal?: AbortSignal;
+}
+
+/** An order for a region; fields that its type does not need may be left out. */
+export type OrderFields = Partial<flotillapb.RegionOrder> & Pick<flotillapb.RegionOrder, 'type'>;
+
+/** A change of the schedulers; fields that its type does not need may be left out. */
+export type SchedulerChangeFields = Partial<Omit<flotillapb.ChangeSchedulerRequest, 'header'>> &
+  Pick<flotillapb.ChangeSchedulerRequest, 'change' | 'type'>;
+
+/** The subject of an explanation: a region, or a scheduler by its name. */
+export type ExplainedThing = { readonly regionId: number } | { readonly scheduler: string };
+
+/** Changes to a store's attributes. Omitted fields keep their values. */
+export type StoreChangeFields = Partial<Omit<flotillapb.ChangeStoreRequest, 'header'>> &
+  Pick<flotillapb.ChangeStoreRequest, 'storeId'>;
+
+/** A member that is to be added, or that has moved. */
+export type MemberFields = Partial<Omit<flotillapb.AddMemberRequest, 'header'>> &
+  Pick<flotillapb.AddMemberRequest, 'address' | 'name'>;
+
+/** The administrator's gRPC client of a scheduler. Every call rejects with a `SchedulerError` of a stable `code`. */
+export class OperatorClient {
+  readonly clusterId: number;
+  readonly #connection: SchedulerConnection;
+
+  private constructor(connection: SchedulerConnection, clusterId: number) {
+    this.#connection = connection;
+    this.clusterId = clusterId;
+  }
+
+  /** @throws {SchedulerError} with code `unavailable`, `cancelled`, or `invalidArgument` for an endpoint that is none. */
+  static async connect(options: OperatorClientOptions): Promise<OperatorClient> {
+    const { endpoints, runtime, signal } = options;
+    const config = resolveGrpcSchedulerClientConfig(options.config);
+    const connection = new SchedulerConnection(endpoints, runtime, config);
+    try {
+      return new OperatorClient(connection, await learnClusterId(connection, runtime, config, signal));
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Orders a change of a region. Not repeated: after `unavailable` it may have been taken, as `listOperators` tells.
+   *
+   * @throws {SchedulerError} with code `impossible` and what is in the way, or `regionNotFound`.
+   */
+  async order(regionId: number, order: OrderFields, signal?: AbortSignal): Promise<flotillapb.OperatorInfo> {
+    const request = flotillapb.OrderOperatorRequest.create({
+      header: this.#header,
+      regionId,
+      order: flotillapb.RegionOrder.create(order),
+    });
+    const { operator } = await this.#connection.call(flotillapb.Operators.orderOperator, request, {
+      signal,
+      clusterId: this.clusterId,
+    });
+    if (operator === undefined) throw new SchedulerError('unknown', 'OrderOperator: the answer names no operator');
+    return operator;
+  }
+
+  /** An operator that is under way or ended lately; undefined when the scheduler does not know it. */
+  async find(operatorId: number, signal?: AbortSignal): Promise<flotillapb.OperatorInfo | undefined> {
+    const request = flotillapb.FindOperatorRequest.create({ header: this.#header, operatorId });
+    return (await this.#ask(flotillapb.Operators.findOperator, request, signal)).operator;
+  }
+
+  /** Cancels an operator without undoing its finished steps. Returns `undefined` for an unknown operator. */
+  async cancel(operatorId: number, signal?: AbortSignal): Promise<flotillapb.OperatorInfo | undefined> {
+    const request = flotillapb.CancelOperatorRequest.create({ header: this.#header, operatorId });
+    return (await this.#ask(flotillapb.Operators.cancelOperator, request, signal)).operator;
+  }
+
+  /** Operators that have not ended, then those that ended last. */
+  async listOperators(signal?: AbortSignal): Promise<readonly flotillapb.OperatorInfo[]> {
+    const request = flotillapb.ListOperatorsRequest.create({ header: this.#header });
+    return (await this.#ask(flotillapb.Operators.listOperators, request, signal)).operators;
+  }
+
+  /** @throws {SchedulerError} with code `regionNotFound`. */
+  async getRegion(regionId: number, signal?: AbortSignal): Promise<flotillapb.RegionInfo> {
+    const request = flotillapb.ListRegionsRequest.create({ header: this.#header, regionId });
+    const [region] = (await this.#ask(flotillapb.Operators.listRegions, request, signal)).regions;
+    if (region === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} is unknown`);
+    return region;
+  }
+
+  /** The region that holds a key; undefined while none is known. */
+  async getRegionAt(key: Uint8Array, signal?: AbortSignal): Promise<flotillapb.RegionInfo | undefined> {
+    const request = flotillapb.ListRegionsRequest.create({ header: this.#header, startKey: key, limit: 1 });
+    const [found] = (await this.#ask(flotillapb.Operators.listRegions, request, signal)).regions;
+    const isAhead = found?.region === undefined || Buffer.compare(found.region.startKey, key) > 0;
+    return isAhead ? undefined : found;
+  }
+
+  /**
+   * Lists every region in key order. A caller that polls should pass the same `mirror` each time: then only the regions that have
+   * changed are fetched, and the others are returned as the same objects.
+   */
+  async listRegions(signal?: AbortSignal, mirror = new RegionMirror()): Promise<readonly flotillapb.RegionInfo[]> {
+    return mirror.refresh((fields) => {
+      const request = flotillapb.ListRegionsRequest.create({ header: this.#header, ...fields });
+      return this.#ask(flotillapb.Operators.listRegions, request, signal);
+    });
+  }
+
+  /** Every store by rising id. */
+  async listStores(signal?: AbortSignal): Promise<readonly flotillapb.WholeStoreInfo[]> {
+    const request = flotillapb.ListStoresRequest.create({ header: this.#header });
+    return (await this.#ask(flotillapb.Operators.listStores, request, signal)).stores;
+  }
+
+  /** The schedulers that there are, by name. */
+  async listSchedulers(signal?: AbortSignal): Promise<readonly flotillapb.SchedulerInfo[]> {
+    const request = flotillapb.ListSchedulersRequest.create({ header: this.#header });
+    return (await this.#ask(flotillapb.Scheduling.listSchedulers, request, signal)).schedulers;
+  }
+
+  /**
+   * Adds, removes, pauses or resumes a scheduler. Not repeated: after `unavailable` it may have been done, as `listSchedulers` tells.
+   *
+   * @throws {SchedulerError} with code `impossible` or `invalidArgument` and what is in the way.
+   */
+  async changeScheduler(fields: SchedulerChangeFields, signal?: AbortSignal): Promise<void> {
+    const request = flotillapb.ChangeSchedulerRequest.create({ header: this.#header, ...fields });
+    const options = { signal, clusterId: this.clusterId };
+    await this.#connection.call(flotillapb.Scheduling.changeScheduler, request, options);
+  }
+
+  /** Why a region is where it is, or what a scheduler does and why. */
+  async explain(about: ExplainedThing, signal?: AbortSignal): Promise<flotillapb.ExplainResponse> {
+    const request = flotillapb.ExplainRequest.create({ header: this.#header, ...about });
+    return this.#ask(flotillapb.Scheduling.explain, request, signal);
+  }
+
+  /** Every setting of placement, with its default and what it is for. */
+  async listSettings(signal?: AbortSignal): Promise<readonly flotillapb.SettingInfo[]> {
+    const request = flotillapb.ListSettingsRequest.create({ header: this.#header });
+    return (await this.#ask(flotillapb.Scheduling.listSettings, request, signal)).settings;
+  }
+
+  /**
+   * Changes settings by name; with `isDryRun` tells the moves that this would bring, and changes nothing.
+   *
+   * @throws {SchedulerError} with code `invalidArgument` that names everything wrong with them.
+   */
+  async changeSettings(
+    settings: readonly flotillapb.Label[],
+    isDryRun: boolean,
+    signal?: AbortSignal,
+  ): Promise<flotillapb.ChangeSettingsResponse> {
+    const request = flotillapb.ChangeSettingsRequest.create({ header: this.#header, settings, isDryRun });
+    return this.#ask(flotillapb.Scheduling.changeSettings, request, signal);
+  }
+
+  /** Changes a store's labels, weights or namespace. */
+  async changeStore(fields: StoreChangeFields, signal?: AbortSignal): Promise<void> {
+    const request = flotillapb.ChangeStoreRequest.create({ header: this.#header, ...fields });
+    await this.#ask(flotillapb.Scheduling.changeStore, request, signal);
+  }
+
+  /**
+   * Takes a store out of the cluster, or keeps it after all; returns the store as it is then.
+   *
+   * @throws {SchedulerError} with code `impossible` and what is in the way.
+   */
+  async changeStoreState(
+    storeId: number,
+    change: flotillapb.StoreStateChange,
+    signal?: AbortSignal,
+  ): Promise<metapb.Store> {
+    const request = flotillapb.ChangeStoreStateRequest.create({ header: this.#header, storeId, change });
+    const { store } = await this.#ask(flotillapb.Operators.changeStoreState, request, signal);
+    if (store === undefined) throw new SchedulerError('unknown', 'ChangeStoreState: the answer names no store');
+    return store;
+  }
+
+  /** The members that replicate the scheduler, and which of them leads, as any of them knows it. */
+  async getMembers(signal?: AbortSignal): Promise<schedulerpb.GetMembersResponse> {
+    return this.#ask(schedulerpb.Scheduler.getMembers, schedulerpb.GetMembersRequest.create(), signal);
+  }
+
+  /** The members that replicate the scheduler, as the leading one sees them. */
+  async listMembers(signal?: AbortSignal): Promise<readonly flotillapb.MemberInfo[]> {
+    const request = flotillapb.ListMembersRequest.create({ header: this.#header });
+    return (await this.#ask(flotillapb.Members.listMembers, request, signal)).members;
+  }
+
+  /**
+   * Asks for a member at an address to be added; or, with the id of one that exists, tells where it is now. The answer names no member
+   * when it was to be added only `ifNeeded`, and there are enough.
+   *
+   * @throws {SchedulerError} with code `impossible` when another member is alive at the address.
+   */
+  async addMember(fields: MemberFields, signal?: AbortSignal): Promise<flotillapb.AddMemberResponse> {
+    const request = flotillapb.AddMemberRequest.create({ header: this.#header, ...fields });
+    const answer = await this.#ask(flotillapb.Members.addMember, request, signal);
+    this.#connection.learn({ members: answer.members, leader: undefined });
+    return answer;
+  }
+
+  /**
+   * Removes a member for good.
+   *
+   * @throws {SchedulerError} with code `impossible` and what is in the way.
+   */
+  async removeMember(memberId: number, signal?: AbortSignal): Promise<void> {
+    const request = flotillapb.RemoveMemberRequest.create({ header: this.#header, memberId });
+    await this.#ask(flotillapb.Members.removeMember, request, signal);
+  }
+
+  async close(): Promise<void> {
+    this.#connection.close();
+  }
+
+  get #header(): schedulerpb.RequestHeader {
+    return schedulerpb.RequestHeader.create({ clusterId: this.clusterId });
+  }
+
+  #ask<Request, Response extends { readonly header: schedulerpb.ResponseHeader | undefined }>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    signal: AbortSignal | undefined,
+  ): Promise<Response> {
+    return this.#connection.callRepeatedly(method, request, { signal, clusterId: this.clusterId });
+  }
+}

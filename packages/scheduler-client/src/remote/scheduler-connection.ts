@@ -1,0 +1,345 @@
+import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
+import { FramedCalls } from '@flotilla/rpc';
+import { backoffMs, onceAborted, type Runtime } from '@flotilla/runtime';
+import { openClient } from '@flotilla/security/grpc';
+import { type Client, type ClientDuplexStream, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
+import { memberRefusal } from '../leader-hint.ts';
+import { memberAddress } from '../member-address.ts';
+import { isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import type { ResolvedClientConfig } from './grpc-client-config.ts';
+import { followMembers } from './member-refresh.ts';
+import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
+import { fromServiceError, fromStatus, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
+
+/** Every answer of the scheduler begins with a header. */
+interface Answer {
+  readonly header: schedulerpb.ResponseHeader | undefined;
+}
+
+/** How one call is made. */
+export interface CallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The cluster whose answer counts; undefined while it is not known. */
+  readonly clusterId: number | undefined;
+  /** Waits, within the deadline, for a connection that is being made again, instead of failing at once. */
+  readonly waitForReady?: boolean;
+}
+
+/** How one request is sent to one address. */
+interface SendOptions extends Omit<CallOptions, 'clusterId'> {
+  readonly address: string;
+  /** Whether the request only refreshes the member list. Its failure leaves the callers' attempts alone. */
+  readonly isRefresh?: boolean;
+}
+
+/** Largest answer taken: a page of 1,024 regions with long keys. */
+const maxAnswerBytes = 32 * 1024 * 1024;
+
+/** How often the member list is refreshed, unless the configuration says otherwise. */
+const defaultMemberRefreshMs = 5000;
+
+/** The longest pause where several members are known: it is for as long as they take to elect one. */
+const mostElectionPauseMs = 200;
+
+/**
+ * Calls to the scheduler of one cluster, which may have several members, of which one leads. Calls go to the leader until it is
+ * unreachable or names a successor. The member list is learned from the members, and refreshed in the background.
+ */
+export class SchedulerConnection {
+  readonly #endpoints: SchedulerEndpoints;
+  readonly #clients = new Map<string, Client>();
+  readonly #channelOptions: ClientOptions;
+  readonly #runtime: Runtime;
+  readonly #config: ResolvedClientConfig;
+  readonly #closing = new AbortController();
+  readonly #underWay = new Set<{ cancel(): void }>();
+  /** By endpoint, while calls go over frames. */
+  #framed: Map<string, FramedCalls> | undefined;
+
+  /**
+   * With `prefersFrames`, calls go over frames until one does not end as it should; from then on gRPC is used.
+   *
+   * @throws {SchedulerError} with code `invalidArgument` when an endpoint is not `host:port`.
+   */
+  constructor(
+    endpoints: readonly string[],
+    runtime: Runtime,
+    config: ResolvedClientConfig,
+    { prefersFrames = false }: { readonly prefersFrames?: boolean | undefined } = {},
+  ) {
+    this.#endpoints = new SchedulerEndpoints(endpoints);
+    this.#runtime = runtime;
+    this.#config = config;
+    this.#framed = prefersFrames ? new Map() : undefined;
+    this.#channelOptions = {
+      'grpc.keepalive_time_ms': config.keepaliveTimeMs,
+      'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs,
+      'grpc.initial_reconnect_backoff_ms': config.backoffInitialMs,
+      'grpc.max_reconnect_backoff_ms': config.backoffMaxMs,
+      'grpc.max_receive_message_length': maxAnswerBytes,
+    };
+  }
+
+  /** The endpoint in use. */
+  get endpoint(): string {
+    return this.#endpoints.current;
+  }
+
+  /** Every address at which the scheduler is looked for, the one in use first. */
+  get endpoints(): readonly string[] {
+    return this.#endpoints.all;
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  /**
+   * Leaves the endpoint that failed: for the leader that the error names, else for the next. Changes nothing when the connection has
+   * left it already, so that many failures of one endpoint count once.
+   */
+  rotate(failed: string = this.endpoint, error?: unknown): void {
+    this.#endpoints.leave(failed, memberRefusal(error)?.leader);
+  }
+
+  /** Records the member list that the endpoint in use has reported, and switches to the leader if there are several members. */
+  learn(list: MemberList): void {
+    this.#endpoints.learn(this.endpoint, list);
+    const leader = list.leader && memberAddress(list.leader);
+    if (list.members.length > 1 && leader !== undefined) this.#endpoints.use(leader);
+  }
+
+  /** Refreshes the list of a cluster's members from now on, until the connection is closed. */
+  followMembers(clusterId: number): void {
+    const { getMembers } = schedulerpb.Scheduler;
+    const request = schedulerpb.GetMembersRequest.create();
+    void followMembers({
+      endpoints: this.#endpoints,
+      ask: (address) =>
+        this.#send(getMembers, 'GetMembers', request, { address, isRefresh: true }).then(
+          (answer) => (answer.header?.clusterId === clusterId ? answer : undefined),
+          () => undefined,
+        ),
+      intervalMs: this.#config.memberRefreshMs ?? defaultMemberRefreshMs,
+      signal: this.#closing.signal,
+    });
+  }
+
+  /** Whether a call that has failed so often since `startMs` is worth another attempt: several members may be electing a leader. */
+  isWorthAnother(failures: number, startMs: number): boolean {
+    if (failures < this.#config.maxAttempts) return true;
+    return this.#endpoints.hasSeveral && this.#runtime.clock.monotonicMs() - startMs < this.#config.electionTimeoutMs;
+  }
+
+  /**
+   * Makes one attempt, which is repeated only while it is refused by members that do not lead, or by another cluster. Rejects with
+   * `SchedulerError`; after `unavailable` or `cancelled` it may still take effect.
+   */
+  async call<Request, Response extends Answer>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    const name = method.path.slice(method.path.lastIndexOf('/') + 1);
+    if (this.isClosed) throw new SchedulerError('closed', `${name}: the client is closed`);
+    refuseIfAborted(options.signal, name);
+    const response = await this.#sendToLeader(method, name, request, options);
+    refuseHeaderError(response.header, options.clusterId, name);
+    return response;
+  }
+
+  /**
+   * Makes a call that may be repeated without harm: up to `maxAttempts` while no scheduler can be reached. The first
+   * fails at once on a broken connection, so that the next endpoint is tried; the others wait for theirs.
+   */
+  async callRepeatedly<Request, Response extends Answer>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: CallOptions,
+  ): Promise<Response> {
+    const startMs = this.#runtime.clock.monotonicMs();
+    for (let failures = 1; ; failures += 1) {
+      try {
+        return await this.call(method, request, { ...options, waitForReady: failures > 1 });
+      } catch (error) {
+        if (!isSchedulerError(error, 'unavailable') || !this.isWorthAnother(failures, startMs)) throw error;
+        await this.pause(failures, options.signal);
+      }
+    }
+  }
+
+  /** Waits after the `failures`-th failure in a row. @throws {SchedulerError} with code `cancelled` or `closed`. */
+  async pause(failures: number, signal: AbortSignal | undefined): Promise<void> {
+    const until = AbortSignal.any(signal === undefined ? [this.#closing.signal] : [signal, this.#closing.signal]);
+    try {
+      const { backoffInitialMs, backoffMaxMs } = this.#config;
+      const mostMs = this.#endpoints.hasSeveral ? Math.min(backoffMaxMs, mostElectionPauseMs) : backoffMaxMs;
+      const bounds = { backoffInitialMs: Math.min(backoffInitialMs, mostMs), backoffMaxMs: mostMs };
+      await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until);
+    } catch (cause) {
+      throw this.#stopError('the pause between attempts', signal, cause);
+    }
+  }
+
+  /** Opens the stream of region heartbeats. */
+  openStream<Request, Response>(method: MethodDefinition<Request, Response>): ClientDuplexStream<Request, Response> {
+    return this.#clientOf(this.endpoint).makeBidiStreamRequest(
+      method.path,
+      method.requestSerialize,
+      method.responseDeserialize,
+      new Metadata(),
+    );
+  }
+
+  /** Opens calls over frames to one member. The caller closes them. */
+  openFramedCalls(address: string): FramedCalls {
+    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
+    const patience = { keepaliveTimeMs, keepaliveTimeoutMs: Math.min(keepaliveTimeoutMs, requestTimeoutMs) };
+    return new FramedCalls({ address, clusterId: undefined, ...patience, runtime: this.#runtime });
+  }
+
+  /** Fails the pending calls with `closed`. */
+  close(): void {
+    if (this.isClosed) return;
+    this.#closing.abort();
+    this.#leaveFrames();
+    for (const call of this.#underWay) call.cancel();
+    for (const client of this.#clients.values()) client.close();
+  }
+
+  async #sendToLeader<Request, Response extends Answer>(
+    method: MethodDefinition<Request, Response>,
+    name: string,
+    request: Request,
+    { clusterId, ...options }: CallOptions,
+  ): Promise<Response> {
+    const startMs = this.#runtime.clock.monotonicMs();
+    const isLate = (): boolean => this.#runtime.clock.monotonicMs() - startMs >= this.#config.electionTimeoutMs;
+    for (let refusals = 1; ; refusals += 1) {
+      const address = this.endpoint;
+      try {
+        const response = await this.#send(method, name, request, { ...options, address });
+        if (!isOfOtherCluster(response.header, clusterId) || !this.#endpoints.hasSeveral || isLate()) return response;
+        // Another cluster has taken over the address of a former member.
+        this.rotate(address);
+      } catch (error) {
+        const refusal = memberRefusal(error);
+        if (refusal === undefined || isLate()) throw error;
+        if (refusal.leader !== undefined && refusal.leader !== address) continue;
+      }
+      await this.pause(refusals, options.signal);
+    }
+  }
+
+  /** A refresh is a probe as a keepalive is, so it does not wait as long as a patient caller does. */
+  #timeoutMs({ isRefresh = false }: SendOptions): number {
+    const { keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
+    return isRefresh ? Math.min(keepaliveTimeoutMs, requestTimeoutMs) : requestTimeoutMs;
+  }
+
+  async #send<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    name: string,
+    request: Request,
+    options: SendOptions,
+  ): Promise<Response> {
+    const framed = this.#framedCallsTo(options.address);
+    if (framed === undefined) return this.#sendOverGrpc(method, name, request, options);
+    const { signal } = options;
+    const outcome = await framed.call(method, request, { signal, timeoutMs: this.#timeoutMs(options) });
+    if (outcome.type === 'answered') return outcome.response;
+    this.#leaveFrames();
+    if (this.isClosed || signal?.aborted === true) throw this.#stopError(name, signal, outcome);
+    if (outcome.type === 'notSent') return this.#sendOverGrpc(method, name, request, options);
+    if (outcome.type === 'refused') throw fromStatus(outcome, name);
+    throw new SchedulerError('unavailable', `${name}: no answer came`, { cause: outcome.cause });
+  }
+
+  #framedCallsTo(address: string): FramedCalls | undefined {
+    if (this.#framed === undefined) return undefined;
+    let calls = this.#framed.get(address);
+    if (calls === undefined) {
+      calls = this.openFramedCalls(address);
+      this.#framed.set(address, calls);
+    }
+    return calls;
+  }
+
+  #leaveFrames(): void {
+    const all = [...(this.#framed?.values() ?? [])];
+    this.#framed = undefined;
+    for (const calls of all) calls.close();
+  }
+
+  #sendOverGrpc<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    name: string,
+    request: Request,
+    options: SendOptions,
+  ): Promise<Response> {
+    const { address: used, isRefresh = false, signal, waitForReady = false } = options;
+    const client = this.#clientOf(used);
+    // Where there are other members, the next one is asked rather than waited for a connection.
+    const waits = waitForReady && !this.#endpoints.hasSeveral;
+    return new Promise((resolve, reject) => {
+      const deadline = this.#runtime.clock.wallMs() + this.#timeoutMs(options);
+      const call = client.makeUnaryRequest(
+        method.path,
+        method.requestSerialize,
+        method.responseDeserialize,
+        request,
+        new Metadata({ waitForReady: waits }),
+        { deadline },
+        (error, response) => {
+          signal?.removeEventListener('abort', cancel);
+          this.#underWay.delete(call);
+          if (error === null && response !== undefined) {
+            resolve(response);
+          } else if (this.isClosed || signal?.aborted === true) {
+            reject(this.#stopError(name, signal, error));
+          } else {
+            const failure =
+              error === null ? new SchedulerError('unknown', `${name}: no answer`) : fromServiceError(error, name);
+            if (failure.code === 'unavailable') {
+              if (!isRefresh || this.#underWay.size === 0) this.#renew(used, client);
+              if (!isRefresh) this.rotate(used, error);
+            }
+            reject(failure);
+          }
+        },
+      );
+      const cancel = (): void => call.cancel();
+      onceAborted(signal, cancel);
+      this.#underWay.add(call);
+    });
+  }
+
+  #connect(endpoint: string): Client {
+    return openClient(endpoint, this.#runtime, this.#channelOptions);
+  }
+
+  /**
+   * Gives up a connection that could not be made in time for a new one, which looks the address up again: the scheduler may have
+   * come back elsewhere behind its name, and gRPC would go on trying where it was for as long as the system lets it.
+   */
+  #renew(endpoint: string, failed: Client): void {
+    const isCurrent = this.#clients.get(endpoint) === failed;
+    if (!isCurrent || failed.getChannel().getConnectivityState(false) === connectivityState.READY) return;
+    this.#clients.delete(endpoint);
+    failed.close();
+  }
+
+  #clientOf(endpoint: string): Client {
+    const known = this.#clients.get(endpoint);
+    if (known !== undefined) return known;
+    const client = this.#connect(endpoint);
+    this.#clients.set(endpoint, client);
+    return client;
+  }
+
+  #stopError(call: string, signal: AbortSignal | undefined, cause: unknown): SchedulerError {
+    return signal?.aborted === true
+      ? new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal.reason })
+      : new SchedulerError('closed', `${call}: the client was closed`, { cause });
+  }
+}

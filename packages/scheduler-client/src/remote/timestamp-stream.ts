@@ -1,0 +1,197 @@
+import { schedulerpb } from '@flotilla/protocol';
+import type { FramedCalls } from '@flotilla/rpc';
+import { onceAborted, type Runtime } from '@flotilla/runtime';
+import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
+import type { SchedulerConnection } from './scheduler-connection.ts';
+import { fromServiceError, refuseHeaderError } from './wire-error.ts';
+
+/** The part of a connection that opens timestamp streams. */
+export type TimestampConnection = Pick<
+  SchedulerConnection,
+  'openStream' | 'openFramedCalls' | 'rotate' | 'isClosed' | 'endpoint'
+>;
+
+type Stream = ClientDuplexStream<schedulerpb.TsoRequest, schedulerpb.TsoResponse>;
+
+interface Waiting {
+  readonly resolve: (timestamp: schedulerpb.Timestamp) => void;
+  readonly reject: (error: SchedulerError) => void;
+}
+
+/** A stream that has brought this many answers is used enough to be worth a second connection. */
+const answersBeforeFrames = 16;
+
+const call = 'allocateTimestamps';
+
+/**
+ * Asks the scheduler for timestamps over one stream, which is opened when it is first needed, and again after a loss. The
+ * scheduler answers in the order of the requests.
+ *
+ * The requests of a stream that is much used go to the same member over frames, which cost less than gRPC. Whatever is refused
+ * there is asked over the stream, which alone deals with changes of the leader.
+ */
+export class TimestampStream {
+  readonly #connection: TimestampConnection;
+  readonly #runtime: Runtime;
+  readonly #config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>;
+  readonly #clusterId: number;
+  #waiting: Waiting[] = [];
+  #stream: Stream | undefined;
+  /** Where the stream leads. */
+  #endpoint = '';
+  #answers = 0;
+  /** Calls over frames beside the stream. They are used once a trial has been answered. */
+  #frames: { readonly calls: FramedCalls; isProven: boolean } | undefined;
+
+  constructor(
+    connection: TimestampConnection,
+    runtime: Runtime,
+    config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>,
+    clusterId: number,
+  ) {
+    this.#connection = connection;
+    this.#runtime = runtime;
+    this.#config = config;
+    this.#clusterId = clusterId;
+  }
+
+  /**
+   * Makes one attempt to have `count` timestamps; resolves with the last of them.
+   *
+   * @throws {SchedulerError} with code `unavailable` when the stream was lost or sends nothing; those that were given out by
+   * then belong to nobody.
+   */
+  allocate(count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
+    if (this.#stream !== undefined && this.#endpoint !== this.#connection.endpoint) {
+      this.#lose(
+        this.#stream,
+        new SchedulerError('unavailable', `${call}: ${this.#endpoint} was left for another member`),
+      );
+    }
+    return this.#frames?.isProven === true
+      ? this.#overFrames(this.#frames.calls, count, signal)
+      : this.#overStream(count, signal);
+  }
+
+  /** Ends the stream, and fails the pending requests with `closed`. */
+  close(): void {
+    const stream = this.#stream;
+    if (stream !== undefined) this.#lose(stream, new SchedulerError('closed', 'the client was closed'));
+  }
+
+  async #overFrames(
+    calls: FramedCalls,
+    count: number,
+    signal: AbortSignal | undefined,
+  ): Promise<schedulerpb.Timestamp> {
+    const outcome = await this.#ask(calls, count, signal);
+    if (outcome.type === 'answered') return this.#timestampIn(outcome.response);
+    refuseIfAborted(signal, call);
+    if (this.#frames?.calls === calls) {
+      if (outcome.type === 'broken') {
+        // A silent member would keep the caller waiting for as long again on the stream.
+        const error = new SchedulerError('unavailable', `${call}: no answer came`, { cause: outcome.cause });
+        this.#lose(this.#stream as Stream, error);
+        throw error;
+      }
+      this.#leaveFrames();
+    }
+    return this.#overStream(count, signal);
+  }
+
+  #ask(calls: FramedCalls, count: number, signal?: AbortSignal) {
+    const request = { header: { clusterId: this.#clusterId }, count };
+    const options = { signal, timeoutMs: this.#config.requestTimeoutMs };
+    return calls.call(schedulerpb.Scheduler.allocTimestamps, request, options);
+  }
+
+  /** No caller waits for this trial, which fails with an older scheduler, behind a gRPC proxy, and with a login. */
+  async #tryFrames(): Promise<void> {
+    const frames = { calls: this.#connection.openFramedCalls(this.#endpoint), isProven: false };
+    this.#frames = frames;
+    frames.isProven = (await this.#ask(frames.calls, 1)).type === 'answered';
+    if (!frames.isProven) frames.calls.close();
+  }
+
+  #leaveFrames(): void {
+    this.#frames?.calls.close();
+    this.#frames = undefined;
+    this.#answers = 0;
+  }
+
+  #overStream(count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
+    return new Promise((resolve, reject) => {
+      if (this.#connection.isClosed) throw new SchedulerError('closed', `${call}: the client is closed`);
+      refuseIfAborted(signal, call);
+      const { requestTimeoutMs } = this.#config;
+      this.#stream ??= this.#open();
+      const stream = this.#stream;
+      const end = (): void => {
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+      };
+      const onAbort = (): void => {
+        end();
+        reject(new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal?.reason }));
+      };
+      const timer = this.#runtime.timers.after(requestTimeoutMs, () => {
+        this.#lose(stream, new SchedulerError('unavailable', `${call}: no answer in ${requestTimeoutMs} ms`));
+      });
+      onceAborted(signal, onAbort);
+      this.#waiting.push({
+        resolve: (timestamp) => {
+          end();
+          resolve(timestamp);
+        },
+        reject: (error) => {
+          end();
+          reject(error);
+        },
+      });
+      stream.write({ header: { clusterId: this.#clusterId }, count });
+    });
+  }
+
+  #open(): Stream {
+    this.#endpoint = this.#connection.endpoint;
+    const stream: Stream = this.#connection.openStream(schedulerpb.Scheduler.tso);
+    stream.on('data', (answer: schedulerpb.TsoResponse) => this.#take(stream, answer));
+    stream.on('error', (error: ServiceError) => this.#lose(stream, fromServiceError(error, call)));
+    stream.on('end', () => {
+      this.#lose(stream, new SchedulerError('unavailable', `${call}: the scheduler has ended the stream`));
+    });
+    return stream;
+  }
+
+  #take(stream: Stream, answer: schedulerpb.TsoResponse): void {
+    if (this.#stream !== stream) return;
+    const first = this.#waiting.shift();
+    if (first === undefined) return;
+    this.#answers += 1;
+    if (this.#answers === answersBeforeFrames) void this.#tryFrames();
+    try {
+      first.resolve(this.#timestampIn(answer));
+    } catch (error) {
+      first.reject(error as SchedulerError);
+    }
+  }
+
+  #timestampIn({ header, timestamp }: schedulerpb.TsoResponse): schedulerpb.Timestamp {
+    refuseHeaderError(header, this.#clusterId, call);
+    if (timestamp === undefined) throw new SchedulerError('unknown', `${call}: no timestamp came`);
+    return timestamp;
+  }
+
+  #lose(stream: Stream, error: SchedulerError): void {
+    if (this.#stream !== stream) return;
+    this.#stream = undefined;
+    const lost = this.#waiting;
+    this.#waiting = [];
+    stream.cancel();
+    this.#leaveFrames();
+    if (error.code === 'unavailable') this.#connection.rotate(this.#endpoint, error);
+    for (const { reject } of lost) reject(error);
+  }
+}

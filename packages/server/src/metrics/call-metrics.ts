@@ -1,0 +1,81 @@
+import type { CallObserver } from '@flotilla/rpc/server';
+import { Counter, type Metric, type MetricValueWithName, type Registry } from 'prom-client';
+
+/** Upper bounds of the histogram's buckets, inclusive. */
+const boundsMs = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000] as const;
+const secondsName = 'flotilla_grpc_call_seconds';
+const secondsHelp = 'How long single-request gRPC calls took, by method.';
+
+/** The calls of one method. */
+class MethodFigures {
+  readonly method: string;
+  readonly calls = new Map<number, number>();
+  /** Calls in each bucket; the last has those beyond all bounds. */
+  readonly buckets = new Float64Array(boundsMs.length + 1);
+  totalMs = 0;
+
+  constructor(path: string) {
+    this.method = path.slice(path.lastIndexOf('/') + 1);
+  }
+
+  add(statusCode: number, durationMs: number): void {
+    this.calls.set(statusCode, (this.calls.get(statusCode) ?? 0) + 1);
+    this.totalMs += durationMs;
+    let bucket = 0;
+    while (bucket < boundsMs.length && durationMs > (boundsMs[bucket] as number)) bucket += 1;
+    this.buckets[bucket] = (this.buckets[bucket] as number) + 1;
+  }
+}
+
+/**
+ * Adds the figures of calls to `registry`; the observer is handed to the services. Calls are counted here and reported
+ * at each scrape, because the library's own metrics cost more for each call than the call's command itself.
+ */
+export function registerCallMetrics(registry: Registry): CallObserver {
+  const methods = new Map<string, MethodFigures>();
+  const calls: Counter = new Counter({
+    name: 'flotilla_grpc_calls_total',
+    help: 'gRPC calls that ended, by method and status code.',
+    labelNames: ['method', 'code'],
+    registers: [registry],
+    collect: () => {
+      calls.reset();
+      for (const figures of methods.values()) {
+        for (const [code, count] of figures.calls) calls.inc({ method: figures.method, code }, count);
+      }
+    },
+  });
+  const seconds = {
+    name: secondsName,
+    help: secondsHelp,
+    async get() {
+      const values = [...methods.values()].flatMap(valuesOf);
+      return { name: secondsName, help: secondsHelp, type: 'histogram', aggregator: 'sum', values };
+    },
+    reset() {},
+  };
+  registry.registerMetric(seconds as unknown as Metric);
+  return (path, statusCode, durationMs) => {
+    let figures = methods.get(path);
+    if (figures === undefined) {
+      figures = new MethodFigures(path);
+      methods.set(path, figures);
+    }
+    figures.add(statusCode, durationMs);
+  };
+}
+
+function valuesOf({ buckets, method, totalMs }: MethodFigures): MetricValueWithName<string>[] {
+  const values: MetricValueWithName<string>[] = [];
+  let cumulative = 0;
+  for (const [index, boundMs] of boundsMs.entries()) {
+    cumulative += buckets[index] as number;
+    const labels = { le: boundMs / 1_000, method };
+    values.push({ metricName: `${secondsName}_bucket`, labels, value: cumulative });
+  }
+  const count = cumulative + (buckets.at(-1) as number);
+  values.push({ metricName: `${secondsName}_bucket`, labels: { le: '+Inf', method }, value: count });
+  values.push({ metricName: `${secondsName}_sum`, labels: { method }, value: totalMs / 1_000 });
+  values.push({ metricName: `${secondsName}_count`, labels: { method }, value: count });
+  return values;
+}

@@ -1,0 +1,55 @@
+import type { CallObserver } from '@flotilla/rpc/server';
+import type { SchedulerStatus } from '@flotilla/scheduler';
+import { Counter, Gauge, Registry } from 'prom-client';
+import { registerCallMetrics } from './call-metrics.ts';
+
+/** The metrics of a scheduler. */
+export interface SchedulerMetrics {
+  readonly registry: Registry;
+  /** Hears of calls; handed to the service. */
+  readonly observe: CallObserver;
+}
+
+/** The status that metrics are read from. A figure that is left out counts as 0. */
+type MeasuredStatus = Omit<SchedulerStatus, 'refusedRegionCount'> & { readonly refusedRegionCount?: number };
+
+/** A registry with the gauges of `core`, which are read at each scrape, and the counters of its calls. */
+export function createSchedulerMetrics(core: { status(): MeasuredStatus }): SchedulerMetrics {
+  const registry = new Registry();
+  const gauge = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
+    const metric: Gauge = new Gauge({
+      name: `flotilla_scheduler_${name}`,
+      help,
+      registers: [registry],
+      collect: () => metric.set(read(core.status())),
+    });
+  };
+  // Their names are older than the custom of ending those of counters with `_total`.
+  const counter = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
+    const metric: Counter = new Counter({
+      name: `flotilla_scheduler_${name}`,
+      help,
+      registers: [registry],
+      collect: () => {
+        metric.reset();
+        metric.inc(read(core.status()));
+      },
+    });
+  };
+  gauge('healthy', '1 while the storage works, 0 once it has failed.', (status) => Number(status.isHealthy));
+  gauge('bootstrapped', '1 once the cluster has its first store.', (status) => Number(status.isBootstrapped));
+  gauge('stores', 'Stores that were ever put.', (status) => status.storeCount);
+  gauge('regions', 'Regions that are known.', (status) => status.regionCount);
+  gauge(
+    'refused_regions',
+    'Regions whose leaders are refused again and again.',
+    (status) => status.refusedRegionCount ?? 0,
+  );
+  counter('region_heartbeats_accepted', 'Region heartbeats taken in since the start.', (status) => {
+    return status.heartbeatsAccepted;
+  });
+  counter('region_heartbeats_refused', 'Region heartbeats refused as stale or malformed since the start.', (status) => {
+    return status.heartbeatsRefused;
+  });
+  return { registry, observe: registerCallMetrics(registry) };
+}

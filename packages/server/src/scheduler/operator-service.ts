@@ -1,0 +1,161 @@
+import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
+import { type CallContext, type GrpcService, undecoded } from '@flotilla/rpc/server';
+import {
+  barTo,
+  type ClusterView,
+  expectedScore,
+  type PeerSelector,
+  type RegionOrder,
+  type RegionView,
+  type SchedulerCore,
+  type SchedulingControl,
+  type StoreView,
+} from '@flotilla/scheduler';
+import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
+import { listRegions } from './region-listing.ts';
+import { required, schedulerCalls } from './scheduler-call.ts';
+
+const { StoreState } = metapb;
+
+/** Options of `createOperatorService`. */
+export interface OperatorServiceOptions {
+  readonly core: SchedulerCore;
+  readonly context: CallContext;
+}
+
+/**
+ * The service `flotillapb.Operators` over a `SchedulerCore`: manual orders, and lists of operators, regions and stores. An order
+ * that is currently impossible fails with the status `FAILED_PRECONDITION` and the reason.
+ */
+export function createOperatorService({ core, context }: OperatorServiceOptions): GrpcService {
+  const unary = schedulerCalls(core, context);
+  const { Operators } = flotillapb;
+  const infoOf = (record: OperatorRecord | undefined) =>
+    record === undefined ? undefined : operatorInfo(record, context.nowMs());
+  const methods = Object.entries(Operators) as [string, MethodDefinition<unknown, unknown>][];
+  return {
+    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
+    implementation: {
+      orderOperator: unary(Operators.orderOperator, flotillapb.OrderOperatorResponse, async ({ regionId, order }) => {
+        return { operator: infoOf(await core.orderOperator(regionId, readOrder(required(order, 'order')))) };
+      }),
+      findOperator: unary(Operators.findOperator, flotillapb.FindOperatorResponse, async ({ operatorId }) => {
+        return { operator: infoOf(core.getOperatorById(operatorId)) };
+      }),
+      cancelOperator: unary(Operators.cancelOperator, flotillapb.CancelOperatorResponse, async ({ operatorId }) => {
+        return { operator: infoOf(core.cancelOperator(operatorId)) };
+      }),
+      listOperators: unary(Operators.listOperators, flotillapb.ListOperatorsResponse, async () => {
+        return { operators: core.listOperators().map((record) => operatorInfo(record, context.nowMs())) };
+      }),
+      listRegions: unary(Operators.listRegions, flotillapb.ListRegionsResponse, async (request) => {
+        const { regions, cursor, hasMore } = listRegions(core, request, context.nowMs());
+        return {
+          cursor,
+          hasMore,
+          regions: regions.map((view) => regionInfo(view, infoOf(core.getOperator(view.region.id)))),
+        };
+      }),
+      changeStoreState: unary(
+        Operators.changeStoreState,
+        flotillapb.ChangeStoreStateResponse,
+        async ({ change, storeId }) => {
+          return { store: await changeStoreState(core, idOf(storeId, 'store_id'), change) };
+        },
+      ),
+      listStores: unary(Operators.listStores, flotillapb.ListStoresResponse, async () => {
+        const view = core.placement.view();
+        return { stores: core.getAllStores().map((store) => storeInfo(store, view, core.control)) };
+      }),
+    },
+  };
+}
+
+async function changeStoreState(
+  core: SchedulerCore,
+  storeId: number,
+  change: flotillapb.StoreStateChange,
+): Promise<metapb.Store | undefined> {
+  const { RemoveStore, RestoreStore } = flotillapb.StoreStateChange;
+  if (change === RestoreStore) return core.restoreStore(storeId);
+  if (change !== RemoveStore) throw new SchedulerError('invalidArgument', `change: ${change} is no change of a store`);
+  const known = core.getStore(storeId)?.store;
+  // Asked again, it is as it was wanted.
+  if (known?.state === StoreState.Tombstone) return known;
+  await core.removeStore(storeId);
+  await core.buryEmptyStores();
+  return core.getStore(storeId)?.store;
+}
+
+function storeInfo(
+  { store, stats, liveness, silentMs }: StoreView,
+  view: ClusterView,
+  control: SchedulingControl,
+): flotillapb.StoreInfo {
+  const info = { store, stats, liveness, silentMs: Math.round(silentMs ?? 0) };
+  const figures = view.stores.get(store.id);
+  if (figures === undefined) return flotillapb.StoreInfo.create(info);
+  const { labels, ...attributes } = control.attributesOf(store.id);
+  return flotillapb.StoreInfo.create({
+    ...info,
+    ...attributes,
+    regionCount: figures.regionCount,
+    leaderCount: figures.leaderCount,
+    regionBytes: Math.round(figures.regionSizeMiB * 2 ** 20),
+    leaderScore: expectedScore('leader', figures, view),
+    regionScore: expectedScore('region', figures, view),
+    labels: Object.entries(labels).map(([key, value]) => ({ key, value })),
+    takesNoLeaders: barTo('takeLeader', figures, view)?.reason ?? '',
+    takesNoReplicas: barTo('takePeer', figures, view)?.reason ?? '',
+  });
+}
+
+function regionInfo(view: RegionView, operator: flotillapb.OperatorInfo | undefined): flotillapb.RegionInfo {
+  return flotillapb.RegionInfo.create({ ...view, operator });
+}
+
+function operatorInfo(record: OperatorRecord, nowMs: number): flotillapb.OperatorInfo {
+  const { operator, status, finishedSteps, createdAtMs, endedAtMs, reason } = record;
+  return flotillapb.OperatorInfo.create({
+    id: operator.id,
+    regionId: operator.regionId,
+    kind: operator.kind,
+    description: describeOperator(operator),
+    status,
+    steps: operator.steps.map((step, position) => {
+      return { description: describeStep(step), isFinished: position < finishedSteps };
+    }),
+    reason,
+    ageMs: Math.max(0, Math.round((endedAtMs ?? nowMs) - createdAtMs)),
+  });
+}
+
+/** @throws {SchedulerError} with code `invalidArgument` when the order lacks what its type needs. */
+function readOrder(order: flotillapb.RegionOrder): RegionOrder {
+  const { AddPeer, RemovePeer, MovePeer, TransferLeader, SplitRegion } = flotillapb.OrderType;
+  switch (order.type) {
+    case AddPeer:
+      return { type: 'addPeer', storeId: idOf(order.storeId, 'order.store_id') };
+    case RemovePeer:
+      return { type: 'removePeer', peer: selectorOf(order.peerId, order.fromStoreId, 'order.from_store_id') };
+    case MovePeer: {
+      const peer = selectorOf(order.peerId, order.fromStoreId, 'order.from_store_id');
+      return { type: 'movePeer', peer, storeId: idOf(order.storeId, 'order.store_id') };
+    }
+    case TransferLeader:
+      return { type: 'transferLeader', peer: selectorOf(order.peerId, order.storeId, 'order.store_id') };
+    case SplitRegion:
+      return { type: 'splitRegion', keys: order.keys };
+    default:
+      throw new SchedulerError('invalidArgument', `order.type: ${order.type} is no order`);
+  }
+}
+
+function selectorOf(peerId: number, storeId: number, storeField: string): PeerSelector {
+  return peerId > 0 ? { peerId } : { storeId: idOf(storeId, storeField) };
+}
+
+function idOf(id: number, field: string): number {
+  if (id < 1) throw new SchedulerError('invalidArgument', `${field}: missing`);
+  return id;
+}

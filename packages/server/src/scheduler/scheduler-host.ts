@@ -1,0 +1,140 @@
+import type { schedulerpb } from '@flotilla/protocol';
+import type { CallContext, GrpcService } from '@flotilla/rpc/server';
+import type { Runtime } from '@flotilla/runtime';
+import { type Invitation, SchedulerMember, type SchedulerMemberOptions } from '@flotilla/scheduler';
+import { isSchedulerError, memberAddress, memberAddresses, OperatorClient } from '@flotilla/scheduler-client';
+import { BehaviorSubject } from 'rxjs';
+import { GrpcMemberNetwork } from './member-network.ts';
+import { createMemberServices, type KnownMembers } from './scheduler-member-services.ts';
+
+/** Options of a hosted member. The host supplies the network. */
+export type HostedMemberOptions = Omit<SchedulerMemberOptions, 'network'>;
+
+/** How long after a failure a member says again where it is. */
+const announceAgainMs = 500;
+
+/**
+ * A process's place for a member of the scheduler. Its services can be served before there is a member, and where there will be none: they
+ * lead callers to the members elsewhere then.
+ */
+export class SchedulerHost {
+  readonly services: readonly GrpcService[];
+  /** Fetches the member list from other processes. Used while this process runs no member. */
+  askElsewhere: () => Promise<KnownMembers | undefined> = async () => undefined;
+  readonly #cores = new BehaviorSubject<SchedulerMember['core']>(undefined);
+  readonly #closing = new AbortController();
+  #member: SchedulerMember | undefined;
+  #network: GrpcMemberNetwork | undefined;
+  /** Whether the latest list from elsewhere had a leader, and lacked this process's member. */
+  #isUnlisted = false;
+
+  constructor(context: CallContext) {
+    this.services = createMemberServices({
+      member: () => this.#member,
+      cores: this.#cores,
+      context,
+      askElsewhere: () => this.askElsewhere(),
+      isLeftOut: () => this.#isUnlisted && this.#member?.leader === undefined,
+    });
+  }
+
+  get member(): SchedulerMember | undefined {
+    return this.#member;
+  }
+
+  /**
+   * The member list as other processes know it; `undefined` while this process's member follows a leader, and so knows the list itself.
+   * A member may never hear of its own removal. Once a list shows the removal, callers are led to the other members.
+   */
+  async checkMembers(): Promise<KnownMembers | undefined> {
+    const member = this.#member;
+    if (member?.isRemoved === false && member.leader !== undefined) return undefined;
+    const known = await this.askElsewhere();
+    const isListed = known?.members.some(({ memberId }) => memberId === member?.memberId);
+    this.#isUnlisted = member !== undefined && known?.leader !== undefined && isListed === false;
+    return known;
+  }
+
+  /**
+   * Asks the members at `endpoints`, any addresses of the cluster, for a place for a member at `address`; goes on until one answers.
+   * Undefined when it is to join only `ifNeeded`, and there are members enough.
+   *
+   * @throws {SchedulerError} with code `impossible` when another member is alive at the address; rejects when `signal` aborts.
+   */
+  static async requestPlace(
+    request: { readonly name: string; readonly address: string; readonly ifNeeded: boolean },
+    {
+      endpoints,
+      runtime,
+      signal,
+    }: { readonly endpoints: readonly string[]; readonly runtime: Runtime; readonly signal: AbortSignal },
+  ): Promise<Invitation | undefined> {
+    for (;;) {
+      try {
+        const client = await OperatorClient.connect({ endpoints, runtime, signal });
+        try {
+          const { memberId, members } = await client.addMember(request, signal);
+          return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
+        } finally {
+          await client.close();
+        }
+      } catch (error) {
+        if (!isSchedulerError(error, 'unavailable')) throw error;
+        runtime.logger.warn('still waiting for the scheduler of the cluster', {
+          join: endpoints,
+          reason: error.message,
+        });
+      }
+    }
+  }
+
+  /** Opens this process's member. @throws as `SchedulerMember.open` does. */
+  async open(options: HostedMemberOptions): Promise<SchedulerMember> {
+    this.#network = new GrpcMemberNetwork(options.runtime);
+    const member = await SchedulerMember.open({ ...options, network: this.#network });
+    this.#member = member;
+    member.cores.subscribe({ next: (core) => this.#cores.next(core), error: () => this.#cores.next(undefined) });
+    void this.#announce(member, options);
+    return member;
+  }
+
+  /** Ends the member. The servers of its services end before it, its engine after it. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#member?.close();
+    this.#network?.close();
+  }
+
+  /** Tells the other members this member's address if it has changed since the last start. */
+  async #announce(member: SchedulerMember, { address, name, runtime }: HostedMemberOptions): Promise<void> {
+    const { signal } = this.#closing;
+    const isKnown = (own: schedulerpb.Member | undefined): boolean =>
+      own === undefined || (memberAddress(own) === address && own.name === name);
+    while (!signal.aborted && !isKnown(member.members.find(({ memberId }) => memberId === member.memberId))) {
+      try {
+        if (member.core !== undefined) await member.moveMember(member.memberId, name, address);
+        else await announceThrough(member, { memberId: member.memberId, name, address }, runtime, signal);
+      } catch (error) {
+        runtime.logger.debug('the other members do not know yet where this one is', { error });
+      }
+      await runtime.timers.sleep(announceAgainMs, signal).catch(() => {});
+    }
+  }
+}
+
+async function announceThrough(
+  member: SchedulerMember,
+  own: { readonly memberId: number; readonly name: string; readonly address: string },
+  runtime: Runtime,
+  signal: AbortSignal,
+): Promise<void> {
+  const others = member.members.filter(({ memberId }) => memberId !== own.memberId);
+  const endpoints = memberAddresses(others);
+  if (endpoints.length === 0) return;
+  const client = await OperatorClient.connect({ endpoints, runtime, signal });
+  try {
+    await client.addMember(own, signal);
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,231 @@
+import { flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
+import { fromWireMessage, type Message } from '@flotilla/raft';
+import { RequestError } from '@flotilla/rpc';
+import {
+  type CallContext,
+  decodeRequest,
+  type GrpcService,
+  type RequestStream,
+  serveClientStream,
+  serveUnary,
+  undecoded,
+} from '@flotilla/rpc/server';
+import { isDialable } from '@flotilla/runtime';
+import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
+import { leaderHint, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
+import {
+  type Metadata,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  type sendUnaryData,
+  status,
+} from '@grpc/grpc-js';
+import type { Observable } from 'rxjs';
+import { createOperatorService } from './operator-service.ts';
+import { schedulerCalls } from './scheduler-call.ts';
+import { createSchedulerService } from './scheduler-service.ts';
+import { createSchedulingService } from './scheduling-service.ts';
+
+const { Members, Operators, Scheduling } = flotillapb;
+const { Scheduler } = schedulerpb;
+
+/** Options for the services of a replicated scheduler. */
+export interface MemberServicesOptions {
+  /** This process's member, once it is open; calls that come before are refused as by one that does not lead. */
+  readonly member: () => SchedulerMember | undefined;
+  /** The scheduler, each time that this process begins to lead, and undefined when it no longer does. */
+  readonly cores: Observable<SchedulerCore | undefined>;
+  readonly context: CallContext;
+  /** Fetches the member list from another process. Used while this process runs no member. */
+  readonly askElsewhere?: () => Promise<KnownMembers | undefined>;
+  /** Whether the other members have removed this process's member without telling it. */
+  readonly isLeftOut?: () => boolean;
+}
+
+/** The scheduler's member list, as any process can report it. */
+export interface KnownMembers {
+  /** 0 while it is not known. */
+  readonly clusterId: number;
+  readonly members: readonly schedulerpb.Member[];
+  readonly leader: schedulerpb.Member | undefined;
+}
+
+/** The longest delivery among members: the state of a very large cluster. */
+const maxDeliveryBytes = 1024 * 1024 * 1024;
+
+/**
+ * All services of a scheduler that has members, on any process of the cluster. The leading member serves; any other process ends calls
+ * with `UNAVAILABLE` and names the one that leads, so that every address of the cluster leads to its scheduler.
+ */
+export function createMemberServices(options: MemberServicesOptions): GrpcService[] {
+  const { askElsewhere = async () => undefined, context, cores, isLeftOut = () => false, member } = options;
+  const known = async (): Promise<KnownMembers | undefined> => {
+    const own = member();
+    // The list of a removed member is never updated again.
+    return own === undefined || own.isRemoved || isLeftOut() ? ((await askElsewhere()) ?? own) : own;
+  };
+  const named = (core: SchedulerCore) => ({ core, context, member: { name: '', clientUrls: [] } });
+  return [
+    servedByLeader(
+      Scheduler,
+      { cores, known, create: (core) => createSchedulerService(named(core)) },
+      {
+        getMembers: serveMembers(context, known),
+      },
+    ),
+    servedByLeader(Operators, { cores, known, create: (core) => createOperatorService({ core, context }) }),
+    servedByLeader(Scheduling, { cores, known, create: (core) => createSchedulingService({ core, context }) }),
+    servedByLeader(
+      Members,
+      { cores, known, create: (core) => createMembersService(core, member, context) },
+      {
+        deliver: serveClientStream(Members.deliver, context, (requests) => takeDelivery(requests, member)),
+      },
+    ),
+  ];
+}
+
+interface LeaderOptions {
+  readonly cores: Observable<SchedulerCore | undefined>;
+  readonly known: () => Promise<KnownMembers | undefined>;
+  readonly create: (core: SchedulerCore) => GrpcService;
+}
+
+type Handler = (call: unknown, callback?: unknown) => void;
+
+/** A service that is made anew for each scheduler that leads here; `own` methods are served always. */
+function servedByLeader(
+  methods: object,
+  { cores, create, known }: LeaderOptions,
+  own: GrpcService['implementation'] = {},
+): GrpcService {
+  let current: GrpcService | undefined;
+  const follow = (core?: SchedulerCore): void => {
+    const former = current;
+    current = core === undefined ? undefined : create(core);
+    // Streams end, and their clients open new ones where the leader is.
+    former?.drain?.();
+  };
+  cores.subscribe({ next: follow, error: () => follow(), complete: () => follow() });
+  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
+  const served = entries.map(([name, method]) => {
+    const refuse = refuseBy(method, () => known().then(leadingAddress, () => undefined));
+    const handler: Handler = (call, callback) => {
+      const serving = current?.implementation[name] as Handler | undefined;
+      (serving ?? (refuse as Handler))(call, callback);
+    };
+    return [name, handler];
+  });
+  return {
+    definition: definitionOf(methods),
+    implementation: { ...Object.fromEntries(served), ...own },
+    drain: () => current?.drain?.(),
+  };
+}
+
+function definitionOf(methods: object): GrpcService['definition'] {
+  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
+  return Object.fromEntries(entries.map(([name, method]) => [name, undecoded(method)]));
+}
+
+function leadingAddress(known: KnownMembers | undefined): string | undefined {
+  return known?.leader === undefined ? undefined : memberAddress(known.leader);
+}
+
+/** Ends calls of a method with the address of the leading member, if it is known. */
+function refuseBy(
+  { requestStream, responseStream }: MethodDefinition<unknown, unknown>,
+  leader: () => Promise<string | undefined>,
+): (
+  call: ServerUnaryCall<Buffer, unknown> | ServerDuplexStream<Buffer, unknown>,
+  callback: sendUnaryData<unknown>,
+) => void {
+  return (call, callback) => {
+    void leader().then((address) => {
+      const refusal = refusalOf(address);
+      if (!responseStream) callback(refusal);
+      else if (!call.cancelled) call.emit('error', refusal);
+    });
+    if (requestStream) call.on('error', () => {});
+  };
+}
+
+function refusalOf(address: string | undefined): { code: status; details: string; metadata: Metadata } {
+  const details =
+    address === undefined
+      ? 'no member of the scheduler leads at this moment'
+      : `this is not the leading member of the scheduler, which is at ${address}`;
+  return { code: status.UNAVAILABLE, details, metadata: leaderHint(address) };
+}
+
+function serveMembers(context: CallContext, ask: () => Promise<KnownMembers | undefined>) {
+  return serveUnary(Scheduler.getMembers, context, async () => {
+    const known = await ask();
+    if (known === undefined || known.clusterId === 0) {
+      throw new RequestError('unavailable', 'this process does not know its cluster yet');
+    }
+    const { clusterId, leader, members } = known;
+    return { header: { clusterId, error: undefined }, members, leader, etcdLeader: undefined };
+  });
+}
+
+/** The service `flotillapb.Members` of the member that leads, but for deliveries. */
+function createMembersService(
+  core: SchedulerCore,
+  member: () => SchedulerMember | undefined,
+  context: CallContext,
+): GrpcService {
+  const unary = schedulerCalls(core, context);
+  const leading = (): SchedulerMember => {
+    const found = member();
+    if (found === undefined) throw new SchedulerError('unavailable', 'this member of the scheduler is not open');
+    return found;
+  };
+  return {
+    definition: definitionOf(Members),
+    implementation: {
+      listMembers: unary(Members.listMembers, flotillapb.ListMembersResponse, async () => {
+        return { members: leading().describeMembers() };
+      }),
+      addMember: unary(
+        Members.addMember,
+        flotillapb.AddMemberResponse,
+        async ({ address, ifNeeded, memberId, name }) => {
+          if (!isDialable(address)) {
+            throw new SchedulerError('invalidArgument', `address: ${JSON.stringify(address)} is not host:port`);
+          }
+          if (memberId > 0) {
+            await leading().moveMember(memberId, name, address);
+            return { memberId, members: leading().members };
+          }
+          const invitation = await leading().addMember(name, address, ifNeeded);
+          return invitation === undefined ? {} : { memberId: invitation.memberId, members: invitation.members };
+        },
+      ),
+      removeMember: unary(Members.removeMember, flotillapb.RemoveMemberResponse, async ({ memberId }) => {
+        await leading().removeMember(memberId);
+        return {};
+      }),
+    },
+  };
+}
+
+async function takeDelivery(
+  requests: RequestStream,
+  member: () => SchedulerMember | undefined,
+): Promise<raft_serverpb.Done> {
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const request of requests) {
+    const { data } = decodeRequest(Members.deliver.requestDeserialize, request);
+    bytes += data.length;
+    if (bytes > maxDeliveryBytes) throw new RequestError('resourceExhausted', `more than ${maxDeliveryBytes} bytes`);
+    pieces.push(data);
+  }
+  const { clusterId, messages } = decodeRequest(flotillapb.MemberDelivery.decode, Buffer.concat(pieces));
+  const receiver = member();
+  if (receiver === undefined) throw new RequestError('unavailable', 'this member of the scheduler is not open');
+  const isMessage = (message: Message | undefined): message is Message => message !== undefined;
+  receiver.receive(clusterId, messages.map(fromWireMessage).filter(isMessage));
+  return {};
+}

@@ -1,0 +1,143 @@
+import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
+import type { CutPairs, RaftStoreHandle, StoreCut } from '@flotilla/raftstore';
+import { RequestError } from '@flotilla/rpc';
+import type { Runtime, TimerHandle } from '@flotilla/runtime';
+
+/** The longest that one backup may have writes wait. */
+const maxHoldMs = 10_000;
+/** A cut that gets no request for this long is dropped: its reader has gone. */
+const idleTimeoutMs = 60_000;
+/** The most open cuts. Each keeps overwritten values in memory until they are read. */
+const maxCuts = 4;
+/** Bytes of keys and values with which a page is full. */
+const pageBytes = 1024 * 1024;
+
+const { Backups } = flotillapb;
+
+/** The calls that backups are made with. */
+export interface BackupCalls {
+  /** Answers a request of the method at `path`; `undefined` for a method of another service. */
+  call(path: string, request: unknown): Promise<unknown> | undefined;
+  /** Forgets all cuts. */
+  close(): void;
+}
+
+/** The calls over `store`. They reject with a `RequestError`. */
+export function createBackupCalls(store: RaftStoreHandle, runtime: Runtime): BackupCalls {
+  const cuts = new OpenCuts(store, runtime);
+  const handlers: { readonly [path: string]: (request: never) => Promise<unknown> } = {
+    [Backups.holdWrites.path]: async ({ holdMs }: flotillapb.HoldWritesRequest) => cuts.begin(holdMs),
+    [Backups.takeCut.path]: async ({ cutId, regionIds }: flotillapb.TakeCutRequest) => {
+      return { regionError: await cuts.find(cutId).cut.take(regionIds) };
+    },
+    [Backups.releaseWrites.path]: async ({ cutId }: flotillapb.ReleaseWritesRequest) => {
+      return { wereHeld: cuts.find(cutId).cut.releaseWrites() };
+    },
+    [Backups.readCut.path]: async ({ cutId }: flotillapb.ReadCutRequest) => {
+      const page = await cuts.find(cutId).nextPage();
+      if (page.isLast) await cuts.end(cutId);
+      return page;
+    },
+    [Backups.endCut.path]: async ({ cutId }: flotillapb.EndCutRequest) => {
+      await cuts.end(cutId);
+      return {};
+    },
+  };
+  return {
+    call: (path, request) => handlers[path]?.(request as never),
+    close: () => cuts.close(),
+  };
+}
+
+/** The cuts of a store that are being taken or read. */
+class OpenCuts {
+  readonly #store: RaftStoreHandle;
+  readonly #runtime: Runtime;
+  readonly #open = new Map<number, ServedCut>();
+
+  constructor(store: RaftStoreHandle, runtime: Runtime) {
+    this.#store = store;
+    this.#runtime = runtime;
+  }
+
+  begin(holdMs: number): flotillapb.HoldWritesResponse {
+    if (holdMs < 1 || holdMs > maxHoldMs) {
+      throw new RequestError('invalidArgument', `hold_ms: ${holdMs} ms, from 1 to ${maxHoldMs} are allowed`);
+    }
+    if (this.#open.size >= maxCuts) {
+      throw new RequestError('resourceExhausted', `${maxCuts} backups are being made already`);
+    }
+    const cutId = this.#runtime.random.fork('cut').integer(1, 2 ** 48);
+    const cut = this.#store.beginCut?.(holdMs);
+    if (cut === undefined) throw new RequestError('unimplemented', 'this store does not support backups');
+    this.#open.set(cutId, new ServedCut(cut, this.#runtime, () => void this.end(cutId)));
+    return { cutId, regions: [...cut.regions] };
+  }
+
+  /** @throws {RequestError} with code `invalidArgument` when there is no such cut, or no longer. */
+  find(cutId: number): ServedCut {
+    const found = this.#open.get(cutId);
+    if (found === undefined) throw new RequestError('invalidArgument', 'cut_id: the store does not have this cut');
+    found.touch();
+    return found;
+  }
+
+  async end(cutId: number): Promise<void> {
+    const cut = this.#open.get(cutId);
+    this.#open.delete(cutId);
+    await cut?.close();
+  }
+
+  close(): void {
+    for (const cutId of [...this.#open.keys()]) void this.end(cutId);
+  }
+}
+
+/** A cut with its reader's place. */
+class ServedCut {
+  readonly cut: StoreCut;
+  readonly #runtime: Runtime;
+  readonly #onIdle: () => void;
+  readonly #pages: AsyncIterator<CutPairs>;
+  #ahead: CutPairs | undefined;
+  #timer: TimerHandle | undefined;
+
+  constructor(cut: StoreCut, runtime: Runtime, onIdle: () => void) {
+    this.cut = cut;
+    this.#runtime = runtime;
+    this.#onIdle = onIdle;
+    this.#pages = cut.read()[Symbol.asyncIterator]();
+    this.touch();
+  }
+
+  touch(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#runtime.timers.after(idleTimeoutMs, this.#onIdle);
+  }
+
+  /** As many pairs of one column family as make a page. */
+  async nextPage(): Promise<flotillapb.CutPage> {
+    const found: raft_serverpb.KeyValue[] = [];
+    let cf = '';
+    for (let bytes = 0; bytes < pageBytes; ) {
+      const next: CutPairs | undefined = this.#ahead ?? (await this.#pages.next()).value;
+      this.#ahead = undefined;
+      if (next === undefined) return { cf, pairs: found, isLast: true };
+      if (found.length > 0 && cf !== next.family) {
+        this.#ahead = next;
+        break;
+      }
+      cf = next.family;
+      for (const pair of next.pairs) {
+        found.push(pair);
+        bytes += pair.key.length + pair.value.length;
+      }
+    }
+    return { cf, pairs: found, isLast: false };
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    await this.cut.close();
+  }
+}

@@ -1,0 +1,94 @@
+import type { Socket } from 'node:net';
+import { commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
+import { emptyFrame } from '@flotilla/rpc';
+import type { PortProtocol } from '@flotilla/rpc/server';
+import { createFramedProtocol } from '@flotilla/rpc/server';
+import type { TimerHandle } from '@flotilla/runtime';
+import { AccessList, type Identity } from '@flotilla/security';
+import { CallGuard } from '../access/call-guard.ts';
+import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
+import type { TinyKvServiceOptions } from './tinykv-service.ts';
+
+/** The interval of keepalives to a caller whose connection is paused, so that its own pings go unread. */
+const signMs = 500;
+
+/** The options of `createCommandProtocol`. */
+export interface CommandProtocolOptions extends TinyKvServiceOptions {
+  /** Users' permissions on a port with certificates. By default only nodes and root have any. */
+  readonly access?: AccessList | undefined;
+}
+
+/**
+ * What `createCommandService` serves, over connections without gRPC: frames of `flotillapb.CommandBatch` come, frames of
+ * `flotillapb.CommandAnswerBatch` go. For `protocols` of `startGrpcServer`.
+ */
+export function createCommandProtocol(options: CommandProtocolOptions): PortProtocol {
+  const { access = new AccessList(), config, runtime, store } = options;
+  const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });
+  const parts = servedCommandsPartsOf(options);
+  const streams = new Set<ServedCommands>();
+  let isDraining = false;
+  let drained = (): void => {};
+  const accept = (socket: Socket, _named: string, identity?: Identity): ((payload: Buffer) => void) => {
+    // The sender ends first, and still waits for answers.
+    socket.allowHalfOpen = true;
+    let sign: TimerHandle | undefined;
+    const signLater = (): void => {
+      sign = runtime.timers.after(signMs, () => {
+        socket.write(emptyFrame);
+        signLater();
+      });
+    };
+    const answers = {
+      write: (batch: flotillapb.CommandAnswerBatch) => socket.write(encodeFrame(flotillapb.CommandAnswerBatch, batch)),
+      isPaused: () => socket.isPaused(),
+      pause: () => {
+        socket.pause();
+        signLater();
+      },
+      resume: () => {
+        sign?.cancel();
+        socket.resume();
+      },
+      end: () => void socket.end(),
+      fail: () => void socket.destroy(),
+    };
+    const stream = new ServedCommands(answers, parts, guard.callerWith(identity), () => {
+      streams.delete(stream);
+      if (isDraining && streams.size === 0) drained();
+    });
+    streams.add(stream);
+    socket.on('end', () => stream.ended());
+    socket.on('drain', () => stream.drained());
+    socket.on('close', () => {
+      sign?.cancel();
+      stream.closed();
+    });
+    if (isDraining) stream.drain();
+    return (payload) => stream.take(payload);
+  };
+  const protocol = createFramedProtocol({
+    name: 'commands',
+    opening: commandOpening,
+    clusterId: store.clusterId,
+    maxMessageBytes: config.maxMessageBytes,
+    runtime,
+    accept,
+  });
+  return {
+    ...protocol,
+    shutDown: (timeoutMs) =>
+      new Promise((resolve) => {
+        const end = (outcome: 'ended' | 'cutOff'): void => {
+          timer.cancel();
+          protocol.close();
+          resolve(outcome);
+        };
+        const timer = runtime.timers.after(timeoutMs, () => end('cutOff'));
+        isDraining = true;
+        drained = () => end('ended');
+        if (streams.size === 0) drained();
+        for (const stream of streams) stream.drain();
+      }),
+  };
+}

@@ -1,0 +1,111 @@
+import { flotillapb, type kvrpcpb, type raft_cmdpb, tinykvpb } from '@flotilla/protocol';
+import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
+import { type Runtime, withOwnBytes } from '@flotilla/runtime';
+import type { TransactionStore } from '@flotilla/transaction/store';
+import { defaultServerConfig, type ServerConfig } from '../config.ts';
+import { createBackupCalls } from './backup-calls.ts';
+import { createMachineCalls } from './machine-calls.ts';
+import { ownAnswer, ownResult } from './own-answers.ts';
+import { batchWrite } from './raw-batch-service.ts';
+import { createRawService } from './raw-service.ts';
+import type { LocalStream } from './served-streams.ts';
+import { createTransactionCalls } from './transaction-calls.ts';
+
+/** The calls of a store for a client in the same process: what the server answers, without a connection. */
+export interface LocalStoreCalls {
+  readonly storeId: number;
+  /**
+   * Answers a request of the method at `path`; `undefined` for a method that is not offered here.
+   *
+   * @throws {RequestError} as a rejection, with code `invalidArgument`, for input that is out of its limits.
+   */
+  call(path: string, request: unknown): Promise<unknown> | undefined;
+  /** Runs a command of the store itself; `hear` is called once, perhaps at once. */
+  execute?(command: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void;
+  /**
+   * The stream that answers a request of the method at `path`; `undefined` for a method that is not offered here.
+   *
+   * @throws {RequestError} with code `invalidArgument` for input that is out of its limits.
+   */
+  stream(path: string, request: unknown): LocalStream<unknown> | undefined;
+}
+
+/**
+ * Offers the raw calls of `store`, single and in batches, and the calls of its state machines, to clients of this
+ * process. With `transactions`, which all callers of a store must share, it also offers transaction calls; with
+ * `runtime`, backup calls.
+ *
+ * The bytes of every answer are copies, which the client may pass to its caller. The bytes of a request are handed over: the store
+ * may keep them, and the client must not change them afterwards.
+ */
+export function createLocalStore(
+  store: RaftStoreHandle,
+  config: ServerConfig = defaultServerConfig,
+  transactions?: TransactionStore,
+  runtime?: Runtime,
+): Required<LocalStoreCalls> {
+  const calls = createStoreCalls(store, config, transactions, runtime);
+  return {
+    storeId: calls.storeId,
+    call: (path, request) => calls.call(path, request)?.then((answer) => ownAnswer(path, answer)),
+    execute: (command, hear) => calls.execute(command, (result) => hear(ownResult(result))),
+    stream(path, request) {
+      const stream = calls.stream(path, request);
+      if (stream === undefined) return undefined;
+      return {
+        next: () => stream.next().then(withOwnBytes),
+        get isCutOff() {
+          return stream.isCutOff;
+        },
+        close: () => stream.close(),
+      };
+    },
+  };
+}
+
+/**
+ * The calls of `createLocalStore` without the copies, for the node's own servers, which only encode the answers. An answer may hold
+ * bytes that the store still uses, or that other answers hold too.
+ */
+export function createStoreCalls(
+  store: RaftStoreHandle,
+  config: ServerConfig = defaultServerConfig,
+  transactions?: TransactionStore,
+  runtime?: Runtime,
+): Required<LocalStoreCalls> {
+  const transactional = transactions === undefined ? undefined : createTransactionCalls(transactions, config);
+  const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
+  const raw = createRawService(store, config);
+  const machines = createMachineCalls(store, config);
+  const { TinyKv } = tinykvpb;
+  const { Machines } = flotillapb;
+  return {
+    storeId: store.storeId,
+    call(path, request) {
+      switch (path) {
+        case TinyKv.rawGet.path:
+          return raw.get(request as kvrpcpb.RawGetRequest);
+        case TinyKv.rawPut.path:
+          return raw.put(request as kvrpcpb.RawPutRequest);
+        case TinyKv.rawDelete.path:
+          return raw.delete(request as kvrpcpb.RawDeleteRequest);
+        case TinyKv.rawScan.path:
+          return raw.scan(request as kvrpcpb.RawScanRequest);
+        case flotillapb.RawBatch.rawBatchWrite.path:
+          return batchWrite(store, config, request as flotillapb.RawBatchWriteRequest);
+        case Machines.call.path:
+          return machines.call(request as flotillapb.MachineCallRequest);
+        default:
+          return transactional?.(path, request) ?? backups?.call(path, request);
+      }
+    },
+    execute(command, hear) {
+      if (store.submit === undefined) void store.execute(command).then(hear);
+      else store.submit(command, hear);
+    },
+    stream(path, request) {
+      if (path !== Machines.subscribe.path) return undefined;
+      return machines.subscribe(request as flotillapb.MachineSubscribeRequest);
+    },
+  };
+}

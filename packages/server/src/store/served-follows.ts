@@ -1,0 +1,215 @@
+import { flotillapb } from '@flotilla/protocol';
+import { RequestError, statusOf } from '@flotilla/rpc';
+import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
+import type { Timers } from '@flotilla/runtime';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { type Caller, callerOf } from '../access/caller.ts';
+import type { MachineCalls } from './machine-calls.ts';
+import type { LocalStream } from './served-streams.ts';
+
+type Call = ServerDuplexStream<Buffer, flotillapb.FollowedBatch>;
+
+/** Pieces gathered in one turn leave as messages of about this size. */
+const batchBytes = 1024 * 1024;
+
+/**
+ * Serves subscriptions to machines, many over one stream: a process with ten thousand watches would have as many streams otherwise,
+ * and HTTP/2 keeps those beyond a limit waiting without a word. A subscription sends as many pieces as its reader has asked for, so
+ * that one who reads slowly holds nobody up.
+ */
+export class ServedFollows {
+  readonly #calls: MachineCalls;
+  readonly #context: CallContext;
+  readonly #timers: Timers;
+  readonly #open = new Set<FollowStream>();
+  #isDraining = false;
+
+  constructor(calls: MachineCalls, context: CallContext, timers: Timers) {
+    this.#calls = calls;
+    this.#context = context;
+    this.#timers = timers;
+  }
+
+  readonly serve = (call: Call): void => {
+    // Without a listener, the error of a stream whose reader has gone would end the process.
+    call.on('error', () => {});
+    try {
+      const { clusterId } = this.#context;
+      if (clusterId !== undefined) checkCluster(call.metadata, clusterId);
+      if (this.#isDraining) throw new RequestError('unavailable', 'the store is shutting down');
+    } catch (error) {
+      call.emit('error', statusOf(error));
+      return;
+    }
+    const stream = new FollowStream(call, this.#calls, this.#context, this.#timers, () => this.#open.delete(stream));
+    this.#open.add(stream);
+  };
+
+  /** Cuts every subscription off, so that the server can shut down. */
+  drain(): void {
+    this.#isDraining = true;
+    for (const stream of [...this.#open]) stream.cutOff();
+  }
+}
+
+/** A subscription, and how many pieces its reader has asked for. */
+interface Followed {
+  readonly id: number;
+  readonly stream: LocalStream<flotillapb.MachinePiece>;
+  wanted: number;
+  isSending: boolean;
+}
+
+/** The subscriptions of one stream. */
+class FollowStream {
+  readonly #call: Call;
+  readonly #caller: Caller | undefined;
+  readonly #calls: MachineCalls;
+  readonly #context: CallContext;
+  readonly #timers: Timers;
+  readonly #onEnd: () => void;
+  readonly #followed = new Map<number, Followed>();
+  #queue: flotillapb.Followed[] = [];
+  #isFlushDue = false;
+  #isBlocked = false;
+  #hasEnded = false;
+
+  constructor(call: Call, calls: MachineCalls, context: CallContext, timers: Timers, onEnd: () => void) {
+    this.#call = call;
+    this.#caller = callerOf(call);
+    this.#calls = calls;
+    this.#context = context;
+    this.#timers = timers;
+    this.#onEnd = onEnd;
+    call.on('data', (bytes: Buffer) => this.#take(bytes));
+    call.on('end', () => {
+      this.#close();
+      call.end();
+    });
+    call.on('drain', () => {
+      this.#isBlocked = false;
+      this.#flush();
+      for (const followed of this.#followed.values()) void this.#send(followed);
+    });
+    for (const event of ['cancelled', 'close'] as const) call.on(event, () => this.#close());
+  }
+
+  /** Cuts off all subscriptions; they may continue at another replica. */
+  cutOff(): void {
+    if (this.#hasEnded) return;
+    this.#close();
+    this.#call.emit('error', statusOf(new RequestError('unavailable', 'the store is shutting down')));
+  }
+
+  #take(bytes: Buffer): void {
+    if (this.#hasEnded) return;
+    try {
+      const { maxRequestBytes } = this.#context;
+      for (const follow of decodeRequest(flotillapb.FollowBatch.decode, bytes).follows) {
+        const size = follow.subscribe?.payload.length ?? 0;
+        if (size > maxRequestBytes) {
+          throw new RequestError('invalidArgument', `request: ${size} bytes, the limit is ${maxRequestBytes}`);
+        }
+        this.#follow(follow);
+      }
+    } catch (error) {
+      this.#close();
+      this.#call.emit('error', statusOf(error));
+    }
+  }
+
+  #follow({ close, id, pieces, subscribe }: flotillapb.Follow): void {
+    if (subscribe !== undefined && !this.#followed.has(id)) {
+      try {
+        const { subscribe: method } = flotillapb.Machines;
+        const request = this.#caller === undefined ? subscribe : this.#caller.admit(method.path, subscribe);
+        const stream = this.#calls.subscribe(request as flotillapb.MachineSubscribeRequest);
+        this.#followed.set(id, { id, stream, wanted: 0, isSending: false });
+      } catch (error) {
+        this.#tellEnd(id, error);
+        return;
+      }
+    }
+    const followed = this.#followed.get(id);
+    if (followed === undefined) return;
+    if (close) {
+      this.#followed.delete(id);
+      followed.stream.close();
+      return;
+    }
+    followed.wanted += pieces;
+    void this.#send(followed);
+  }
+
+  /** Sends pieces while some are available, the reader has asked for them, and the stream is not backed up. Never rejects. */
+  async #send(followed: Followed): Promise<void> {
+    if (followed.isSending) return;
+    followed.isSending = true;
+    const { id, stream } = followed;
+    try {
+      while (followed.wanted > 0 && !this.#isBlocked && this.#followed.get(id) === followed) {
+        const piece = await stream.next();
+        if (this.#followed.get(id) !== followed) return;
+        if (piece === undefined) {
+          this.#followed.delete(id);
+          const isOver = !stream.isCutOff;
+          this.#tellEnd(
+            id,
+            isOver ? undefined : new RequestError('unavailable', 'the stream can be resumed at another store'),
+          );
+          return;
+        }
+        followed.wanted -= 1;
+        this.#push({ id, piece, code: 0, details: '' });
+      }
+    } catch (error) {
+      this.#followed.delete(id);
+      stream.close();
+      this.#tellEnd(id, error);
+    } finally {
+      followed.isSending = false;
+    }
+  }
+
+  #tellEnd(id: number, error: unknown): void {
+    const { code, details } = error === undefined ? { code: 0, details: '' } : statusOf(error);
+    if (details.startsWith('internal error')) this.#context.logger.error('a subscription failed', { error });
+    this.#push({ id, piece: undefined, code, details });
+  }
+
+  /** Messages of one turn of the event loop are sent together. */
+  #push(followed: flotillapb.Followed): void {
+    if (this.#hasEnded) return;
+    this.#queue.push(followed);
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#timers.defer(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (this.#hasEnded) return;
+    const waiting = this.#queue;
+    this.#queue = [];
+    let first = 0;
+    let bytes = 0;
+    for (const [position, { piece }] of waiting.entries()) {
+      bytes += (piece?.payload.length ?? 0) + 32;
+      if (bytes < batchBytes && position < waiting.length - 1) continue;
+      if (!this.#call.write({ followed: waiting.slice(first, position + 1) })) this.#isBlocked = true;
+      first = position + 1;
+      bytes = 0;
+    }
+  }
+
+  #close(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    const all = [...this.#followed.values()];
+    this.#followed.clear();
+    for (const { stream } of all) stream.close();
+    this.#onEnd();
+  }
+}
