@@ -42,7 +42,7 @@ export interface ClassicLevelOptions {
    * its data. From then on it has checksums with or without this option, and earlier versions cannot read it.
    */
   readonly checksums?: boolean | ChecksumOptions | undefined;
-  /** Bytes of tables that are verified before the database opens, default 512 MiB. The rest are verified before they are first read. */
+  /** Bytes of tables that are verified before the database opens, default 256 MiB. The rest are verified before they are first read. */
   readonly verifyBytesAtOpen?: number | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
@@ -74,7 +74,7 @@ export async function openClassicLevelEngine(options: ClassicLevelOptions): Prom
         maxFileSize: options.tableBytes ?? 8 * 1024 * 1024,
       },
       checksums,
-      verifyBytesAtOpen: options.verifyBytesAtOpen ?? 512 * 1024 * 1024,
+      verifyBytesAtOpen: options.verifyBytesAtOpen ?? 256 * 1024 * 1024,
     });
     if (options.exclusive === true && database.isGuest) {
       await database.leave();

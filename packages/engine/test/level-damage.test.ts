@@ -1,4 +1,14 @@
-import { cpSync, existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { createSeededRandom } from '@flotilla/runtime';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -195,6 +205,16 @@ describe('a damaged block', () => {
     expect(() => engine.getSync(keyOf(oldKey))).toThrow(DamageError);
     expect((await refusedKeys(engine)).length).toBeLessThan(40);
     await engine.close();
+  });
+
+  test('in a replaced table that the opening left out is found before anything is called verified', async () => {
+    const path = await compactedCopy();
+    const damaged = flipNear(await scratch(template), oldKey, 5);
+    mkdirSync(join(path, 'verify'), { recursive: true });
+    copyFileSync(damaged, join(path, 'verify', '900000.ldb'));
+    const { integrity } = await openForTest(path, { verifyBytesAtOpen: 0 });
+    expect(integrity.damage).toEqual([]);
+    await expect(integrity.verify([{ start: keyOf(oldKey) }])).rejects.toBeInstanceOf(DamageError);
   });
 
   test('is looked for in all tables at the opening when the process before ended with unverified ones', async () => {

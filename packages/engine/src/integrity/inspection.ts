@@ -14,16 +14,20 @@ import { linkedTables, linkTables, unlinkTables, unlistedTable } from './table-l
 import { type Pace, readTable } from './table-reads.ts';
 import { copyReadable, damageAfterCompaction, damageOf, emptyDamagedParts, keepOriginal } from './table-repair.ts';
 
+const allKeys = { start: new Uint8Array(0), end: new Uint8Array(0) };
+
 /** What is known of a database when LevelDB opens it. */
 export interface Inspection {
   readonly damage: DamageList;
   /** The tables that were left for later, each with a link. None is in level 0. */
   readonly unverified: readonly TableFile[];
+  /** The tables that compactions have replaced and that were left for later, each with a link. */
+  readonly replaced: readonly TableFile[];
 }
 
 /**
- * Verifies a database that is locked and not open. Tables are verified from the top level down, where compactions begin, until
- * `budgetBytes` have been read.
+ * Verifies a database that is locked and not open. First come the tables that compactions have replaced, then the others from the top
+ * level down, where compactions begin, until `budgetBytes` have been read.
  *
  * LevelDB aborts the process when it meets keys out of order. So that this cannot happen at every start, all tables are verified if the
  * process before ended with unverified tables, and without closing the database.
@@ -34,21 +38,27 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   const structure = await checkStructure(paths);
   const { manifest } = structure;
   const damage = new DamageList([...structure.damage, ...(await readDamageFile(paths))]);
-  const compacted = manifest === undefined ? [] : await checkCompactedTables(paths, manifest, pace);
+  let leftBytes = existsSync(paths.unverified) ? Number.POSITIVE_INFINITY : budgetBytes;
+  const replaced: TableFile[] = [];
+  const isLeftForLater = (table: TableFile): boolean => {
+    leftBytes -= table.size;
+    if (leftBytes < 0) replaced.push(table);
+    return leftBytes < 0;
+  };
+  const compacted = manifest === undefined ? [] : await checkCompactedTables(paths, manifest, pace, isLeftForLater);
   const fatal = [...damage.all, ...compacted].filter(({ range }) => range === undefined);
   if (fatal.length > 0) throw new DamageError(fatal, paths.directory);
-  if (manifest === undefined) return { damage, unverified: [] };
+  if (manifest === undefined) return { damage, unverified: [], replaced };
   await record(paths, damage, compacted);
 
   const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));
   const unverified: TableFile[] = [];
-  let leftBytes = existsSync(paths.unverified) ? Number.POSITIVE_INFINITY : budgetBytes;
   for (const table of [...manifest.tables.values()].sort((a, b) => a.level - b.level)) {
     leftBytes -= table.size;
     if (leftBytes < 0 && table.level > 0 && !suspects.has(table.number)) unverified.push(table);
     else await mendTable(paths, table, { damage, lastSequence: manifest.lastSequence, pace });
   }
-  const needsLink = new Set(unverified.map(({ number }) => number));
+  const needsLink = new Set([...unverified, ...replaced].map(({ number }) => number));
   const linked = await linkedTables(paths);
   await unlinkTables(
     paths,
@@ -57,16 +67,23 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   for (const number of linked) needsLink.delete(number);
   await linkTables(paths, [...needsLink]);
   await (unverified.length > 0 ? writeFile(paths.unverified, '') : rm(paths.unverified, { force: true }));
-  return { damage, unverified };
+  return { damage, unverified, replaced };
 }
 
 /** The damage of the tables that a compaction took in, and that the process did not live to verify. */
-export async function checkCompactedTables(paths: DatabasePaths, manifest: Manifest, pace?: Pace): Promise<Damage[]> {
+export async function checkCompactedTables(
+  paths: DatabasePaths,
+  manifest: Manifest,
+  pace?: Pace,
+  isLeftOut?: (table: TableFile) => boolean,
+): Promise<Damage[]> {
   const damage: Damage[] = [];
   for (const number of await linkedTables(paths)) {
     if (manifest.tables.has(number)) continue;
     const link = paths.link(number);
-    const faults = await readTable([link], checkTable(await unlistedTable(link), manifest.lastSequence), pace);
+    const table = await unlistedTable(link);
+    if (isLeftOut?.({ number, level: 0, size: table.size, range: allKeys }) === true) continue;
+    const faults = await readTable([link], checkTable(table, manifest.lastSequence), pace);
     damage.push(...damageAfterCompaction(paths.table(number), faults ?? []));
   }
   return damage;

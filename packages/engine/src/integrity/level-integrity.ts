@@ -34,10 +34,10 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   #owedMs = 0;
   readonly #firstPass: Promise<void>;
 
-  constructor(paths: DatabasePaths, manifestPath: string, { damage, unverified }: Inspection) {
+  constructor(paths: DatabasePaths, manifestPath: string, { damage, replaced, unverified }: Inspection) {
     this.#paths = paths;
     this.#found = new FoundDamage(paths, damage);
-    this.#tables = new TableWatch({ paths, manifestPath, found: this.#found, unverified });
+    this.#tables = new TableWatch({ paths, manifestPath, found: this.#found, replaced, unverified });
     // After a failure the scrub tries again, and until then reads verify for themselves.
     this.#firstPass = this.#track(this.#verifyRest()).catch(() => {});
   }

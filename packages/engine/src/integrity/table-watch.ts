@@ -18,6 +18,8 @@ export interface TableWatchOptions {
   readonly found: FoundDamage;
   /** The tables that the opening left unverified, each with a link. */
   readonly unverified: readonly TableFile[];
+  /** The replaced tables that the opening left unverified, each with a link. */
+  readonly replaced: readonly TableFile[];
 }
 
 /** Verifies the tables of an open database, and reports their faults to {@link FoundDamage}. */
@@ -30,14 +32,14 @@ export class TableWatch {
   readonly #linked: Map<number, TableFile>;
   readonly #strayWrites: StrayWrites;
 
-  constructor({ paths, manifestPath, found, unverified }: TableWatchOptions) {
+  constructor({ paths, manifestPath, found, replaced, unverified }: TableWatchOptions) {
     this.#paths = paths;
     this.#found = found;
     this.#strayWrites = new StrayWrites(paths);
     this.#live = new LiveTables(manifestPath);
     this.#live.read();
     this.#unverified = new UnverifiedTables(paths, unverified, this.#live.lastSequence);
-    this.#linked = new Map(unverified.map((table) => [table.number, table]));
+    this.#linked = new Map([...replaced, ...unverified].map((table) => [table.number, table]));
   }
 
   get hasUnverified(): boolean {
