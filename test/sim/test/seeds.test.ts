@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-// The built modules are twice as fast as transformed sources. All profiles share one thread, since a new one is slow for its first seeds.
+// The built modules are twice as fast as transformed sources. The profiles share one thread, since a new one is slow for its first seeds.
 import { playSeed } from '../dist/play-seed.js';
 import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
@@ -13,7 +13,7 @@ const seedsOf = (profile: string): number =>
   (({ swarm: 20, recovery: setbacks.length })[profile] ?? 2) * (isThorough ? 4 : 1);
 
 describe('whole clusters under faults hold', () => {
-  for (const profile of Object.keys(profiles)) {
+  for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {
     const seeds = seedsOf(profile);
     it(`for ${seeds} seeds of the profile ${profile}`, { timeout: 1_800_000 }, async () => {
       for (let seed = 1; seed <= seeds; seed += 1) {
@@ -24,8 +24,13 @@ describe('whole clusters under faults hold', () => {
   }
 });
 
-it('the program plays seeds on several threads and ends with the verdict', async () => {
+// These seeds take as long as all others together, and mostly run when the other tests have ended. So they get both cores.
+it(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`, {
+  timeout: 1_800_000,
+}, async () => {
   const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
-  const args = [program, '--profile', 'schedulers', '--seeds', '3', '--jobs', '2'];
-  expect((await promisify(execFile)(process.execPath, args)).stdout).toMatch(/\n3 passed, 0 failed\n$/);
+  const args = [program, '--profile', 'swarm', '--seeds', String(seedsOf('swarm')), '--jobs', '2'];
+  // A failure's message has the program's output, which names the seed.
+  const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
+  expect(stdout).toMatch(new RegExp(`\\n${seedsOf('swarm')} passed, 0 failed\\n$`));
 });

@@ -1,5 +1,5 @@
 // `npm test`: installs when needed, builds, and runs every check that must hold. Ends with `N passed, M failed`, which
-// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays six times
+// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays four times
 // as many seeds of the simulation, gives some tests more data, runs the files named `*.long.test.ts` too,
 // and does harm to a cluster of processes for two minutes, with one verdict more for each check of it. Where the machine
 // allows, it also cuts the power of some file systems.
