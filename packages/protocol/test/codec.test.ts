@@ -29,6 +29,16 @@ describe.each(reflectedMessages)('$name', ({ type, codec }) => {
     );
   });
 
+  test('reads two messages in a row as reflection does: merged, and with the last member of a oneof', () => {
+    fc.assert(
+      fc.property(messageOf(type, 2), messageOf(type, 2), (first, second) => {
+        const both = Buffer.concat([codec.encode(first), codec.encode(second)]);
+        expect(plain(codec.encode(codec.decode(both)))).toEqual(plain(type.encode(type.decode(both)).finish()));
+      }),
+      { numRuns: numRuns / 2 },
+    );
+  });
+
   test('an empty message has every field at its default', () => {
     expect(normalized(codec.decode(new Uint8Array(0)))).toEqual(normalized(codec.create()));
     expect(Object.keys(codec.create()).sort()).toEqual(type.fieldsArray.map((field) => field.name).sort());

@@ -94,7 +94,10 @@ export function messageOf(type: protobuf.Type, depth = 5): fc.Arbitrary<AnyMessa
     const isOptional = isMessage || field.partOf !== null;
     return [field.name, isOptional ? fc.option(elementOf(field, depth), { nil: undefined }) : elementOf(field, depth)];
   });
-  return fc.record(Object.fromEntries(fields));
+  return fc.tuple(fc.record(Object.fromEntries(fields)), fc.nat()).map(([message, choice]) => {
+    const unchosen = type.oneofsArray.flatMap(({ oneof }) => oneof.toSpliced(choice % oneof.length, 1));
+    return { ...message, ...Object.fromEntries(unchosen.map((name) => [name, undefined])) };
+  });
 }
 
 /** The same message as reflection wants it: without defaults, 64-bit numbers in halves. */

@@ -23,6 +23,7 @@ function describe(protobuf, field, packageName, { isLater, hasWholeForm }) {
     repeated: field.repeated,
     optional: !hasDefault(field),
     later: isLater(field),
+    rivals: (field.partOf?.oneof ?? []).filter((name) => name !== field.name),
   };
   if (field.resolvedType instanceof protobuf.Type) {
     const reference = referenceTo(field.resolvedType, packageName);
@@ -109,7 +110,9 @@ function defaultOf(field) {
 }
 
 function readExpression(field) {
-  if (field.kind === 'message') return `${field.reference}.decodeFrom(reader, readEnd(reader))`;
+  // A message that comes twice is merged: Protocol Buffers, "Encoding", "Last One Wins".
+  const earlier = field.repeated ? '' : `, message.${field.name}`;
+  if (field.kind === 'message') return `${field.reference}.decodeFrom(reader, readEnd(reader)${earlier})`;
   if (field.kind === 'enum') return `reader.int32() as ${field.reference}`;
   return field.read === undefined ? `reader.${field.type}()` : `${field.read}(reader)`;
 }
@@ -146,7 +149,9 @@ function encodeField(field) {
 
 function decodeField(field) {
   const one = (wire, body) => `        case ${((field.id << 3) | wire) >>> 0}:\n${body}\n          break;`;
-  if (!field.repeated) return one(field.wire, `          message.${field.name} = ${readExpression(field)};`);
+  // Of a oneof only the last member counts. Otherwise one member could be checked, and another one run.
+  const cleared = field.rivals.map((name) => `\n          message.${name} = undefined;`).join('');
+  if (!field.repeated) return one(field.wire, `          message.${field.name} = ${readExpression(field)};${cleared}`);
   const push = `          countPart();\n          message.${field.name}.push(${readExpression(field)});`;
   if (field.wire === 2) return one(2, push);
   const packed = `          for (const stop = readEnd(reader); reader.pos !== stop; ) {
@@ -189,8 +194,8 @@ ${fields.map(encodeField).join('\n')}
   decode(bytes) {
     return decodeWhole(${name}, '${packageName}.${name}', bytes);
   },
-  decodeFrom(reader, end) {
-    const message = ${name}.create() as { ${mutable.join('; ')} };
+  decodeFrom(reader, end, earlier) {
+    const message = (earlier ?? ${name}.create()) as { ${mutable.join('; ')} };
     while (reader.pos < end) {
       const tag = reader.tag();
       switch (tag) {
