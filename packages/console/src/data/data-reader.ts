@@ -1,5 +1,5 @@
 import { KeySpace, type RawClient, rawKeyPrefix } from '@flotilla/client';
-import { prefixEnd } from '@flotilla/region';
+import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { DataPage, DataRegion, DataValue } from '../api/data.ts';
 
@@ -13,8 +13,8 @@ export async function readData(
   prefix: Uint8Array,
   after: Uint8Array,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  // The first key behind another is the same with a zero.
-  const start = after.length === 0 ? prefix : Buffer.concat([after, Buffer.from([0])]);
+  // Only the prefix was checked against the permissions, so a cursor before it must not widen the range.
+  const start = after.length === 0 || compareKeys(after, prefix) < 0 ? prefix : successorOf(after);
   const pairs: DataPage['pairs'][number][] = [];
   for await (const { key, value } of client.scan({ start, end: prefixEnd(prefix), limit: pairsOfPage + 1 })) {
     const shown = base64(value.subarray(0, shownBytes));
