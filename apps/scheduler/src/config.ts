@@ -8,6 +8,7 @@ import {
   protectionSchema,
   protectionViolations,
   schemaViolations,
+  siteSchema,
   wholeNumber,
 } from '@flotilla/program';
 import * as z from 'zod';
@@ -21,6 +22,7 @@ const schema = z.strictObject({
   join: dialAddress.optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }).optional(),
   ...protectionSchema,
+  ...siteSchema,
   maxPeerCount: wholeNumber(1, 15),
   maxStoreDownMs: wholeNumber(1000, 86_400_000),
   logLevel,
@@ -38,6 +40,7 @@ const schema = z.strictObject({
  *   takes the lead when the leading one is lost. A scheduler that has data goes on as what it was.
  * - `renewal`: whether a member with a damaged database gives it up and joins the others anew.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
+ * - `allowHosts`, `allowOrigins`: further names under which HTTP requests are accepted, and sites whose pages may make them; lists with commas.
  * - `maxPeerCount`: replicas of each region in a cluster that begins with this scheduler.
  * - `maxStoreDownMs`: how long a store may be silent before its replicas are replaced, if their leaders miss them too.
  * - `shutdownTimeoutMs`: how long a shutdown waits for calls under way.

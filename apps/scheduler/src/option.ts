@@ -1,4 +1,4 @@
-import { type OptionRow, type ProgramOption, programOption, protectionRows } from '@flotilla/program';
+import { type OptionRow, type ProgramOption, programOption, protectionRows, siteRows } from '@flotilla/program';
 import type { SchedulerAppConfig } from './config.ts';
 
 type Key = keyof SchedulerAppConfig;
@@ -11,6 +11,7 @@ const rows: readonly OptionRow<Key>[] = [
   row('join', '<host:port>', 'text', 'any address of the cluster whose scheduler this one becomes a member of'),
   row('renewal', '<on|off>', 'text', 'whether a member with damaged data joins the others anew'),
   ...protectionRows,
+  ...siteRows,
   row('maxPeerCount', '<replicas>', 'number', 'replicas of each region in a new cluster'),
   row('maxStoreDownMs', '<ms>', 'number', 'silence after which the replicas of a store are replaced'),
   row('logLevel', '<level>', 'text', 'trace, debug, info, warn, error or fatal'),

@@ -2,8 +2,9 @@ import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
 import type { Engine } from '@flotilla/engine';
-import { insecureWarning } from '@flotilla/program';
+import { insecureWarning, trustedSitesOf } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
+import { hostOf } from '@flotilla/runtime';
 import {
   defaultSchedulerConfig,
   MemberSchedulerClient,
@@ -242,6 +243,7 @@ function serveHttp(
   };
   return startHttpServer({
     access,
+    trusted: trustedSitesOf(config, [config.http, config.advertise ?? ''].map(hostOf)),
     listen: config.http,
     registry: metrics.registry,
     readiness: () => ({ isReady: reasons().length === 0, reasons: reasons() }),

@@ -11,6 +11,7 @@ import {
   protectionSchema,
   protectionViolations,
   schemaViolations,
+  siteSchema,
   wholeNumber,
 } from '@flotilla/program';
 import * as z from 'zod';
@@ -23,6 +24,7 @@ export const storageNodeSchema = z.object({
   console: z.enum(['on', 'read-only', 'off'], { error: 'expected on, read-only or off' }).optional(),
   advertise: dialAddress.optional(),
   ...protectionSchema,
+  ...siteSchema,
   scheduler: dialAddress.optional(),
   join: dialAddress.optional(),
   schedulerListen: listenAddress,
@@ -63,6 +65,7 @@ export const storageNodeSchema = z.object({
  *   this machine reaches them.
  * - `advertise`: where other stores and clients reach `listen`, if elsewhere.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
+ * - `allowHosts`, `allowOrigins`: further names under which HTTP requests are accepted, and sites whose pages may make them; lists with commas.
  * - `join`: any address of a cluster, a node's or a scheduler's. The node becomes one of the cluster's, and while the scheduler has fewer
  *   than three members, it runs one.
  * - `scheduler`: the cluster's scheduler, where that runs in processes of its own. With neither, the node begins a cluster, with the

@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { type Console, type ConsoleCluster, createConsole, StoreHistory } from '@flotilla/console';
 import type { schedulerpb } from '@flotilla/protocol';
@@ -12,6 +11,7 @@ import type { DataDirectory } from './data-directory.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
 import type { ServingStore } from './store.ts';
+import { trustedSitesOfNode } from './trusted-sites.ts';
 
 /** The dependencies of a node's console. */
 export interface NodeConsoleParts {
@@ -30,10 +30,9 @@ export class NodeConsole {
   constructor(parts: NodeConsoleParts) {
     this.#parts = parts;
     const { config, runtime, playground } = parts;
-    const hostNames = [hostname(), ...[config.http, config.advertise ?? ''].map(hostOf)].filter((name) => name !== '');
     this.pages = createConsole({
       cluster: () => this.#cluster,
-      hostNames,
+      hostNames: trustedSitesOfNode(config).hosts,
       isEditable: config.console === 'on' || (config.console === undefined && isLoopback(hostOf(config.http))),
       playground,
       runtime,

@@ -35,6 +35,7 @@ import type { ReadinessProbe } from './readiness-probe.ts';
 import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
 import type { NodeAddresses } from './storage-node.ts';
 import { openStore, type ServingStore } from './store.ts';
+import { trustedSitesOfNode } from './trusted-sites.ts';
 import { refuseTwin } from './twin-check.ts';
 import { startVersionCollection } from './version-collection.ts';
 
@@ -234,6 +235,7 @@ function serveHttp(
   const { access, config, runtime, registry, probe, version } = context;
   return startHttpServer({
     access,
+    trusted: trustedSitesOfNode(config),
     listen: config.http,
     registry,
     readiness: () => probe.read(),

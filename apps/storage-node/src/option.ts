@@ -1,4 +1,4 @@
-import { type ProgramOption, programOption, protectionRows } from '@flotilla/program';
+import { type ProgramOption, programOption, protectionRows, siteRows } from '@flotilla/program';
 import type { StorageNodeConfig } from './config.ts';
 
 /** One option of a node, in a group of the help. */
@@ -82,7 +82,7 @@ const textKeys = new Set<NodeOption['key']>([
 /** Every option of a node, in the order of the help. */
 export const nodeOptions: readonly NodeOption[] = [
   ...rowsOf('Node', nodeRows),
-  ...protectionRows.map((row) => ({ ...programOption('FLOTILLA_', row), group: 'Node' as const })),
+  ...[...protectionRows, ...siteRows].map((row) => ({ ...programOption('FLOTILLA_', row), group: 'Node' as const })),
   ...rowsOf('Cluster', clusterRows),
   ...rowsOf('Logs', logRows),
   ...rowsOf('Raft', raftRows),

@@ -40,6 +40,7 @@ import { toPartError } from './healing/damage-of-error.ts';
 import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
 import { StoreAddresses } from './store-addresses.ts';
+import { trustedSitesOfNode } from './trusted-sites.ts';
 
 /** A store that serves. */
 export interface ServingStore {
@@ -184,6 +185,7 @@ async function serve(
           localStore: createStoreCalls(store),
           schedulerClient: parts.scheduler,
           access,
+          trusted: trustedSitesOfNode(config),
           removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
           runtime,
           metrics: () => registry.metrics(),
@@ -217,7 +219,7 @@ function followUsers({ access, cleanup, config, runtime, scheduler }: StoreParts
 }
 
 function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> {
-  const { maxValueBytes } = defaultServerConfig;
+  const { maxRequestBytes, maxValueBytes } = defaultServerConfig;
   return {
     tickIntervalMs: config.tickIntervalMs,
     electionTicks: config.electionTicks,
@@ -240,6 +242,8 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
       config.consistencyCheckBytesPerSecond ?? defaultStorageNodeConfig.consistencyCheckBytesPerSecond,
     consistencyChecksPerSecond:
       config.consistencyChecksPerSecond ?? defaultStorageNodeConfig.consistencyChecksPerSecond,
+    // An entry is larger than the request that it is made from.
+    maxEntryBytes: maxRequestBytes + 1024 * 1024,
     maxKeyBytes: maxRecordKeyBytes,
     maxValueBytes,
   };

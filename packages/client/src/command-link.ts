@@ -1,5 +1,5 @@
 import { commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
-import { openFramedConnection } from '@flotilla/rpc';
+import { maxReceivedBytes, openFramedConnection } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf, portOf } from '@flotilla/runtime';
 import { type Client, type ClientDuplexStream, type Metadata, type ServiceError, status } from '@grpc/grpc-js';
@@ -27,8 +27,6 @@ export interface CommandLinkEvents {
 
 /** The failure for a stream that the server has ended cleanly. */
 const ended: AttemptFailure = { type: 'broken', cause: new Error('the store has ended the stream') };
-/** The longest message of answers. */
-const maxFrameBytes = 32 * 1024 * 1024;
 
 /** A stream of `flotillapb.Commands`, which every store since the first release has. */
 export function openGrpcCommandLink(client: Client, metadata: Metadata, events: CommandLinkEvents): CommandLink {
@@ -73,7 +71,7 @@ export async function openOwnCommandLink(
   const place = { host: hostOf(address), port: portOf(address) };
   const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs };
   const connection = await openFramedConnection(
-    { ...place, opening: commandOpening, clusterId, maxFrameBytes, ...keepalive, runtime, signal },
+    { ...place, opening: commandOpening, clusterId, maxFrameBytes: maxReceivedBytes, ...keepalive, runtime, signal },
     {
       onFrame: (payload) => events.onAnswers(flotillapb.CommandAnswerBatch.decode(payload)),
       onDrain: events.onDrain,

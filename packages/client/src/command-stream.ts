@@ -1,4 +1,4 @@
-import { asBuffer, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { asBuffer, commandMethods, type flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { onceAborted, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
 import { type Client, type Metadata, status } from '@grpc/grpc-js';
 import { failedOutcome } from './call-failure.ts';
@@ -18,31 +18,8 @@ export interface PendingCommand extends flotillapb.Command {
   link: CommandLink | undefined;
 }
 
-const { CommandMethod } = flotillapb;
 /** The methods that may travel on the stream, by path. */
-const methodOfPath: ReadonlyMap<string, flotillapb.CommandMethod> = new Map([
-  [tinykvpb.TinyKv.rawGet.path, CommandMethod.RawGet],
-  [tinykvpb.TinyKv.rawPut.path, CommandMethod.RawPut],
-  [tinykvpb.TinyKv.rawDelete.path, CommandMethod.RawDelete],
-  [flotillapb.RawBatch.rawBatchWrite.path, CommandMethod.RawBatchWrite],
-  [flotillapb.Machines.call.path, CommandMethod.MachineCall],
-  [tinykvpb.TinyKv.kvGet.path, CommandMethod.KvGet],
-  [tinykvpb.TinyKv.kvScan.path, CommandMethod.KvScan],
-  [tinykvpb.TinyKv.kvPrewrite.path, CommandMethod.KvPrewrite],
-  [tinykvpb.TinyKv.kvCommit.path, CommandMethod.KvCommit],
-  [tinykvpb.TinyKv.kvCheckTxnStatus.path, CommandMethod.KvCheckTxnStatus],
-  [tinykvpb.TinyKv.kvBatchRollback.path, CommandMethod.KvBatchRollback],
-  [tinykvpb.TinyKv.kvResolveLock.path, CommandMethod.KvResolveLock],
-  [flotillapb.Transactions.kvTxnHeartBeat.path, CommandMethod.KvTxnHeartBeat],
-  [flotillapb.Transactions.kvPessimisticLock.path, CommandMethod.KvPessimisticLock],
-  [flotillapb.Transactions.kvPessimisticRollback.path, CommandMethod.KvPessimisticRollback],
-  [flotillapb.Transactions.kvCheckSecondaryLocks.path, CommandMethod.KvCheckSecondaryLocks],
-  [flotillapb.Transactions.kvGc.path, CommandMethod.KvGc],
-  [flotillapb.Transactions.kvScanLocks.path, CommandMethod.KvScanLocks],
-  [flotillapb.Transactions.kvValidateReads.path, CommandMethod.KvValidateReads],
-  [flotillapb.Transactions.kvAwaitUnlock.path, CommandMethod.KvAwaitUnlock],
-  [flotillapb.Transactions.kvTxnWait.path, CommandMethod.KvTxnWait],
-]);
+const methodOfPath = new Map([...commandMethods].map(([number, { path }]) => [path, number]));
 
 const closed: AttemptFailure = { type: 'broken', cause: new Error('the client was closed') };
 /** Commands of one turn of the event loop leave as messages of about this size. */

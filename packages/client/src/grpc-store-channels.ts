@@ -1,4 +1,5 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
+import { maxReceivedBytes } from '@flotilla/rpc';
 import { onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openClient } from '@flotilla/security/grpc';
@@ -206,7 +207,7 @@ export class GrpcStoreChannels implements StoreChannels {
     return openClient(address, this.#runtime, {
       'grpc.keepalive_time_ms': keepaliveTimeMs,
       'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
-      'grpc.max_receive_message_length': 32 * 1024 * 1024,
+      'grpc.max_receive_message_length': maxReceivedBytes,
       'grpc.initial_reconnect_backoff_ms': Math.max(100, this.#config.retryInitialMs),
       'grpc.max_reconnect_backoff_ms': Math.max(100, retryMaxMs),
       // Retries are ours alone: only we know which requests may be repeated.

@@ -5,19 +5,21 @@ import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { AccessList, Audit } from '@flotilla/security';
+import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
 import type { PortNeighbour } from '@flotilla/server';
 import { renderMetrics } from './etcd-metrics.ts';
 import { GrpcFront } from './front/grpc-front.ts';
 import { guardMethods } from './front/guarded-method.ts';
 import { HttpFront, type Page } from './front/http-front.ts';
 import { LeaderGuard } from './front/leader-guard.ts';
+import { AccountChanges } from './machine/account-changes.ts';
 import { CallerTokens } from './machine/caller-tokens.ts';
 import { MachineAccess } from './machine/machine-access.ts';
 import { MachineCalls, type ServiceContext } from './machine/machine-calls.ts';
 import { ResponseHeaders } from './machine/response-header.ts';
+import { renewExposedKey } from './machine/token-key.ts';
 import { type CapabilityCheck, createAuthService } from './service/auth-service.ts';
-import { checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
+import { allKeepSecrets, checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
 import { createClusterService, type RemoveStore } from './service/cluster-service.ts';
 import { createElectionService } from './service/election-service.ts';
 import { createHealthService } from './service/health-service.ts';
@@ -39,6 +41,8 @@ export interface EtcdServerOptions {
   readonly runtime: Runtime;
   /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
+  /** Further names and sites from which a browser may use the JSON gateway. */
+  readonly trusted?: TrustedSites | undefined;
   /** Metrics that `/metrics` shows in addition to etcd's own. */
   readonly metrics: () => Promise<string>;
   /** Where snapshots are put together; they are gone once they are sent. */
@@ -60,7 +64,7 @@ const paths = ['/etcdserverpb.', '/v3lockpb.', '/v3electionpb.', '/grpc.health.v
  * store of a cluster can serve them, and each answers every call.
  */
 export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
-  const { access = new AccessList(), store, runtime, schedulerClient, localStore } = options;
+  const { access = new AccessList(), store, runtime, schedulerClient, localStore, trusted = {} } = options;
   const client = createMachineClient({
     key: machineRange.start,
     schedulerClient,
@@ -73,18 +77,23 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const { clusterId, storeId: memberId } = store;
   const headers = new ResponseHeaders({ clusterId, memberId, term: () => machine.replica.term });
   const tokens = new CallerTokens(machine, runtime.clock);
-  const context: ServiceContext = { machine, headers, tokens };
+  const accountChanges = new AccountChanges(machine, runtime);
+  const context: ServiceContext = { accountChanges, machine, headers, tokens };
+  const keepsSecrets = () => allKeepSecrets(schedulerClient, memberId, runtime);
+  const keyRenewal = renewExposedKey(machine, keepsSecrets, runtime);
   const { logger } = runtime;
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
-  const methods = guardMethods(createServices(context, options), guard);
+  const methods = guardMethods(createServices(context, options, keepsSecrets), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const grpc = new GrpcFront(methods, leaderGuard, runtime);
-  const http = new HttpFront({ access, methods, pages: createPages(context, options), runtime });
+  const http = new HttpFront({ access, methods, pages: createPages(context, options), runtime, trusted });
   return {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
     serveHttp2: (socket, identity) => grpc.accept(socket, identity),
     serveHttp1: (socket, identity) => http.accept(socket, identity),
     async close() {
+      keyRenewal.cancel();
+      accountChanges.close();
       http.close();
       leaderGuard.close();
       await grpc.close(closeGraceMs);
@@ -93,7 +102,11 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   };
 }
 
-function createServices(context: ServiceContext, options: EtcdServerOptions): ServedMethod[] {
+function createServices(
+  context: ServiceContext,
+  options: EtcdServerOptions,
+  keepsSecrets: () => Promise<boolean>,
+): ServedMethod[] {
   const { runtime, schedulerClient, store } = options;
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
@@ -113,7 +126,7 @@ function createServices(context: ServiceContext, options: EtcdServerOptions): Se
       checkCapability,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
-    ...createAuthService(context, checkCapability, new Audit(runtime.logger)),
+    ...createAuthService(context, checkCapability, keepsSecrets, new Audit(runtime.logger)),
     ...createLockService(context),
     ...createElectionService(context),
     ...createHealthService(context.machine.replica),
@@ -132,7 +145,7 @@ function createPages(
   return {
     '/version': async () => ({
       ...json(200, { etcdserver: etcdVersion, etcdcluster: '3.4.0' }),
-      headers: { [knowledgeHeader]: 'grants' },
+      headers: { [knowledgeHeader]: 'grants, secrets' },
     }),
     '/health': async () => {
       const isHealthy = await checkHealth(context, runtime.timers);

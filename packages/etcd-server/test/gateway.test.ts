@@ -66,3 +66,14 @@ test('with accounts enabled a caller needs a token that was issued', async () =>
   await call('auth/disable', {}, token);
   expect(await call('kv/range', range, forged)).toMatchObject({ status: 200 });
 });
+
+test('a page of another site is refused before its request runs', async () => {
+  const body = JSON.stringify({ key: base64('planted') });
+  const response = await fetch(`http://${node.endpoint}/v3/kv/put`, {
+    method: 'POST',
+    body,
+    headers: { origin: 'https://other.example' },
+  });
+  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([403, null]);
+  expect((await call('kv/range', { key: base64('planted') })).kvs).toBeUndefined();
+});

@@ -1,7 +1,7 @@
 import { etcdserverpb, mvccpb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import { fromJson, toJson } from '../src/front/json-message.ts';
-import { parseJson } from '../src/front/parse-json.ts';
+import { parseJsonValues } from '../src/front/parse-json.ts';
 
 const { TxnRequest, RangeResponse, Compare, PutRequest } = etcdserverpb;
 
@@ -43,9 +43,25 @@ test.each([
 
 test('keeps large numbers exact that come without quotes, and text as it is', () => {
   const text = '{"lease": 7587862094932283842, "key": "1234567890123456789 \\" 1234567890123456789", "n": -12}';
-  expect(parseJson(text)).toEqual({
+  expect(parseJsonValues(text)[0]).toEqual({
     lease: '7587862094932283842',
     key: '1234567890123456789 " 1234567890123456789',
     n: -12,
   });
+});
+
+test('reads values that follow each other, and leaves fractions alone', () => {
+  expect(parseJsonValues('{"a":0.30000000000000004}\n{"b":["}",12345678901234567e3]} ')).toEqual([
+    { a: 0.30000000000000004 },
+    { b: ['}', 1.2345678901234567e19] },
+  ]);
+});
+
+test.each([
+  ['a string of 4 MiB that never ends', `1234567890123456"${'\\"'.repeat(2 ** 21)}`],
+  ['deep nesting', `${'['.repeat(4_000)}${']'.repeat(4_000)}`],
+  ['a million messages', '{}'.repeat(1_000_000)],
+  ['a brace too many', '{}}'],
+])('refuses %s', (_name, text) => {
+  expect(() => parseJsonValues(text)).toThrow(SyntaxError);
 });

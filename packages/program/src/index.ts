@@ -32,5 +32,6 @@ export {
   type SupervisedProcess,
   stopOnRequest,
 } from './stop-requests.ts';
+export { type SiteOptions, siteRows, siteSchema, trustedSitesOf } from './trusted-sites.ts';
 export { undecodedArgument } from './undecoded-argument.ts';
 export { keepPrivate, makeWritable, type RefuseDirectory } from './writable-directory.ts';

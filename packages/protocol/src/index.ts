@@ -1,4 +1,5 @@
 export { busyReason, isBusyBy } from './busy-reason.ts';
+export { commandMethods } from './command-methods.ts';
 export { callOpening, commandOpening } from './command-opening.ts';
 export * as authpb from './generated/authpb.ts';
 export * as coordinationpb from './generated/coordinationpb.ts';

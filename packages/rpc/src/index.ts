@@ -12,6 +12,9 @@ export {
   openFramedConnection,
 } from './frame/framed-connection.ts';
 export { grpcStatus } from './grpc/grpc-status.ts';
+export { maxAnswerBytes, maxReceivedBytes } from './limits.ts';
+export { descriptorBudget } from './port/descriptor-budget.ts';
+export { createHttp1Server } from './port/http1-server.ts';
 export { formatListenAddress, type ListenAddress, parseListenAddress } from './port/listen-address.ts';
 export { ServerError, type ServerErrorCode } from './port/server-error.ts';
-export { type CallStatus, RequestError, type RequestErrorCode, statusOf } from './request-error.ts';
+export { type CallStatus, isInternal, RequestError, type RequestErrorCode, statusOf } from './request-error.ts';

@@ -50,3 +50,8 @@ export function statusOf(error: unknown): CallStatus {
   const code = (error as { readonly code?: unknown } | null)?.code;
   return { code: status.INTERNAL, details: typeof code === 'string' ? `internal error: ${code}` : 'internal error' };
 }
+
+/** Whether a status stands for an error that nobody foresaw, which the server should log. */
+export function isInternal({ details }: CallStatus): boolean {
+  return details.startsWith('internal error');
+}

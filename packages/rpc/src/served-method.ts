@@ -7,7 +7,7 @@ export interface Call {
   readonly token: string | undefined;
   /** The identity in the caller's certificate, where there are certificates. */
   readonly identity?: Identity | undefined;
-  /** Aborts when the caller has gone. */
+  /** Aborts when the caller has gone, or the call's deadline has passed. */
   readonly signal: AbortSignal;
 }
 
@@ -28,6 +28,8 @@ export interface UnaryMethod {
   readonly type: 'unary';
   // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
   readonly method: CodedMethod<any, any>;
+  /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
+  readonly isPaced?: boolean;
   /** Rejects with what the caller is told. */
   answer(request: Uint8Array, call: Call): Promise<Uint8Array>;
 }

@@ -1,9 +1,12 @@
-export { type CallProtocol, createCallProtocol } from './frame/call-protocol.ts';
+export { AnswerBudget, PacedCalls } from './answer-budget.ts';
+export { createCallProtocol } from './frame/call-protocol.ts';
 export { createFramedProtocol, type FramedProtocol } from './frame/framed-protocol.ts';
 export { checkCluster, clusterHeaders, requireCluster } from './grpc/cluster-header.ts';
+export { GrpcConnection } from './grpc/grpc-connection.ts';
 export { routeGrpcLogs } from './grpc/grpc-logging.ts';
 export { FrameError, FrameReader, frameOf } from './grpc/grpc-message.ts';
 export {
+  answerOf,
   type CallContext,
   type CallObserver,
   decodeRequest,
@@ -13,10 +16,14 @@ export {
   serveUnary,
   serveUnimplemented,
   type UnaryHandler,
+  unaryHandlerOf,
   undecoded,
 } from './grpc/grpc-service.ts';
+export { timeoutMsOf } from './grpc/grpc-timeout.ts';
+export { handlerOverFrames } from './grpc/handler-over-frames.ts';
 export { decodeHuffman } from './http2/hpack-text.ts';
 export { Http2Connection } from './http2/http2-connection.ts';
+export { http2Error } from './http2/http2-frame.ts';
 export { Http2Openings, http2Preface } from './http2/http2-opening.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';
 export { openListeningPort } from './port/listening-port.ts';
@@ -30,3 +37,4 @@ export {
   type UnaryMethod,
   unary,
 } from './served-method.ts';
+export type { BoundMethod, CallOrigin, UnaryAnswer, UnaryFailure } from './unary-method.ts';

@@ -97,7 +97,8 @@ test('answers calls, large and small, however little room the client gives', asy
 
 test('reads headers that come new, again, changed, compressed, and in several frames', async () => {
   const { port } = await listen((stream) => {
-    stream.onEnd = () => stream.respond(Buffer.from(JSON.stringify([...stream.headers])));
+    stream.onEnd = () =>
+      stream.respond(Buffer.from(JSON.stringify(['token', ':path'].map((name) => [name, stream.headers.get(name)]))));
   });
   const client = connectTo(port);
   const tokens = [
@@ -213,7 +214,7 @@ async function farewellFor(port: number, frames: readonly Buffer[]): Promise<num
 
 test('tells clients that break the protocol what is wrong, and hangs up', async () => {
   const { errors, port } = await listen(echo);
-  const headers = Buffer.of(0x83, 0x84);
+  const headers = Buffer.of(0x83, 0x84, 0x86);
   const whole = 0x4;
   const cases: readonly (readonly [Buffer[], number])[] = [
     [[frameOf(frameType.data, 0, 1, Buffer.from('x'))], 1],
@@ -226,6 +227,20 @@ test('tells clients that break the protocol what is wrong, and hangs up', async 
     [[frameOf(frameType.windowUpdate, 0, 0, Buffer.of(0x7f, 0xff, 0xff, 0xff))], 3],
     [[frameOf(frameType.ping, 0, 0, Buffer.alloc(7))], 6],
     [[frameOf(frameType.data, 0, 1, Buffer.alloc(16_385))], 6],
+    [[frameOf(frameType.headers, whole, 1, Buffer.concat([headers, Buffer.of(0x20)]))], 9],
+    [[frameOf(frameType.headers, whole, 3, headers), frameOf(frameType.headers, whole, 1, headers)], 1],
+    [[frameOf(frameType.ping, 0, 1, Buffer.alloc(8))], 1],
+    [[frameOf(frameType.goAway, 0, 1, Buffer.alloc(8))], 1],
+    [[frameOf(frameType.reset, 0, 0, Buffer.alloc(4))], 1],
+    [[frameOf(frameType.reset, 0, 1, Buffer.alloc(4))], 1],
+    [[frameOf(frameType.reset, 0, 1, Buffer.alloc(3))], 6],
+    [[frameOf(frameType.priority, 0, 1, Buffer.of(0, 0, 0, 1, 0))], 1],
+    [[frameOf(frameType.settings, 1, 0, Buffer.alloc(6))], 6],
+    [[frameOf(frameType.settings, 0, 1, Buffer.alloc(0))], 1],
+    [[frameOf(frameType.settings, 0, 0, Buffer.of(0, 2, 0, 0, 0, 2))], 1],
+    [[frameOf(frameType.settings, 0, 0, Buffer.of(0, 5, 0, 0, 0, 1))], 1],
+    [[frameOf(frameType.windowUpdate, 0, 0, Buffer.alloc(4))], 1],
+    [[frameOf(frameType.windowUpdate, 0, 1, Buffer.of(0, 0, 0, 1))], 1],
     [
       [frameOf(frameType.headers, 0, 1, headers), ...Array(300).fill(frameOf(frameType.continuation, 0, 1, headers))],
       11,
@@ -233,4 +248,35 @@ test('tells clients that break the protocol what is wrong, and hangs up', async 
   ];
   for (const [frames, code] of cases) expect(await farewellFor(port, frames)).toBe(code);
   expect(errors).toHaveLength(cases.length);
+});
+
+test('resets a stream whose headers are malformed, or whose data go beyond its window', async () => {
+  const { port } = await listen((stream) => stream.pause());
+  const good = [0x83, 0x84, 0x86];
+  const field = (name: string) => [0, name.length, ...Buffer.from(name), 1, 0x78];
+  const blocks = [
+    [0x83, 0x84],
+    [...good, 0x84],
+    [...field('a'), ...good],
+    ...['Upper', 'connection', 'te', ':new'].map((name) => [...good, ...field(name)]),
+    good,
+  ];
+  const frames = blocks.map((block, at) => frameOf(frameType.headers, 0x4, 2 * at + 1, Buffer.from(block)));
+  const flood = Array(66).fill(frameOf(frameType.data, 0, 15, Buffer.alloc(16_384)));
+  const socket = createConnection({ host: '127.0.0.1', port });
+  socket.write(
+    Buffer.concat([
+      preface,
+      frameOf(frameType.settings, 0, 0, Buffer.alloc(0)),
+      ...frames,
+      ...flood,
+      frameOf(frameType.pushPromise, 0, 1, Buffer.alloc(0)),
+    ]),
+  );
+  const answer = await buffer(socket);
+  const codes: number[] = [];
+  for (let at = 0; at < answer.length; at += 9 + answer.readUIntBE(at, 3)) {
+    if (answer[at + 3] === frameType.reset) codes.push(answer.readUInt32BE(at + 9));
+  }
+  expect(codes).toEqual([1, 1, 1, 1, 1, 1, 1, 3]);
 });

@@ -19,6 +19,7 @@ export interface Logins {
 
 /** This process's copy of the cluster's permissions. Nodes and root are always allowed everything. */
 export class AccessList {
+  readonly #listeners = new Set<() => void>();
   #rights: ReadonlyMap<string, Rights> | undefined;
   #logins: Logins = { key: new Uint8Array(0), since: new Map() };
 
@@ -26,6 +27,13 @@ export class AccessList {
   replace(grants: ReadonlyMap<string, readonly Grant[]>, logins: Logins = this.#logins): void {
     this.#rights = new Map([...grants].map(([name, granted]) => [name, new Rights(granted)]));
     this.#logins = logins;
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls back after each `replace`, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   /** The user of a login token, or `undefined` if the token is invalid or has expired. */

@@ -13,3 +13,4 @@ export { readCertificates } from './read-certificates.ts';
 export { refuseHttp1, refuseHttp2 } from './refuse-connection.ts';
 export { type Demand, type Grant, type KeyArea, type KeySpan, Rights, spanOfKey, spanOfRange } from './rights.ts';
 export { type ConnectedPeer, SecureConnections, tlsOpening } from './secure-connections.ts';
+export { isOwnHost, siteRefusalOf, type TrustedSites } from './site-guard.ts';

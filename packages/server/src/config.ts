@@ -18,7 +18,7 @@ export interface ServerConfig {
   readonly maxMessageBytes: number;
   /** Streams, that is calls under way, on one connection. */
   readonly maxConcurrentStreams: number;
-  /** Commands of one stream that may be under way; then the stream is read no further. A batch is taken whole. */
+  /** Commands of one stream that may be under way; then the stream is read no further. The rest of a batch waits as bytes. */
   readonly maxStreamedCommands: number;
   /** Subscriptions to state machines that may be open at once; each takes a few kilobytes, and no stream of its own. */
   readonly maxSubscriptions: number;

@@ -4,9 +4,9 @@ import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
 import { createCallProtocol, Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { AccessList, type Identity } from '@flotilla/security';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { CallGuard } from './access/call-guard.ts';
-import { defaultServerConfig, type ServerConfig } from './config.ts';
+import type { ServerConfig } from './config.ts';
+import { OfferedMethods, peerOf } from './offered-methods.ts';
 
 /** A gRPC server that listens. */
 export interface GrpcServer {
@@ -63,49 +63,29 @@ export interface GrpcServerOptions extends ServedOnPort {
  */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { config, runtime } = options;
-  const services: GrpcService[] = [];
   const wanted = parseListenAddress(options.listen);
-  const server = new Server({
-    'grpc.max_receive_message_length': config.maxMessageBytes,
-    'grpc.max_send_message_length': -1,
-    'grpc.max_concurrent_streams': config.maxConcurrentStreams,
-    'grpc.keepalive_time_ms': config.keepaliveTimeMs ?? defaultServerConfig.keepaliveTimeMs,
-    'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs ?? defaultServerConfig.keepaliveTimeoutMs,
-  });
   const access = runtime.certificates === undefined ? undefined : (options.access ?? new AccessList());
   const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });
-  const connections = server.createConnectionInjector(ServerCredentials.createInsecure());
+  const methods = new OfferedMethods(guard, config);
   let neighbour: PortNeighbour | undefined;
   let isWhole = options.awaitsMore !== true;
-  const openings = new Http2Openings();
+  const openings = new Http2Openings(runtime.timers);
   const http2: PortProtocol = {
     name: 'HTTP/2',
     opening: http2Preface,
     serve: (socket, identity) => {
-      if (identity !== undefined) guard.admit(socket, identity);
+      const peer = peerOf(socket, identity);
       openings.open(socket, (opened, path) => {
         if (path !== undefined && neighbour?.servesPath(path) === true) neighbour.serveHttp2(opened, identity);
-        else if (isWhole || isServed(services, path)) connections.injectConnection(opened);
+        else if (isWhole || methods.has(path)) methods.serveGrpc(opened, peer);
         else opened.destroy();
       });
     },
   };
-  const calls = createCallProtocol({ config, runtime, isWhole: () => isWhole });
-  const framed: PortProtocol = {
-    ...calls,
-    serve: (socket, identity) => {
-      if (identity !== undefined) guard.admit(socket, identity);
-      calls.serve(socket, identity);
-    },
-  };
-  const protocols = [http2, framed];
+  const methodsFor = methods.overFrames.bind(methods);
+  const protocols = [http2, createCallProtocol({ config, runtime, methodsFor, isWhole: () => isWhole })];
   const serve = (more: ServedOnPort): void => {
-    for (const service of more.services) {
-      const guarded = guard.guard(service);
-      server.addService(guarded.definition, guarded.implementation);
-      calls.add(guarded);
-    }
-    services.push(...more.services);
+    for (const service of more.services) methods.add(service);
     protocols.push(...(more.protocols ?? []));
     neighbour = more.neighbour ?? neighbour;
   };
@@ -132,7 +112,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
         openings.close();
         const [, ...outcomes] = await Promise.all([
           neighbour?.close(),
-          shutDown(server, services, config, runtime),
+          methods.shutDown(runtime.timers),
           ...protocols.map((protocol) => protocol.shutDown?.(config.shutdownTimeoutMs)),
         ]);
         return outcomes.includes('cutOff') ? 'cutOff' : 'ended';
@@ -140,27 +120,4 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       return closing;
     },
   };
-}
-
-function isServed(services: readonly GrpcService[], path: string | undefined): boolean {
-  return services.some(({ definition }) => Object.values(definition).some((method) => method.path === path));
-}
-
-function shutDown(
-  server: Server,
-  services: readonly GrpcService[],
-  config: ServerConfig,
-  runtime: Runtime,
-): Promise<'ended' | 'cutOff'> {
-  return new Promise((resolve) => {
-    const timer = runtime.timers.after(config.shutdownTimeoutMs, () => {
-      server.forceShutdown();
-      resolve('cutOff');
-    });
-    for (const service of services) service.drain?.();
-    server.tryShutdown(() => {
-      timer.cancel();
-      resolve('ended');
-    });
-  });
 }

@@ -1,9 +1,8 @@
-import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
-import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
-import { AccessList, Audit, type Demand, type Identity } from '@flotilla/security';
+import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import { Gauge, type Registry } from 'prom-client';
 import { Visitors } from './access/visitors.ts';
@@ -27,6 +26,8 @@ export interface HttpServerOptions {
   readonly addRoutes?: ((app: FastifyInstance, refusalOf: RefusalOfRequest) => void) | undefined;
   /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
+  /** Further names and sites from which a browser may ask for `/metrics` and `/status`. */
+  readonly trusted?: TrustedSites | undefined;
   readonly runtime: Runtime;
 }
 
@@ -57,10 +58,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const wanted = parseListenAddress(options.listen);
   const { certificates } = runtime;
   if (certificates !== undefined) registerDaysLeft(registry, certificates);
-  const app = fastify({ logger: false, bodyLimit: 1_024, serverFactory: (handler) => createServer(handler) });
+  const app = fastify({ logger: false, bodyLimit: 1_024, serverFactory: (handler) => createHttp1Server(handler) });
   const refusals = new WeakMap<Socket, string>();
   const audit = new Audit(runtime.logger);
   const visitors = new Visitors(options.access ?? new AccessList(), audit);
+  const monitorRefusalOf = (request: FastifyRequest): string | undefined =>
+    siteRefusalOf(request.raw, options.trusted ?? {}) ?? visitors.refusalOf(request, { type: 'monitor' });
   app.addHook('onRequest', async (request, reply) => {
     const refusal = refusals.get(request.raw.socket);
     if (refusal === undefined || openPaths.includes(request.routeOptions.url ?? '')) return;
@@ -73,12 +76,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     return reply.code(isReady ? 200 : 503).send({ ready: isReady, reasons });
   });
   app.get('/metrics', async (request, reply) => {
-    const refusal = visitors.refusalOf(request, { type: 'monitor' });
+    const refusal = monitorRefusalOf(request);
     if (refusal !== undefined) return reply.code(403).type('text/plain').send(`${refusal}\n`);
     return reply.type(registry.contentType).send(await registry.metrics());
   });
   app.get('/status', async (request, reply) => {
-    const refusal = visitors.refusalOf(request, { type: 'monitor' });
+    const refusal = monitorRefusalOf(request);
     if (refusal !== undefined) return reply.code(403).send({ error: refusal });
     const isShown = (key: Uint8Array): boolean => visitors.mayRead(request, key);
     return reply.type('application/json').send(JSON.stringify(status(), textOfBytes(isShown)));
@@ -110,6 +113,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       port.close();
       for (const socket of sockets) socket.destroy();
       await app.close();
+      app.server.close();
     },
   };
 }

@@ -29,7 +29,7 @@ const signatures: Readonly<Record<string, RegExp>> = {
   '@flotilla/runtime': errorNamed('InvariantError'),
   '@flotilla/scheduler-client': errorNamed('SchedulerError'),
   '@flotilla/security': errorNamed('CertificateError'),
-  '@flotilla/server': errorNamed('ServerError'),
+  '@flotilla/rpc': errorNamed('ServerError'),
 };
 
 function errorNamed(name: string): RegExp {

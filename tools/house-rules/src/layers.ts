@@ -62,7 +62,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'server',
     'coordination',
   ],
-  discovery: ['runtime', 'security', 'protocol', 'actor', 'coordination'],
+  discovery: ['runtime', 'security', 'protocol', 'rpc', 'actor', 'coordination'],
   // The console asks a cluster as any client does, and remembers what its own store did.
   console: [
     'runtime',

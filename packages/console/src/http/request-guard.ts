@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isOwnHost } from '@flotilla/security';
 
 /** The headers that show where a request comes from. */
 export interface RequestOrigin {
@@ -27,7 +27,7 @@ export const guardHeader = 'x-flotilla-console';
 export function refusalOf(request: RequestOrigin, ownNames: readonly string[]): string | undefined {
   const { method, host, origin, site, mark } = request;
   if (host === undefined || !isOwnHost(host, ownNames)) {
-    return `the console is asked by its address, localhost or the name of its machine, not as ${host ?? 'nothing'}`;
+    return `the console is asked by its address, localhost or the name of its machine, not as ${host ?? 'nothing'}; --allow-hosts NAME adds a name`;
   }
   if (method === 'GET' || method === 'HEAD') return undefined;
   if (mark === undefined) return `a request that changes something needs the header ${guardHeader}: 1`;
@@ -36,13 +36,4 @@ export function refusalOf(request: RequestOrigin, ownNames: readonly string[]): 
     return 'another site must not change the cluster';
   }
   return undefined;
-}
-
-function isOwnHost(host: string, ownNames: readonly string[]): boolean {
-  const name = host
-    .replace(/:\d+$/, '')
-    .replace(/^\[(.*)\]$/, '$1')
-    .toLowerCase();
-  if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost')) return true;
-  return ownNames.some((own) => own.toLowerCase() === name);
 }

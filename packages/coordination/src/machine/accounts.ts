@@ -9,6 +9,9 @@ const rootRole = 'root';
 /** The user without whom accounts cannot be enabled. */
 const rootUser = 'root';
 
+/** The length of a token key that no user has ever been told. Earlier versions made shorter keys, and told them. */
+export const secretKeyBytes = 48;
+
 /** Keys up to but without `end`. */
 interface KeySpan {
   readonly start: string;
@@ -66,9 +69,12 @@ export class Accounts {
   /** Carries out a change, or refuses it whole. @throws {MachineError} when it is refused. */
   change(change: coordinationpb.AccountChange, batch: MachineBatch): void {
     const { enable, disable, userAdd, userDelete, userChangePassword, userGrantRole, userRevokeRole } = change;
-    const { roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = change;
+    const { renewTokenKey, roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = change;
     if (enable !== undefined) this.#enable(enable.tokenKey);
-    else if (disable !== undefined) {
+    else if (renewTokenKey !== undefined) {
+      if (!this.isEnabled || this.#state.tokenKey.length === secretKeyBytes) return;
+      this.#state = { ...this.#state, tokenKey: Uint8Array.from(renewTokenKey.tokenKey) };
+    } else if (disable !== undefined) {
       if (!this.isEnabled) return;
       this.#state = { ...this.#state, isEnabled: false };
     } else if (userAdd !== undefined) this.#addUser(userAdd.name, userAdd, batch);
@@ -155,6 +161,7 @@ export class Accounts {
     caller: coordinationpb.Caller | undefined,
     { userGet, roleGet, ...other }: coordinationpb.AccountQuery,
   ): void {
+    // The port keeps the last two from users. Nodes of earlier versions ask for a login in the name of whoever logs in.
     if (other.status !== undefined || other.login !== undefined || other.tokenKey !== undefined) return;
     const user = this.#identify(caller);
     const isOwn =

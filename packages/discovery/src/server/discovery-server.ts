@@ -1,5 +1,6 @@
-import { createServer as createHttpServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
+import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
 import type { Runtime } from '@flotilla/runtime';
 import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';
@@ -63,10 +64,10 @@ export class DiscoveryServer {
   constructor(options: DiscoveryServerOptions) {
     this.#options = options;
     this.#encoder = new AnswerEncoder(jsonHeaders, options.runtime.clock);
-    this.#general = createHttpServer(
-      { keepAliveTimeout: keepAliveMs, maxHeaderSize: maxHeaderBytes },
-      (request, response) => this.#handle(request, response),
-    );
+    this.#general = createHttp1Server((request, response) => this.#handle(request, response), {
+      keepAliveTimeout: keepAliveMs,
+      maxHeaderSize: maxHeaderBytes,
+    });
     const { certificates, logger } = options.runtime;
     this.#secure =
       certificates === undefined
@@ -79,6 +80,7 @@ export class DiscoveryServer {
             },
           });
     this.#server = createServer({ noDelay: true }, (socket) => {
+      if (!descriptorBudget().admit(socket, logger)) return;
       if (this.#secure === undefined) this.#accept(socket);
       else this.#secure.accept(socket);
     });
@@ -104,7 +106,7 @@ export class DiscoveryServer {
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#secure?.close();
-      this.#server.close(() => resolve());
+      this.#server.close(() => this.#general.close(() => resolve()));
       for (const connection of this.#plain.values()) connection.end();
     });
   }

@@ -26,6 +26,7 @@ export class PlainConnection {
     const { socket, idleMs } = options;
     socket.setTimeout(idleMs);
     socket.on('data', this.#take);
+    socket.on('drain', this.#goOn);
     socket.on('timeout', this.#onTimeout);
     socket.on('close', this.#onClose);
   }
@@ -38,8 +39,18 @@ export class PlainConnection {
   readonly #take = (bytes: Buffer): void => {
     this.#unread = this.#unread === undefined ? bytes : Buffer.concat([this.#unread, bytes]);
     // Pipelined requests are read after the current answer.
-    if (this.#isAnswering) this.#options.socket.pause();
+    if (this.#isBusy) this.#options.socket.pause();
     else this.#next();
+  };
+
+  /** Whether a request is being answered, or the client has not read the earlier answers. */
+  get #isBusy(): boolean {
+    return this.#isAnswering || this.#options.socket.writableNeedDrain;
+  }
+
+  readonly #goOn = (): void => {
+    if (!this.#isBusy) this.#options.socket.resume();
+    this.#next();
   };
 
   readonly #onTimeout = (): void => {
@@ -53,7 +64,7 @@ export class PlainConnection {
 
   #next(): void {
     // An answer may come at once, and requests may wait by the hundred: a loop, no recursion.
-    while (!this.#isAnswering && this.#unread !== undefined) {
+    while (!this.#isBusy && this.#unread !== undefined) {
       const request = readPlainRequest(this.#unread);
       if (request === 'incomplete') return;
       if (request === 'unusual') {
@@ -78,8 +89,7 @@ export class PlainConnection {
     this.#isAnswering = false;
     if (socket.destroyed) return;
     socket.write(encode(answer));
-    if (socket.isPaused()) socket.resume();
-    if (wasHeld && this.#unread !== undefined) this.#next();
+    if (wasHeld) this.#goOn();
   }
 
   #leave(): void {
@@ -87,6 +97,7 @@ export class PlainConnection {
     const unread = this.#unread;
     this.#unread = undefined;
     socket.off('data', this.#take);
+    socket.off('drain', this.#goOn);
     socket.off('timeout', this.#onTimeout);
     socket.off('close', this.#onClose);
     socket.setTimeout(0);

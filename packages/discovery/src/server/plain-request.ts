@@ -19,11 +19,11 @@ const headEnd = Buffer.from('\r\n\r\n');
 /** The paths whose answers are short. Everything else is for people, or for peers. */
 const requestLine =
   /^(GET|POST) \/discovery\/(register|renew|cancel|set|override|fetchs?|polls?|nodes)(?:\?([!-~]*))? HTTP\/1\.1\r\n/;
-/** Headers that change how a request is framed, and characters that no well-behaved client sends. */
+/** Headers that change how a request is framed, and lines and characters that no well-behaved client sends. */
 const unusualHead =
-  /\r\n(?:transfer-encoding|expect|upgrade|trailer|connection[ \t]*:(?![ \t]*keep-alive[ \t]*\r\n))|\r\n[ \t]|\r(?!\n)|[^\r]\n|\0/i;
-const contentLengths = /\r\ncontent-length[ \t]*:([^\r]*)/gi;
-const hosts = /\r\nhost[ \t]*:/gi;
+  /\r\n(?:transfer-encoding|expect|upgrade|trailer|connection:(?![ \t]*keep-alive[ \t]*\r\n))|\r\n(?!$|[\w-]+:)|\r(?!\n)|[^\r]\n|\0/i;
+const contentLengths = /\r\ncontent-length:([^\r]*)/gi;
+const hosts = /\r\nhost:/gi;
 
 /**
  * Reads the request that `bytes` begin with, if it is one as the registry's clients send them by the thousand. Any doubtful request is

@@ -1,11 +1,12 @@
 import type { Socket } from 'node:net';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
-import type { Call, CallStream, Http2Stream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
-import { FrameError, FrameReader, frameOf, Http2Connection } from '@flotilla/rpc/server';
+import type { CallStream, Http2Stream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
+import { FrameError, FrameReader, frameOf, Http2Connection, http2Error, PacedCalls } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import { endWhenGone } from './end-when-gone.ts';
+import { callerGone, GrpcCall } from './grpc-call.ts';
 import type { LeaderGuard } from './leader-guard.ts';
 import { MessageQueue } from './message-queue.ts';
 
@@ -13,6 +14,17 @@ import { MessageQueue } from './message-queue.ts';
 const maxMessageBytes = 2 * 1024 * 1024;
 /** Requests of a stream that wait to be handled before the caller is held back. */
 const longestQueue = 1_024;
+/** Bytes of single requests that one connection may have in memory. A call beyond them is refused, and its client sends it again. */
+const mostRequestBytes = 128 * 1024 * 1024;
+/** A smaller request is not counted: the limit on streams bounds those. */
+const countedBytes = 4 * 1024;
+
+/** The identity and the budgets of a connection. */
+interface Client {
+  readonly identity: Identity | undefined;
+  readonly paced: PacedCalls;
+  requestBytes: number;
+}
 
 /** Serves methods over gRPC, on connections that it is given. */
 export class GrpcFront {
@@ -31,9 +43,11 @@ export class GrpcFront {
   /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   accept(socket: Socket, identity?: Identity): void {
     const { logger, timers } = this.#runtime;
+    const client: Client = { identity, paced: new PacedCalls(() => connection.unsentBytes), requestBytes: 0 };
     const connection = new Http2Connection(socket, {
       timers,
-      onStream: (stream) => this.#serve(stream, identity),
+      onStream: (stream) => this.#serve(stream, client),
+      onSent: () => client.paced.resume(),
       onError: (error) => logger.debug('a connection of an etcd client broke', { error }),
     });
     this.#connections.add(connection);
@@ -53,34 +67,61 @@ export class GrpcFront {
     timer.cancel();
   }
 
-  #serve(stream: Http2Stream, identity: Identity | undefined): void {
+  #serve(stream: Http2Stream, client: Client): void {
     const { headers } = stream;
     const path = headers.get(':path') ?? '';
     const served = this.#methods.get(path);
     const encoding = headers.get('grpc-encoding') ?? 'identity';
-    if (served === undefined) refuse(stream, unknownMethod(path));
+    if (headers.get(':method') !== 'POST') stream.finish({ code: 0, message: '', httpStatus: 405 });
+    else if (!headers.get('content-type')?.startsWith('application/grpc'))
+      stream.finish({ code: 0, message: '', httpStatus: 415 });
+    else if (served === undefined) refuse(stream, unknownMethod(path));
     else if (encoding !== 'identity') refuse(stream, undecodable(encoding));
-    else if (served.type === 'unary') this.#serveUnary(stream, served, identity);
-    else this.#serveStream(stream, served, identity);
+    else if (served.type === 'unary') this.#serveUnary(stream, served, client);
+    else this.#serveStream(stream, served, client.identity);
   }
 
-  #serveUnary(stream: Http2Stream, served: UnaryMethod, identity: Identity | undefined): void {
+  #serveUnary(stream: Http2Stream, served: UnaryMethod, client: Client): void {
+    const call = new GrpcCall(stream, client.identity, this.#runtime.timers);
     const frames = new FrameReader(maxMessageBytes);
-    let request: Uint8Array = noBytes;
-    const end = (error: unknown): void => refuse(stream, this.#errorOf(error, served));
+    let request: Uint8Array | undefined;
+    let bytes = 0;
+    let counted = 0;
+    const release = (): void => {
+      client.requestBytes -= counted;
+    };
+    const fail = (error: unknown): number => {
+      refuse(stream, this.#errorOf(error, served));
+      return 0;
+    };
+    const respond = (response: Uint8Array): number => {
+      stream.respond(frameOf(response));
+      return response.length;
+    };
     stream.onData = (chunk) => {
       if (stream.isOver) return;
+      bytes += chunk.length;
+      if (bytes > countedBytes) {
+        if (counted === 0) stream.whenClosed(release);
+        client.requestBytes += bytes - counted;
+        counted = bytes;
+        if (client.requestBytes > mostRequestBytes) return stream.reset(http2Error.refusedStream);
+      }
       try {
-        request = frames.push(chunk)[0] ?? request;
+        for (const message of frames.push(chunk)) {
+          if (request !== undefined) throw notOneMessage;
+          request = message;
+        }
       } catch (error) {
-        end(error);
+        fail(error);
       }
     };
     stream.onEnd = () => {
       if (stream.isOver) return;
-      served
-        .answer(request, new StreamCall(stream, identity))
-        .then((response) => stream.respond(frameOf(response)), end);
+      if (request === undefined || frames.isWithinMessage) return refuse(stream, notOneMessage);
+      const run = (): Promise<number> => served.answer(request as Uint8Array, call).then(respond, fail);
+      if (served.isPaced !== true) void run();
+      else if (client.paced.run(run)) stream.whenClosed(() => client.paced.drop(run));
     };
   }
 
@@ -97,12 +138,12 @@ export class GrpcFront {
         requests.fail(error);
       }
     };
-    stream.onEnd = () => requests.end();
+    stream.onEnd = () => (frames.isWithinMessage ? requests.fail(cutShort) : requests.end());
     if (stream.headers.get('hasleader') === 'true') {
       stream.whenClosed(this.#leaderGuard.add((error) => requests.fail(error)));
     }
     stream.whenClosed(() => requests.fail(callerGone));
-    const call = new StreamCall(stream, identity);
+    const call = new GrpcCall(stream, identity, this.#runtime.timers);
     const sendBytes = (bytes: Uint8Array): Promise<void> => {
       return stream.isOver || stream.write(frameOf(bytes)) ? done : stream.drained();
     };
@@ -137,37 +178,9 @@ export class GrpcFront {
   }
 }
 
-const noBytes = new Uint8Array(0);
-const callerGone = new EtcdError(grpcCode.cancelled, 'context canceled');
 const done = Promise.resolve();
-
-/** The call on a stream; its abort signal is created on first use. */
-class StreamCall implements Call {
-  readonly identity: Identity | undefined;
-  readonly #stream: Http2Stream;
-  #gone: AbortController | undefined;
-
-  constructor(stream: Http2Stream, identity: Identity | undefined) {
-    this.identity = identity;
-    this.#stream = stream;
-  }
-
-  get token(): string | undefined {
-    const { headers } = this.#stream;
-    const token = headers.get('token') ?? headers.get('authorization');
-    return token === '' ? undefined : token;
-  }
-
-  get signal(): AbortSignal {
-    if (this.#gone === undefined) {
-      const gone = new AbortController();
-      this.#gone = gone;
-      // Every stream closes: a reason that is there already costs no stack trace.
-      this.#stream.whenClosed(() => gone.abort(callerGone));
-    }
-    return this.#gone.signal;
-  }
-}
+const notOneMessage = new EtcdError(grpcCode.internal, 'grpc: the request must be exactly one whole message');
+const cutShort = new EtcdError(grpcCode.internal, 'grpc: the stream ends within a message');
 
 function refuse(stream: Http2Stream, { code, message }: EtcdError): void {
   stream.finish({ code, message });

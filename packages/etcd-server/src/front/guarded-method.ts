@@ -19,7 +19,7 @@ export function guardMethods(methods: readonly ServedMethod[], options: MethodGu
   const audit = new Audit(options.logger);
   return methods.map((served) => {
     const { path } = served.method;
-    const guarded = async <T>(call: Call, answer: () => Promise<T>, request?: unknown): Promise<T> => {
+    const guarded = async <T>(call: Call, answer: () => Promise<T>, request?: Uint8Array): Promise<T> => {
       try {
         if (call.identity !== undefined && isBound(call.identity)) await check(path, call, call.identity, options);
         const result = await answer();
@@ -45,9 +45,9 @@ const orders: ReadonlySet<string> = new Set(
 );
 
 /** Whether a call is an administrative order. Changes of users are audited by their own service. */
-function isOrder(path: string, request: unknown): boolean {
+function isOrder(path: string, request: Uint8Array = new Uint8Array(0)): boolean {
   // Action 0 only lists the alarms.
-  return path === Maintenance.alarm.path ? (request as etcdserverpb.AlarmRequest).action !== 0 : orders.has(path);
+  return path === Maintenance.alarm.path ? etcdserverpb.AlarmRequest.decode(request).action !== 0 : orders.has(path);
 }
 
 const refusals: readonly number[] = [grpcCode.permissionDenied, grpcCode.unauthenticated];

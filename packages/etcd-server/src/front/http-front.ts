@@ -1,13 +1,14 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
+import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Codec, WireError } from '@flotilla/protocol';
+import { createHttp1Server } from '@flotilla/rpc';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import type { AccessList, Identity } from '@flotilla/security';
+import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
-import { parseJson } from './parse-json.ts';
+import { parseJsonValues } from './parse-json.ts';
 
 /** A plain HTTP page: body, content type and status. */
 export interface Page {
@@ -22,6 +23,7 @@ export interface HttpFrontOptions {
   readonly methods: readonly ServedMethod[];
   /** The permissions of users identified by a certificate. */
   readonly access: AccessList;
+  readonly trusted: TrustedSites;
   /** By path. */
   readonly pages: Readonly<Record<string, () => Promise<Page>>>;
   readonly runtime: Runtime;
@@ -30,7 +32,7 @@ export interface HttpFrontOptions {
 /** Bytes of the largest body: the largest request in base64, and what surrounds it. */
 const maxBodyBytes = 4 * 1024 * 1024;
 
-/** Written as etcd writes them: some scripts look for the exact text. */
+/** Written as etcd writes them: some scripts look for the exact text. The pages of sites that are not trusted are refused before. */
 const commonHeaders = {
   'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'Access-Control-Allow-Origin': '*',
@@ -55,16 +57,18 @@ export class HttpFront {
   readonly #methods: ReadonlyMap<string, ServedMethod>;
   readonly #pages: HttpFrontOptions['pages'];
   readonly #access: AccessList;
+  readonly #trusted: TrustedSites;
   readonly #runtime: Runtime;
   readonly #server: Server;
   readonly #sockets = new Map<Socket, Identity | undefined>();
 
-  constructor({ access, methods, pages, runtime }: HttpFrontOptions) {
+  constructor({ access, methods, pages, runtime, trusted }: HttpFrontOptions) {
+    this.#trusted = trusted;
     this.#access = access;
     this.#methods = new Map(methods.map((served) => [served.method.path, served]));
     this.#pages = pages;
     this.#runtime = runtime;
-    this.#server = createServer((request, response) => {
+    this.#server = createHttp1Server((request, response) => {
       response.on('error', ignore);
       void this.#serve(request, response).catch((error: unknown) => this.#refuse(response, error));
     });
@@ -80,11 +84,16 @@ export class HttpFront {
   /** Ends the connections at once: a stream of events would go on for ever. */
   close(): void {
     for (const socket of this.#sockets.keys()) socket.destroy();
+    this.#server.close();
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
+    // Probes and other nodes ask for the open pages under any name.
+    const isProbe = openPages.includes(path) && request.headers.origin === undefined;
+    const refusal = isProbe ? undefined : siteRefusalOf(request, this.#trusted);
+    if (refusal !== undefined) return sendText(response, 403, `${refusal}\n`);
+    for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     if (request.method === 'OPTIONS') return void response.writeHead(200).end();
     const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
     const identity = this.#sockets.get(request.socket);
@@ -95,9 +104,10 @@ export class HttpFront {
     if (served === undefined) return sendText(response, 404, missing);
     if (request.method !== 'POST') return sendText(response, 405, 'Method Not Allowed\n');
     const call = callOf(request, response, identity);
-    const message = fromJson(served.method.request as Codec<unknown>, await readJson(request));
-    if (served.type === 'unary') await serveUnary(response, served, message, call);
-    else await this.#serveStream(response, served, message, call);
+    const messages = (await readJson(request)).map((json) => fromJson(served.method.request as Codec<unknown>, json));
+    if (served.type === 'stream') return this.#serveStream(response, served, messages, call);
+    if (messages.length > 1) throw new JsonMessageError('json: the body has more than one message');
+    return serveUnary(response, served, messages[0], call);
   }
 
   async #showPage(
@@ -114,7 +124,12 @@ export class HttpFront {
     response.writeHead(status, { ...headers, 'Content-Type': type }).end(text);
   }
 
-  async #serveStream(response: ServerResponse, served: StreamMethod, message: unknown, call: Call): Promise<void> {
+  async #serveStream(
+    response: ServerResponse,
+    served: StreamMethod,
+    messages: readonly unknown[],
+    call: Call,
+  ): Promise<void> {
     const codec = served.method.response as Codec<object>;
     let fail: (error: Error) => void = ignore;
     const send = async (answer: unknown): Promise<void> => {
@@ -124,7 +139,7 @@ export class HttpFront {
     };
     const stream: CallStream<unknown, unknown> = {
       ...{ token: call.token, identity: call.identity, signal: call.signal },
-      requests: once(message),
+      requests: each(messages),
       send,
       sendBytes: (bytes) => send(codec.decode(bytes)),
       fail: (error) => fail(error),
@@ -182,12 +197,12 @@ function callOf(request: IncomingMessage, response: ServerResponse, identity: Id
   return { token: token === '' ? undefined : token, identity, signal: gone.signal };
 }
 
-async function* once(message: unknown): AsyncGenerator<unknown> {
-  yield message;
+async function* each(messages: readonly unknown[]): AsyncGenerator<unknown> {
+  yield* messages;
 }
 
-/** The body as JSON; none is an empty message. */
-async function readJson(request: IncomingMessage): Promise<unknown> {
+/** The JSON values of the body; none is an empty message. */
+async function readJson(request: IncomingMessage): Promise<unknown[]> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
@@ -196,8 +211,8 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
       throw new EtcdError(grpcCode.resourceExhausted, `the body is larger than ${maxBodyBytes} bytes`);
     chunks.push(chunk);
   }
-  const text = Buffer.concat(chunks).toString();
-  return text.trim() === '' ? {} : parseJson(text);
+  const values = parseJsonValues(Buffer.concat(chunks).toString());
+  return values.length === 0 ? [{}] : values;
 }
 
 function sendText(response: ServerResponse, status: number, text: string): void {

@@ -134,7 +134,7 @@ const limits = {
 
 function numberFromJson(field: FieldDescription, json: unknown): number | bigint {
   const text = typeof json === 'string' || typeof json === 'number' ? String(json) : '';
-  if (!/^-?\d+$/.test(text)) throw wrong(field, json);
+  if (!/^-?\d{1,32}$/.test(text)) throw wrong(field, json);
   const number = BigInt(text);
   const [least, end] = limits[field.type as keyof typeof limits] ?? limits.int64;
   if (number < (least as bigint) || number >= (end as bigint)) throw wrong(field, json);

@@ -5,11 +5,14 @@ import { isBound, issueToken, type Login, readToken } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
 import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';
+import { tokenKeyQuery } from './token-key.ts';
 
 /** A login is good for this long; clients that keep their password log in again by themselves. */
 const lifetimeMs = 24 * 3_600_000;
 /** Checked tokens that are remembered, so that most calls cost a look-up. */
 const rememberedTokens = 1_000;
+/** A remembered token is checked again after this time, because the key may have been replaced. */
+const rememberedMs = 2_000;
 
 /** The anonymous caller: the encoded default of `Caller`. */
 const anonymous = new Uint8Array(0);
@@ -21,7 +24,7 @@ const anonymous = new Uint8Array(0);
 export class CallerTokens {
   readonly #machine: MachineAccess;
   readonly #clock: Runtime['clock'];
-  readonly #known = new Map<string, Login>();
+  readonly #known = new Map<string, { readonly login: Login; readonly untilMs: number }>();
 
   constructor(machine: MachineAccess, clock: Runtime['clock']) {
     this.#machine = machine;
@@ -58,18 +61,19 @@ export class CallerTokens {
 
   async #loginOf(token: string): Promise<Login | undefined> {
     const known = this.#known.get(token);
-    if (known !== undefined && known.expiryMs > this.#clock.wallMs()) return known;
+    if (known !== undefined && known.untilMs > this.#clock.monotonicMs()) return known.login;
     const login = await this.#check(token);
     if (login === undefined) return undefined;
     if (this.#known.size >= rememberedTokens) this.#known.clear();
-    this.#known.set(token, login);
+    this.#known.set(token, { login, untilMs: this.#clock.monotonicMs() + rememberedMs });
     return login;
   }
 
   async #check(token: string): Promise<Login | undefined> {
-    const query = coordinationpb.Query.create({ account: coordinationpb.AccountQuery.create({ tokenKey: {} }) });
-    const { account } = decodeAnswer(await this.#machine.read(coordinationpb.Query.encode(query)));
-    return readToken(token, account?.tokenKey ?? anonymous, this.#clock.wallMs());
+    const loginBy = (answer: Uint8Array | undefined) =>
+      answer && readToken(token, decodeAnswer(answer).account?.tokenKey ?? anonymous, this.#clock.wallMs());
+    // This store's replica answers without a leader, as serializable reads need, but may not have the newest key yet.
+    return loginBy(await this.#machine.readHere(tokenKeyQuery)) ?? loginBy(await this.#machine.read(tokenKeyQuery));
   }
 }
 

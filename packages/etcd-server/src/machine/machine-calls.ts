@@ -1,5 +1,6 @@
 import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
 import type { Call } from '@flotilla/rpc/server';
+import type { AccountChanges } from './account-changes.ts';
 import type { CallerTokens } from './caller-tokens.ts';
 import type { MachineAccess } from './machine-access.ts';
 import { decodeAnswer } from './machine-answer.ts';
@@ -7,6 +8,7 @@ import type { ResponseHeaders } from './response-header.ts';
 
 /** The dependencies that all services share. */
 export interface ServiceContext {
+  readonly accountChanges: AccountChanges;
   readonly machine: MachineAccess;
   readonly headers: ResponseHeaders;
   readonly tokens: CallerTokens;

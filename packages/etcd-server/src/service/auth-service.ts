@@ -1,10 +1,10 @@
-import { randomFillSync } from 'node:crypto';
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import { type Call, type ServedMethod, unary } from '@flotilla/rpc/server';
 import type { Audit } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
 import { nameOf } from '../front/guarded-method.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
+import { newTokenKey } from '../machine/token-key.ts';
 
 const { Auth } = etcdserverpb;
 /** The work factor of password hashes. Source: etcd. */
@@ -19,6 +19,7 @@ export type CapabilityCheck = (signal: AbortSignal, wanted?: 'accounts' | 'grant
 export function createAuthService(
   context: ServiceContext,
   checkCapability: CapabilityCheck,
+  keepsSecrets: () => Promise<boolean>,
   audit: Audit,
 ): ServedMethod[] {
   const calls = new MachineCalls(context);
@@ -48,8 +49,8 @@ export function createAuthService(
       const { header, isEnabled, revision } = await ask(call, { status });
       return { header, enabled: isEnabled, authRevision: BigInt(revision) };
     }),
-    unary(Auth.authEnable, (_request, call) =>
-      change(call, { enable: { tokenKey: randomFillSync(new Uint8Array(32)) } }),
+    unary(Auth.authEnable, async (_request, call) =>
+      change(call, { enable: { tokenKey: newTokenKey(await keepsSecrets()) } }),
     ),
     unary(Auth.authDisable, (disable, call) => change(call, { disable })),
     unary(Auth.userAdd, async (request, call) => {

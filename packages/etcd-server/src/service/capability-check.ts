@@ -1,4 +1,5 @@
 import { request } from 'node:http';
+import { metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { createClusterAgent } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
@@ -36,10 +37,22 @@ export async function checkCapabilities(
   );
 }
 
+/** Whether every other store answers, and keeps the token key and the password hashes from users. Never rejects. */
+export async function allKeepSecrets(
+  stores: StoreDirectory,
+  ownId: number,
+  runtime: Pick<Runtime, 'certificates' | 'timers'>,
+): Promise<boolean> {
+  const all = await stores.getAllStores().catch(() => undefined);
+  const others = all?.filter(({ id, state }) => id !== ownId && state !== metapb.StoreState.Tombstone);
+  const versions = await Promise.all((others ?? []).map(({ address }) => askVersion(address, 'secrets', runtime)));
+  return others !== undefined && versions.every((version) => version === 'current');
+}
+
 /** Older versions speak nothing but HTTP/2 on this address, and hang up. */
 async function askVersion(
   address: string,
-  wanted: 'accounts' | 'grants',
+  wanted: 'accounts' | 'grants' | 'secrets',
   runtime: Pick<Runtime, 'certificates' | 'timers'>,
 ): Promise<'current' | 'old' | 'down'> {
   const patience = new AbortController();

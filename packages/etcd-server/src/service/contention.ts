@@ -111,7 +111,7 @@ export class Contention {
   ): Promise<mvccpb.Event> {
     const { WatchCreateRequest, WatchResponse, WatchCreateRequestFilterType: Filter } = etcdserverpb;
     const filters = kind === 'delete' ? [Filter.NOPUT] : [];
-    for (let start = startRevision; ; ) {
+    for (let start = startRevision; !call.signal.aborted; ) {
       const request = WatchCreateRequest.create({ ...range, startRevision: start, filters, progressNotify: true });
       const stream = this.#machine.follow(WatchCreateRequest.encode(request));
       const end = (): void => stream.close();
@@ -129,8 +129,8 @@ export class Contention {
         call.signal.removeEventListener('abort', end);
         stream.close();
       }
-      if (call.signal.aborted) throw new EtcdError(grpcCode.cancelled, 'context canceled');
     }
+    throw new EtcdError(grpcCode.cancelled, 'context canceled');
   }
 
   async #grantLease(call: Call): Promise<bigint> {

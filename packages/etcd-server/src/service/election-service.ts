@@ -47,7 +47,19 @@ export function createElectionService(context: ServiceContext): ServedMethod[] {
       return { header: await contention.leave(call, { key, createRevision }) };
     }),
     streamed(Election.observe, async (stream) => {
-      for await (const { name } of stream.requests) return observe(stream, name, contention, calls);
+      for await (const { name } of stream.requests) {
+        const { accountChanges } = context;
+        const refused = new AbortController();
+        const check = () => contention.first(stream, name);
+        const stopChecks = accountChanges.whileAllowed(stream, accountChanges.version, check, (why) =>
+          refused.abort(why),
+        );
+        const signal = AbortSignal.any([stream.signal, refused.signal]);
+        return observe({ ...stream, signal }, name, contention, calls).finally(() => {
+          stopChecks();
+          refused.signal.throwIfAborted();
+        });
+      }
     }),
   ];
 }

@@ -32,6 +32,8 @@ export function createKvService(context: ServiceContext): ServedMethod[] {
   ): UnaryMethod => ({
     type: 'unary',
     method,
+    // The answer to a put holds a value only on request, and then one that is no larger than requests are.
+    isPaced: method !== KV.put && method !== KV.compact,
     async answer(request, call) {
       const [number, ask] = field(request);
       const payload = wrap(number, request, await context.tokens.callerOf(call));

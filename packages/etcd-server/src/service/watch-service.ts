@@ -12,8 +12,8 @@ export function createWatchService(context: ServiceContext, runtime: Runtime): S
       const watches = new WatchStream({ ...context, calls, stream, runtime });
       try {
         for await (const request of stream.requests) await watches.handle(request);
-        // Who has said all still wants to hear.
-        await new Promise<void>((resolve) => watches.whenGone(resolve));
+        // A client that has sent its last request still wants to hear.
+        await watches.ended();
       } finally {
         watches.close();
       }

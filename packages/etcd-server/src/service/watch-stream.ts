@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { CallStream } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import type { MachineCalls, ServiceContext } from '../machine/machine-calls.ts';
 import { ServedWatch } from './served-watch.ts';
@@ -22,6 +22,7 @@ const zeroByte = Uint8Array.of(0);
 export class WatchStream {
   readonly #options: WatchStreamOptions;
   readonly #watches = new Map<bigint, ServedWatch>();
+  readonly #failure = new AbortController();
   #nextId = 0n;
 
   constructor(options: WatchStreamOptions) {
@@ -39,11 +40,11 @@ export class WatchStream {
     }
   }
 
-  /** Calls back once the caller has gone. */
-  whenGone(callback: () => void): void {
+  /** Resolves when the caller has gone, and rejects when the stream has to end with an error. */
+  ended(): Promise<void> {
     const { signal } = this.#options.stream;
-    if (signal.aborted) callback();
-    else signal.addEventListener('abort', callback, { once: true });
+    const gone = new Promise<void>((resolve) => (signal.aborted ? resolve() : onceAborted(signal, () => resolve())));
+    return untilAborted(gone, this.#failure.signal);
   }
 
   close(): void {
@@ -52,16 +53,18 @@ export class WatchStream {
   }
 
   async #create(asked: etcdserverpb.WatchCreateRequest): Promise<void> {
-    const { calls, stream } = this.#options;
+    const { accountChanges, calls, stream } = this.#options;
     // No key stands for the first one, as in etcd.
     const request = asked.key.length === 0 ? { ...asked, key: zeroByte } : asked;
     const { key, rangeEnd } = request;
+    const check = () => calls.query(stream, { watchStart: { key, rangeEnd } }, 'watchStart');
+    const { version } = accountChanges;
     let header: etcdserverpb.ResponseHeader;
     try {
-      header = calls.headerOf(await calls.query(stream, { watchStart: { key, rangeEnd } }, 'watchStart'));
+      header = calls.headerOf(await check());
     } catch (error) {
       if (!(error instanceof EtcdError) || !refusals.has(error.code)) throw error;
-      return this.#refuse(`rpc error: code = ${refusals.get(error.code)} desc = ${error.message}`);
+      return this.#refuse(reasonOf(error));
     }
     if (isEmptyRange(request)) return this.#refuse('mvcc: watcher range is empty', header);
     if (request.watchId !== 0n && this.#watches.has(request.watchId)) {
@@ -79,19 +82,24 @@ export class WatchStream {
         ended: () => {
           if (this.#watches.get(watchId) === watch) this.#watches.delete(watchId);
         },
-        torn: () => stream.fail(etcdError('noLeader')),
+        torn: () => this.#fail(etcdError('noLeader')),
       },
     );
     this.#watches.set(watchId, watch);
-    void watch.run();
+    const stopChecks = accountChanges.whileAllowed(stream, version, check, (refusal) => {
+      if (this.#watches.get(watchId) !== watch) return;
+      if (refusal.code === grpcCode.permissionDenied) void this.#cancel(watchId, reasonOf(refusal));
+      else this.#fail(refusal);
+    });
+    void watch.run().then(stopChecks);
   }
 
-  async #cancel(watchId: bigint): Promise<void> {
+  async #cancel(watchId: bigint, cancelReason = ''): Promise<void> {
     const watch = this.#watches.get(watchId);
     if (watch === undefined) return;
     watch.close();
     this.#watches.delete(watchId);
-    await this.#send({ header: this.#options.headers.of(watch.revision), watchId, canceled: true });
+    await this.#send({ header: this.#options.headers.of(watch.revision), watchId, canceled: true, cancelReason });
   }
 
   /** Sends a revision that all watches of the stream have reached, so the client has every event before it. */
@@ -105,6 +113,12 @@ export class WatchStream {
     const revision = header?.revision ?? 0n;
     await Promise.all([...this.#watches.values()].map((watch) => watch.reach(revision)));
     await this.#send({ header: this.#options.headers.of(revision), watchId: noWatch });
+  }
+
+  #fail(error: EtcdError): void {
+    this.close();
+    this.#failure.abort(error);
+    this.#options.stream.fail(error);
   }
 
   #refuse(cancelReason: string, header = this.#options.headers.of()): Promise<void> {
@@ -128,6 +142,10 @@ const refusals: ReadonlyMap<number, string> = new Map([
   [grpcCode.invalidArgument, 'InvalidArgument'],
   [grpcCode.unauthenticated, 'Unauthenticated'],
 ]);
+
+function reasonOf({ code, message }: EtcdError): string {
+  return `rpc error: code = ${refusals.get(code)} desc = ${message}`;
+}
 
 function isEmptyRange({ key, rangeEnd }: etcdserverpb.WatchCreateRequest): boolean {
   const isOpen = rangeEnd.length === 0 || (rangeEnd.length === 1 && rangeEnd[0] === 0);

@@ -1,6 +1,7 @@
-import { createHash, randomFillSync } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { authpb, coordinationpb, mvccpb, WireError } from '@flotilla/protocol';
+import { newTokenKey } from '../machine/token-key.ts';
 import { BoltReader } from './bolt-reader.ts';
 import { bucketNames, parseHistoryKey } from './etcd-record.ts';
 import { SnapshotError } from './snapshot-error.ts';
@@ -107,5 +108,5 @@ async function readAccounts(reader: BoltReader): Promise<coordinationpb.Accounts
     if (key.toString() === 'authEnabled') isEnabled = value[0] === 1;
     if (key.toString() === 'authRevision') revision = Number(value.readBigUInt64BE());
   }
-  return { isEnabled, revision, tokenKey: randomFillSync(new Uint8Array(32)) };
+  return { isEnabled, revision, tokenKey: newTokenKey(true) };
 }

@@ -1,44 +1,33 @@
-import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { asBuffer, callOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { Metadata, type MethodDefinition, type ServiceError, status } from '@grpc/grpc-js';
-import { clusterHeaders } from '../grpc/cluster-header.ts';
-import { decodeRequest, type GrpcService } from '../grpc/grpc-service.ts';
+import type { Identity } from '@flotilla/security';
+import { PacedCalls } from '../answer-budget.ts';
+import { decodeRequest } from '../grpc/grpc-service.ts';
+import { grpcStatus } from '../grpc/grpc-status.ts';
+import { maxAnswerBytes } from '../limits.ts';
 import type { PortProtocol } from '../port/port-protocol.ts';
-import { statusOf } from '../request-error.ts';
+import type { CallStatus } from '../request-error.ts';
+import type { BoundMethod } from '../unary-method.ts';
 import { createFramedProtocol } from './framed-protocol.ts';
 
-/** The longest answer; a caller takes frames of 32 MiB. */
-const maxAnswerBytes = 30 * 1024 * 1024;
-
-type Handler = (call: object, callback: (error: Partial<ServiceError> | null, response?: unknown) => void) => void;
-
-interface ServedMethod {
-  readonly serialize: MethodDefinition<unknown, unknown>['responseSerialize'];
-  readonly handler: Handler;
-}
-
-/** A protocol to which services are added while it runs. */
-export interface CallProtocol extends PortProtocol {
-  /** Offers the methods of a service that have one request and one answer. */
-  add(service: GrpcService): void;
-}
-
-/** The options of `createCallProtocol`. */
+/** The limits and the methods of a port's single calls. */
 export interface CallProtocolOptions {
   readonly config: { readonly maxMessageBytes: number; readonly maxConcurrentStreams: number };
   readonly runtime: Runtime;
-  /** Whether every service of the port has been added: until then a call of an unknown method ends the connection, as if nothing listened yet. */
+  /** The methods that a connection may call, by path. */
+  readonly methodsFor: (socket: Socket, identity: Identity | undefined) => (path: string) => BoundMethod | undefined;
+  /** Whether the port has all its methods: until then a call of an unknown method ends the connection, as if nothing listened yet. */
   readonly isWhole: () => boolean;
 }
 
+type Answer = Partial<flotillapb.CommandAnswer>;
+
 /**
- * Serves the port's gRPC services over frames as well: a short-lived caller, such as the command line, needs more time to load gRPC than
- * for all its calls.
+ * Serves a port's single calls over frames: a short-lived caller, such as the command line, needs more time to load gRPC than for all its
+ * calls.
  */
-export function createCallProtocol({ config, isWhole, runtime }: CallProtocolOptions): CallProtocol {
-  const methods = new Map<string, ServedMethod>();
+export function createCallProtocol({ config, isWhole, methodsFor, runtime }: CallProtocolOptions): PortProtocol {
   let underWay = 0;
   let isDraining = false;
   let drained = (): void => {};
@@ -48,81 +37,73 @@ export function createCallProtocol({ config, isWhole, runtime }: CallProtocolOpt
     clusterId: undefined,
     maxMessageBytes: config.maxMessageBytes,
     runtime,
-    accept: (socket, named) => {
-      const headers = named === '0' ? new Metadata() : clusterHeaders(Number(named));
+    accept: (socket, named, identity) => {
+      const origin = { namedCluster: named === '0' ? undefined : named, token: undefined };
+      const methodOf = methodsFor(socket, identity);
+      const paced = new PacedCalls(() => (socket.destroyed ? 0 : socket.writableLength));
       let open = 0;
-      const end = (answer: Partial<flotillapb.CommandAnswer>): void => {
+      const adjustFlow = (): void => {
+        if (open >= config.maxConcurrentStreams || socket.writableNeedDrain) socket.pause();
+        else socket.resume();
+      };
+      const end = (answer: Answer): number => {
         open -= 1;
         underWay -= 1;
         if (!socket.destroyed) {
           socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create(answer)));
-          if (open < config.maxConcurrentStreams && socket.isPaused()) socket.resume();
+          adjustFlow();
         }
         if (isDraining && underWay === 0) drained();
+        return answer.response?.length ?? 0;
       };
+      socket.on('close', () => paced.resume());
+      socket.on('drain', () => {
+        paced.resume();
+        adjustFlow();
+      });
       return (payload) => {
         const { id, path, request } = decodeRequest(flotillapb.Call.decode, payload);
-        const method = methods.get(path);
+        const method = methodOf(path);
         if (method === undefined && !isWhole()) {
           socket.destroy();
           return;
         }
         open += 1;
         underWay += 1;
-        if (open >= config.maxConcurrentStreams) socket.pause();
-        if (isDraining) end({ id, code: status.FAILED_PRECONDITION, details: 'the server is shutting down' });
-        else if (method === undefined) end({ id, code: status.UNIMPLEMENTED, details: `${path}: not offered here` });
-        else run(method, callOf(socket, headers, request), (answer) => end({ id, ...answer }));
+        adjustFlow();
+        if (isDraining) end({ id, code: grpcStatus.FAILED_PRECONDITION, details: 'the server is shutting down' });
+        else if (method === undefined)
+          end({ id, code: grpcStatus.UNIMPLEMENTED, details: `${path}: not offered here` });
+        else {
+          const run = async (): Promise<number> =>
+            end(
+              socket.destroyed
+                ? {}
+                : { id, ...(await method.answer(asBuffer(request), origin).then(answerOf, refusalOf)) },
+            );
+          if (method.isPaced) paced.run(run);
+          else void run();
+        }
       };
     },
   });
   return {
     ...protocol,
-    add({ definition, implementation }) {
-      for (const [name, { path, requestStream, responseSerialize, responseStream }] of Object.entries(definition)) {
-        if (requestStream || responseStream) continue;
-        methods.set(path, { serialize: responseSerialize, handler: implementation[name] as Handler });
-      }
-    },
     shutDown: (timeoutMs) =>
-      new Promise((resolve) => {
-        const finish = (outcome: 'ended' | 'cutOff'): void => {
-          timer.cancel();
-          protocol.close();
-          resolve(outcome);
-        };
-        const timer = runtime.timers.after(timeoutMs, () => finish('cutOff'));
+      protocol.closeAfter(timeoutMs, (end) => {
         isDraining = true;
-        drained = () => finish('ended');
-        if (underWay === 0) drained();
+        drained = end;
+        if (underWay === 0) end();
       }),
   };
 }
 
-/** A stand-in for a gRPC call object, with the parts that a unary handler reads. */
-function callOf(socket: Socket, metadata: Metadata, request: Uint8Array): object {
-  const getPeer = (): string => `${socket.remoteAddress}:${socket.remotePort}`;
-  return Object.assign(new EventEmitter(), { request: asBuffer(request), metadata, getPeer, cancelled: false });
+function answerOf(response: Uint8Array): Answer {
+  if (response.length <= maxAnswerBytes) return { response };
+  const details = `the answer has ${response.length} bytes; ask for less at a time`;
+  return { code: grpcStatus.RESOURCE_EXHAUSTED, details };
 }
 
-function run(
-  { handler, serialize }: ServedMethod,
-  call: object,
-  end: (answer: Partial<flotillapb.CommandAnswer>) => void,
-): void {
-  handler(call, (error, response) => {
-    if (error === null) end(answerOf(response, serialize));
-    else end({ code: error.code ?? status.UNKNOWN, details: error.details ?? '' });
-  });
-}
-
-function answerOf(response: unknown, serialize: ServedMethod['serialize']): Partial<flotillapb.CommandAnswer> {
-  let bytes: Uint8Array;
-  try {
-    bytes = serialize(response);
-  } catch (error) {
-    return statusOf(error);
-  }
-  if (bytes.length <= maxAnswerBytes) return { response: bytes };
-  return { code: status.RESOURCE_EXHAUSTED, details: `the answer has ${bytes.length} bytes; ask for less at a time` };
+function refusalOf({ code, details }: CallStatus): Answer {
+  return { code, details };
 }

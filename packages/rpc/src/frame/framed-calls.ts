@@ -1,5 +1,6 @@
 import { asBuffer, callOpening, encodeFrame, flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { onceAborted, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { maxReceivedBytes } from '../limits.ts';
 import { type FramedConnection, openFramedConnection } from './framed-connection.ts';
 
 /**
@@ -34,9 +35,6 @@ export interface FramedCallOptions {
 }
 
 type Settle = (outcome: FramedOutcome<Uint8Array>) => void;
-
-/** The longest answer that is taken in. */
-const maxFrameBytes = 32 * 1024 * 1024;
 
 /** Calls to one server over a connection of frames. One that cannot be made, or is lost, is not made again. */
 export class FramedCalls {
@@ -108,7 +106,14 @@ export class FramedCalls {
       {
         host: address.slice(0, portAt).replace(/^\[(.*)\]$/, '$1'),
         port: Number(address.slice(portAt + 1)),
-        ...{ opening: callOpening, clusterId, maxFrameBytes, keepaliveTimeMs, keepaliveTimeoutMs, runtime },
+        ...{
+          opening: callOpening,
+          clusterId,
+          maxFrameBytes: maxReceivedBytes,
+          keepaliveTimeMs,
+          keepaliveTimeoutMs,
+          runtime,
+        },
         signal: this.#closing.signal,
       },
       {

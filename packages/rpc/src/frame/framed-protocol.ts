@@ -27,16 +27,26 @@ export interface FramedProtocol extends PortProtocol {
   close(): void;
 }
 
+/** A framed protocol that can wait for its calls. */
+export interface DrainedProtocol extends FramedProtocol {
+  /** Closes when `drain` calls back, or after `timeoutMs`. Resolves with which of the two it was. */
+  closeAfter(timeoutMs: number, drain: (end: () => void) => void): Promise<'ended' | 'cutOff'>;
+}
+
 /** A caller says something at least every few seconds; one that is silent for so long has gone. */
 const silenceMs = 60_000;
 /** The most digits that a cluster's id has. */
 const maxGreetingBytes = 20;
 
 /** Serves the connections that `openFramedConnection` makes. */
-export function createFramedProtocol(options: FramedProtocolOptions): FramedProtocol {
+export function createFramedProtocol(options: FramedProtocolOptions): DrainedProtocol {
   const { isForNodes = false, name, opening } = options;
   const sockets = new Set<Socket>();
   let isClosed = false;
+  const close = (): void => {
+    isClosed = true;
+    for (const socket of sockets) socket.destroy();
+  };
   return {
     name,
     opening,
@@ -51,10 +61,17 @@ export function createFramedProtocol(options: FramedProtocolOptions): FramedProt
       socket.on('close', () => sockets.delete(socket));
       receive(socket, identity, options);
     },
-    close() {
-      isClosed = true;
-      for (const socket of sockets) socket.destroy();
-    },
+    close,
+    closeAfter: (timeoutMs, drain) =>
+      new Promise((resolve) => {
+        const end = (outcome: 'ended' | 'cutOff'): void => {
+          timer.cancel();
+          close();
+          resolve(outcome);
+        };
+        const timer = options.runtime.timers.after(timeoutMs, () => end('cutOff'));
+        drain(() => end('ended'));
+      }),
   };
 }
 
@@ -76,8 +93,9 @@ function receive(socket: Socket, identity: Identity | undefined, options: Framed
   socket.on('close', () => silence.cancel());
   const take = (payload: Buffer): void => {
     if (handle !== undefined) {
-      if (payload.length === 0) socket.write(emptyFrame);
-      else handle(payload);
+      if (payload.length > 0) handle(payload);
+      // What waits to be sent is a sign of life too, and a caller that does not read must not pile up more.
+      else if (!socket.writableNeedDrain) socket.write(emptyFrame);
       return;
     }
     socket.write(opening);

@@ -11,13 +11,22 @@ export function clusterHeaders(clusterId: number): Metadata {
   return headers;
 }
 
+/** The cluster that request headers name, if any. */
+export function namedClusterOf(headers: Metadata): string | undefined {
+  return headers.get(clusterIdHeader)[0]?.toString();
+}
+
 /**
  * Refuses a caller that means another cluster, as happens when an address is used again; naming none is accepted.
  *
  * @throws {RequestError} with code `failedPrecondition`.
  */
 export function checkCluster(headers: Metadata, clusterId: number): void {
-  const named = headers.get(clusterIdHeader)[0]?.toString();
+  checkNamedCluster(namedClusterOf(headers), clusterId);
+}
+
+/** The same as `checkCluster`, for a name that any transport has brought. */
+export function checkNamedCluster(named: string | undefined, clusterId: number): void {
   if (named !== undefined && named !== String(clusterId)) {
     throw new RequestError('failedPrecondition', `cluster: the caller means cluster ${named}, this is ${clusterId}`);
   }

@@ -33,6 +33,11 @@ export class FrameReader {
     this.#maxBytes = maxBytes;
   }
 
+  /** Whether a part of a message has come, and its rest has not. */
+  get isWithinMessage(): boolean {
+    return this.#length > 0;
+  }
+
   /** Takes in bytes and returns the messages that are whole now. @throws {FrameError} */
   push(chunk: Buffer): Buffer[] {
     this.#chunks.push(chunk);

@@ -7,8 +7,9 @@ import type {
   ServiceDefinition,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { RequestError, statusOf } from '../request-error.ts';
-import { checkCluster, requireCluster } from './cluster-header.ts';
+import { isInternal, RequestError, statusOf } from '../request-error.ts';
+import type { UnaryAnswer } from '../unary-method.ts';
+import { checkNamedCluster, namedClusterOf, requireCluster } from './cluster-header.ts';
 
 /** A service that a gRPC server can serve. */
 export interface GrpcService {
@@ -67,29 +68,43 @@ export function serveUnary<Request, Response>(
   handler: UnaryHandler<Request, Response>,
 ): handleUnaryCall<Buffer, Response> {
   const { clusterId, logger, maxRequestBytes, nowMs, observe } = context;
-  return (call, callback) => {
+  return unaryHandlerOf(async (bytes, call) => {
     const startMs = nowMs();
-    answer(call.request).then(
-      (response) => {
-        observe(method.path, 0, nowMs() - startMs);
-        callback(null, response);
-      },
-      (error: unknown) => {
-        const status = statusOf(error);
-        observe(method.path, status.code, nowMs() - startMs);
-        logUnforeseen(logger, method.path, error);
-        callback(status);
-      },
-    );
-
-    async function answer(bytes: Buffer): Promise<Response> {
-      if (clusterId !== undefined) checkCluster(call.metadata, clusterId);
+    try {
+      if (clusterId !== undefined) checkNamedCluster(call.namedCluster, clusterId);
       if (bytes.length > maxRequestBytes) {
         throw new RequestError('invalidArgument', `request: ${bytes.length} bytes, the limit is ${maxRequestBytes}`);
       }
-      return handler(decodeRequest(method.requestDeserialize, bytes));
+      const response = await handler(call.admit(decodeRequest(method.requestDeserialize, bytes)));
+      observe(method.path, 0, nowMs() - startMs);
+      return response;
+    } catch (error) {
+      const status = statusOf(error);
+      observe(method.path, status.code, nowMs() - startMs);
+      logUnforeseen(logger, method.path, error);
+      throw status;
     }
+  });
+}
+
+const answers = new WeakMap<object, UnaryAnswer>();
+
+/**
+ * The handler by which any server of grpc-js can serve an answer. A port of ours takes the answer out again with `answerOf`, and calls it
+ * without grpc-js's objects.
+ */
+export function unaryHandlerOf<Response>(answer: UnaryAnswer<Response>): handleUnaryCall<Buffer, Response> {
+  const handler: handleUnaryCall<Buffer, Response> = ({ metadata, request }, callback) => {
+    const call = { namedCluster: namedClusterOf(metadata), admit: <Request>(decoded: Request) => decoded };
+    answer(request, call).then((response) => callback(null, response), callback);
   };
+  answers.set(handler, answer);
+  return handler;
+}
+
+/** The answer behind a handler; `undefined` for a handler that was written for grpc-js. */
+export function answerOf(handler: object | undefined): UnaryAnswer | undefined {
+  return handler && answers.get(handler);
 }
 
 /** A method that this server knows of and does not offer. */
@@ -174,5 +189,5 @@ function requestStream(call: ServerReadableStream<Buffer, unknown>): RequestStre
 }
 
 function logUnforeseen(logger: Logger, path: string, error: unknown): void {
-  if (statusOf(error).details.startsWith('internal error')) logger.error('a call failed', { path, error });
+  if (isInternal(statusOf(error))) logger.error('a call failed', { path, error });
 }

@@ -1,15 +1,5 @@
-import { decodeHuffman } from './hpack-text.ts';
-
-/** A request's headers by their names; of a name that comes twice, the last value. */
-export type RequestHeaders = ReadonlyMap<string, string>;
-
-/** Headers that cannot be read; those after them on the connection cannot either. */
-export class HeaderError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = 'HeaderError';
-  }
-}
+import { BlockReader, HeaderError, textOf } from './hpack-reader.ts';
+import { RequestHeaders } from './request-headers.ts';
 
 /** Names and values that both sides know: RFC 7541, appendix A. */
 const staticNames =
@@ -53,12 +43,13 @@ export class HeaderDecoder {
     const known = this.#remembered.get(text);
     if (known !== undefined) return known;
     const reader = new BlockReader(block);
-    const headers = new Map<string, string>();
+    const headers = new RequestHeaders();
     let bytes = 0;
     let hasChangedTable = false;
     while (!reader.isAtEnd) {
       const first = reader.peek();
       if (first >= 0x20 && first < 0x40) {
+        if (bytes > 0) throw new HeaderError('the size of the table changes behind a header');
         this.#resize(reader.integer(5));
         hasChangedTable = true;
         continue;
@@ -71,7 +62,7 @@ export class HeaderDecoder {
       }
       bytes += sizeOf(field);
       if (bytes > maxHeaderBytes) throw new HeaderError('a request has too many headers');
-      headers.set(...field);
+      headers.add(...field);
     }
     if (hasChangedTable || this.#remembered.size >= mostRemembered) this.#remembered.clear();
     if (!hasChangedTable && block.length <= mostRememberedBytes) this.#remembered.set(text, headers);
@@ -80,8 +71,8 @@ export class HeaderDecoder {
 
   #literal(reader: BlockReader, prefix: number): Field {
     const index = reader.integer(prefix);
-    const name = index === 0 ? reader.text() : this.#field(index)[0];
-    return [name, reader.text()];
+    const name = index === 0 ? textOf(reader.text()) : this.#field(index)[0];
+    return [name, textOf(reader.text())];
   }
 
   #field(index: number): Field {
@@ -117,53 +108,4 @@ export class HeaderDecoder {
 
 function sizeOf([name, value]: Field): number {
   return name.length + value.length + fieldBytes;
-}
-
-/** Reads numbers and texts as RFC 7541, 5 writes them. */
-class BlockReader {
-  readonly #block: Buffer;
-  #position = 0;
-
-  constructor(block: Buffer) {
-    this.#block = block;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#position >= this.#block.length;
-  }
-
-  peek(): number {
-    return this.#block[this.#position] as number;
-  }
-
-  /** A number that begins in the last `prefix` bits of the next byte. */
-  integer(prefix: number): number {
-    const most = 2 ** prefix - 1;
-    let value = this.#next() & most;
-    if (value < most) return value;
-    for (let scale = 1; scale <= 2 ** 21; scale *= 128) {
-      const byte = this.#next();
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) return value;
-    }
-    throw new HeaderError('a number in the headers is too large');
-  }
-
-  text(): string {
-    const isCompressed = !this.isAtEnd && this.peek() >= 0x80;
-    const length = this.integer(7);
-    const start = this.#position;
-    this.#position += length;
-    if (this.#position > this.#block.length) throw new HeaderError('the headers end within a text');
-    if (!isCompressed) return this.#block.toString('latin1', start, this.#position);
-    const text = decodeHuffman(this.#block.subarray(start, this.#position));
-    if (text === undefined) throw new HeaderError('a text in the headers is not compressed as it should be');
-    return text;
-  }
-
-  #next(): number {
-    if (this.isAtEnd) throw new HeaderError('the headers end within a number');
-    this.#position += 1;
-    return this.#block[this.#position - 1] as number;
-  }
 }

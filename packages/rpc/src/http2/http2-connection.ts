@@ -1,18 +1,24 @@
 import type { Socket } from 'node:net';
 import { type Timers, TransientMap } from '@flotilla/runtime';
-import { HeaderDecoder, HeaderError } from './header-decoder.ts';
+import { checkFrameHead, checkPriority, headerBlockOf, ProtocolError, readSettings, unpadded } from './frame-rules.ts';
+import { HeaderDecoder } from './header-decoder.ts';
+import { HeaderError } from './hpack-reader.ts';
 import {
   type FrameHead,
   frameFlag,
   frameHeadBytes,
   frameOf,
   frameType,
+  goAwayFrame,
   http2Error,
+  largestWindow,
   maxPayloadBytes,
+  numberFrame,
+  readFrameHead,
   setting,
   writeFrameHead,
 } from './http2-frame.ts';
-import { Http2Stream, type StreamConnection } from './http2-stream.ts';
+import { type AnswerEnd, Http2Stream, type StreamConnection } from './http2-stream.ts';
 import { ResponseHeaderWriter } from './response-headers.ts';
 
 /** The options of an HTTP/2 connection. */
@@ -21,6 +27,8 @@ export interface Http2ConnectionOptions {
   readonly onStream: (stream: Http2Stream) => void;
   /** Called with the reason when a connection ends that the client did not close. */
   readonly onError: (error: Error) => void;
+  /** Called when `unsentBytes` may have fallen. */
+  readonly onSent?: () => void;
   readonly timers: Pick<Timers, 'after'>;
 }
 
@@ -30,25 +38,17 @@ const pingDelayMs = 10;
 const streamWindow = 1024 * 1024;
 const connectionWindow = 16 * 1024 * 1024;
 const defaultWindow = 65_535;
-const largestWindow = 2 ** 31 - 1;
+/** Streams that may be open at once. A client keeps further calls waiting, so this lies above the watches of a large one. */
+const maxStreams = 16_384;
+/** Streams that were reset here and are remembered, because the client may have had frames under way. */
+const mostRememberedResets = 2 * maxStreams;
 /** The size of a client's HPACK table, unless its settings say otherwise. */
 const defaultTableBytes = 4_096;
 const maxHeaderBlockBytes = 256 * 1024;
-/** Bytes that may wait for a client that asks for answers and reads none. */
+/** While more bytes than these wait for a client, nothing is read from it. */
 const mostUnreadBytes = 64 * 1024 * 1024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
-
-/** A protocol violation by the client, with the HTTP/2 error code to send. */
-class ProtocolError extends Error {
-  readonly code: number;
-
-  constructor(code: number, message: string) {
-    super(message);
-    this.name = 'ProtocolError';
-    this.code = code;
-  }
-}
 
 /**
  * The server's side of an HTTP/2 connection (RFC 9113) on which gRPC is spoken. Node's own costs more for each request than
@@ -63,6 +63,9 @@ export class Http2Connection implements StreamConnection {
   readonly #streams = new TransientMap<number, Http2Stream>();
   /** Streams whose answers wait for the connection's flow-control window. */
   readonly #blocked = new Set<Http2Stream>();
+  readonly #resetHere = new Set<number>();
+  #blockedBytes = 0;
+  #outBytes = 0;
   #received: Buffer = Buffer.alloc(0);
   #hasPreface = false;
   #lastStream = 0;
@@ -88,18 +91,27 @@ export class Http2Connection implements StreamConnection {
     socket.on('end', () => socket.destroySoon());
     socket.on('drain', () => {
       this.#isFull = false;
+      socket.resume();
       for (const stream of this.#streams.values()) if (stream.pending.length === 0) stream.tellDrained();
+      options.onSent?.();
     });
     socket.on('data', (chunk: Buffer) => this.#take(chunk));
-    const settings = Buffer.alloc(6);
+    const settings = Buffer.alloc(12);
     settings.writeUInt16BE(setting.initialWindowSize, 0);
     settings.writeUInt32BE(streamWindow, 2);
+    settings.writeUInt16BE(setting.maxConcurrentStreams, 6);
+    settings.writeUInt32BE(maxStreams, 8);
     this.#write(frameOf(frameType.settings, 0, 0, settings));
-    this.#write(windowUpdate(0, connectionWindow - defaultWindow));
+    this.#write(numberFrame(frameType.windowUpdate, 0, connectionWindow - defaultWindow));
   }
 
   get isFull(): boolean {
     return this.#isFull;
+  }
+
+  /** Bytes that the client has not read yet. Of streams that wait for their window, only whole answers count. */
+  get unsentBytes(): number {
+    return this.#socket.writableLength + this.#outBytes + this.#blockedBytes;
   }
 
   /** Whether it has ended, or takes no requests any more. */
@@ -117,7 +129,7 @@ export class Http2Connection implements StreamConnection {
   close(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
-    this.#write(this.#goAway(http2Error.none, ''));
+    this.#write(goAwayFrame(this.#lastStream, http2Error.none, ''));
     this.#endWhenIdle();
   }
 
@@ -137,6 +149,7 @@ export class Http2Connection implements StreamConnection {
       const bytes = pending[0] as Buffer;
       if (room <= 0 && bytes.length > 0) {
         if (this.#sendWindow <= 0) this.#blocked.add(stream);
+        if (stream.end !== undefined) this.#countUnsent(stream, bytes.length);
         return;
       }
       const length = Math.min(bytes.length, Math.max(room, 0), maxPayloadBytes);
@@ -155,12 +168,18 @@ export class Http2Connection implements StreamConnection {
   giveWindow(stream: Http2Stream, bytes: number): void {
     stream.takenBytes += bytes;
     if (stream.takenBytes < streamWindow / 2) return;
-    this.#write(windowUpdate(stream.id, stream.takenBytes));
+    this.#write(numberFrame(frameType.windowUpdate, stream.id, stream.takenBytes));
+    stream.receivedBytes -= stream.takenBytes;
     stream.takenBytes = 0;
   }
 
   reset(stream: Http2Stream, code: number): void {
     this.#forget(stream, code);
+  }
+
+  #countUnsent(stream: Http2Stream, bytes: number): void {
+    this.#blockedBytes += bytes - stream.unsentBytes;
+    stream.unsentBytes = bytes;
   }
 
   /** A piece of an answer, with the answer's headers before the first. */
@@ -181,21 +200,36 @@ export class Http2Connection implements StreamConnection {
     return frames;
   }
 
-  #writeEnd(stream: Http2Stream, { code, message }: { readonly code: number; readonly message: string }): void {
+  #writeEnd(stream: Http2Stream, { code, httpStatus, message }: AnswerEnd): void {
+    const last = frameFlag.endHeaders | frameFlag.endStream;
+    if (httpStatus !== undefined) {
+      this.#write(frameOf(frameType.headers, last, stream.id, this.#answers.refusal(httpStatus)));
+      return;
+    }
     if (code === 0 && !stream.hasStarted) {
       this.#write(frameOf(frameType.headers, frameFlag.endHeaders, stream.id, this.#answers.start()));
     }
     const block = code === 0 ? this.#answers.ok() : this.#answers.failure(code, message, !stream.hasStarted);
-    this.#write(frameOf(frameType.headers, frameFlag.endHeaders | frameFlag.endStream, stream.id, block));
+    this.#write(frameOf(frameType.headers, last, stream.id, block));
   }
 
   /** Ends a stream here; with a code the client is told so. */
   #forget(stream: Http2Stream, code: number | undefined): void {
     if (!this.#streams.delete(stream.id)) return;
     this.#blocked.delete(stream);
-    if (code !== undefined) this.#write(resetFrame(stream.id, code));
+    if (code !== undefined) this.#reset(stream.id, code);
     stream.tellClosed();
     this.#endWhenIdle();
+    if (stream.unsentBytes === 0) return;
+    this.#countUnsent(stream, 0);
+    this.#options.onSent?.();
+  }
+
+  #reset(id: number, code: number): void {
+    if (this.#resetHere.size >= mostRememberedResets)
+      this.#resetHere.delete(this.#resetHere.values().next().value as number);
+    this.#resetHere.add(id);
+    this.#write(numberFrame(frameType.reset, id, code));
   }
 
   #endWhenIdle(): void {
@@ -215,6 +249,7 @@ export class Http2Connection implements StreamConnection {
 
   #write(bytes: Buffer): void {
     this.#out.push(bytes);
+    this.#outBytes += bytes.length;
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
     // Behind everything that this turn of the event loop has to answer.
@@ -226,6 +261,7 @@ export class Http2Connection implements StreamConnection {
     const out = this.#out;
     if (out.length === 0 || this.#socket.destroyed || this.#socket.writableEnded) return;
     this.#out = [];
+    this.#outBytes = 0;
     let start = 0;
     let bytes = 0;
     for (const [position, { length }] of out.entries()) {
@@ -236,6 +272,7 @@ export class Http2Connection implements StreamConnection {
       start = position + 1;
       bytes = 0;
     }
+    this.#options.onSent?.();
   }
 
   #take(chunk: Buffer): void {
@@ -252,20 +289,15 @@ export class Http2Connection implements StreamConnection {
       }
       let at = 0;
       while (received.length - at >= frameHeadBytes && !this.#socket.destroyed) {
-        const length = received.readUIntBE(at, 3);
-        if (length > maxPayloadBytes) throw new ProtocolError(http2Error.frameSize, `a frame has ${length} bytes`);
-        const end = at + frameHeadBytes + length;
+        const head = readFrameHead(received, at);
+        checkFrameHead(head);
+        const end = at + frameHeadBytes + head.length;
         if (end > received.length) break;
-        const head = {
-          length,
-          type: received[at + 3] as number,
-          flags: received[at + 4] as number,
-          stream: received.readUInt32BE(at + 5) & 0x7fff_ffff,
-        };
         this.#takeFrame(head, received.subarray(at + frameHeadBytes, end));
         at = end;
       }
       this.#received = received.subarray(at);
+      this.#checkReads();
     } catch (error) {
       this.#fail(error);
     }
@@ -276,20 +308,11 @@ export class Http2Connection implements StreamConnection {
     if (!(error instanceof ProtocolError || error instanceof HeaderError)) throw error;
     const code = error instanceof ProtocolError ? error.code : http2Error.compression;
     this.#options.onError(error);
-    this.#write(this.#goAway(code, error.message));
+    this.#write(goAwayFrame(this.#lastStream, code, error.message));
     this.#flush();
     this.#socket.removeAllListeners('data');
     this.#socket.resume();
     this.#socket.destroySoon();
-  }
-
-  #goAway(code: number, message: string): Buffer {
-    const text = Buffer.from(message);
-    const payload = Buffer.alloc(8 + text.length);
-    payload.writeUInt32BE(this.#lastStream, 0);
-    payload.writeUInt32BE(code, 4);
-    payload.set(text, 8);
-    return frameOf(frameType.goAway, 0, 0, payload);
   }
 
   #takeFrame(head: FrameHead, payload: Buffer): void {
@@ -302,37 +325,31 @@ export class Http2Connection implements StreamConnection {
         this.#takeData(head, payload);
         return;
       case frameType.headers:
-        this.#takeHeaders(id, flags, requestPart(flags, payload));
+        this.#takeHeaders(id, flags, headerBlockOf(head, payload));
         return;
       case frameType.continuation:
         this.#takeContinuation(flags, payload);
         return;
+      case frameType.priority:
+        checkPriority(id, payload);
+        return;
       case frameType.reset: {
-        const stream = this.#streams.get(id);
+        const stream = this.#streamOf(id);
         if (stream !== undefined) this.#forget(stream, undefined);
         return;
       }
       case frameType.settings:
-        if ((flags & frameFlag.ack) !== 0) return;
-        this.#checkReads();
-        this.#takeSettings(payload);
+        if ((flags & frameFlag.ack) === 0) this.#takeSettings(payload);
         return;
       case frameType.ping:
-        if (payload.length !== 8) throw new ProtocolError(http2Error.frameSize, 'a PING frame must have eight bytes');
-        if ((flags & frameFlag.ack) !== 0) {
-          this.#pings.shift()?.();
-          return;
-        }
-        this.#checkReads();
-        this.#answerPing(payload);
+        if ((flags & frameFlag.ack) === 0) this.#answerPing(payload);
+        else this.#pings.shift()?.();
         return;
       case frameType.windowUpdate:
         this.#takeWindow(id, payload);
         return;
-      case frameType.pushPromise:
-        throw new ProtocolError(http2Error.protocol, 'a client must not send PUSH_PROMISE');
       default:
-        // Priorities, farewells, and whatever is new.
+        // GOAWAY needs no answer, and frames of unknown types must be ignored.
         return;
     }
   }
@@ -352,23 +369,33 @@ export class Http2Connection implements StreamConnection {
     this.#pingAnswer = frameOf(frameType.ping, frameFlag.ack, 0, payload);
   }
 
-  /** The answers to pings and settings have no window that would bound them. */
+  /** Headers, resets and the answers to pings and settings have no window that would bound them. */
   #checkReads(): void {
-    if (this.#socket.writableLength > mostUnreadBytes) {
-      throw new ProtocolError(http2Error.enhanceYourCalm, 'the client does not read what it asks for');
-    }
+    if (this.#socket.writableLength > mostUnreadBytes) this.#socket.pause();
+  }
+
+  /** The open stream with a number; `undefined` if it has ended. @throws {ProtocolError} if it was never opened. */
+  #streamOf(id: number): Http2Stream | undefined {
+    const stream = this.#streams.get(id);
+    if (stream !== undefined || (id <= this.#lastStream && id % 2 === 1)) return stream;
+    throw new ProtocolError(http2Error.protocol, `stream ${id} has not been opened`);
   }
 
   #takeData({ flags, length, stream: id }: FrameHead, payload: Buffer): void {
     // The connection's room is for all; what one stream may take is bounded by its own.
     this.#taken += length;
     if (this.#taken >= connectionWindow / 2) {
-      this.#write(windowUpdate(0, this.#taken));
+      this.#write(numberFrame(frameType.windowUpdate, 0, this.#taken));
       this.#taken = 0;
     }
-    const stream = this.#streams.get(id);
+    const stream = this.#streamOf(id);
     if (stream === undefined) {
-      if (id > this.#lastStream || id === 0) throw new ProtocolError(http2Error.protocol, 'data come before headers');
+      if (!this.#resetHere.has(id)) this.#reset(id, http2Error.streamClosed);
+      return;
+    }
+    stream.receivedBytes += length;
+    if (stream.receivedBytes > streamWindow) {
+      this.#forget(stream, http2Error.flowControl);
       return;
     }
     if (stream.isRequestOver) throw new ProtocolError(http2Error.streamClosed, 'data come behind the end of a request');
@@ -414,11 +441,12 @@ export class Http2Connection implements StreamConnection {
       this.#endRequest(known);
       return;
     }
-    if (id <= this.#lastStream) return;
+    if (this.#resetHere.has(id)) return;
+    if (id <= this.#lastStream) throw new ProtocolError(http2Error.protocol, 'the numbers of new streams must rise');
     if (id % 2 === 0) throw new ProtocolError(http2Error.protocol, 'a client opens streams with odd numbers');
     this.#lastStream = id;
-    if (this.#isClosing) {
-      this.#write(resetFrame(id, http2Error.refusedStream));
+    if (headers.isMalformed || this.#isClosing || this.#streams.size >= maxStreams) {
+      this.#reset(id, headers.isMalformed ? http2Error.protocol : http2Error.refusedStream);
       return;
     }
     const stream = new Http2Stream(this, id, headers, this.#initialSendWindow);
@@ -428,10 +456,7 @@ export class Http2Connection implements StreamConnection {
   }
 
   #takeSettings(payload: Buffer): void {
-    if (payload.length % 6 !== 0) throw new ProtocolError(http2Error.frameSize, 'settings have six bytes each');
-    for (let at = 0; at < payload.length; at += 6) {
-      const value = payload.readUInt32BE(at + 2);
-      const name = payload.readUInt16BE(at);
+    for (const [name, value] of readSettings(payload)) {
       if (name === setting.headerTableSize && value < defaultTableBytes) this.#answers.forget();
       if (name === setting.initialWindowSize) this.#resizeWindows(value);
     }
@@ -439,21 +464,20 @@ export class Http2Connection implements StreamConnection {
   }
 
   #resizeWindows(bytes: number): void {
-    if (bytes > largestWindow) throw new ProtocolError(http2Error.flowControl, 'a window is too large');
     const more = bytes - this.#initialSendWindow;
     this.#initialSendWindow = bytes;
     for (const stream of this.#streams.values()) {
       stream.sendWindow += more;
+      if (stream.sendWindow > largestWindow) throw new ProtocolError(http2Error.flowControl, 'a window is too large');
       this.#goOn(stream);
     }
   }
 
   #takeWindow(id: number, payload: Buffer): void {
-    if (payload.length !== 4)
-      throw new ProtocolError(http2Error.frameSize, 'a WINDOW_UPDATE frame must have four bytes');
     const bytes = payload.readUInt32BE(0) & largestWindow;
+    if (bytes === 0) throw new ProtocolError(http2Error.protocol, 'a WINDOW_UPDATE frame must not add 0 bytes');
     if (id !== 0) {
-      const stream = this.#streams.get(id);
+      const stream = this.#streamOf(id);
       if (stream === undefined) return;
       stream.sendWindow += bytes;
       if (stream.sendWindow > largestWindow) this.#forget(stream, http2Error.flowControl);
@@ -473,31 +497,4 @@ export class Http2Connection implements StreamConnection {
     this.send(stream);
     if (stream.pending.length === 0 && !this.#isFull) stream.tellDrained();
   }
-}
-
-function windowUpdate(stream: number, bytes: number): Buffer {
-  const payload = Buffer.alloc(4);
-  payload.writeUInt32BE(bytes, 0);
-  return frameOf(frameType.windowUpdate, 0, stream, payload);
-}
-
-function resetFrame(stream: number, code: number): Buffer {
-  const payload = Buffer.alloc(4);
-  payload.writeUInt32BE(code, 0);
-  return frameOf(frameType.reset, 0, stream, payload);
-}
-
-/** A payload without its padding. */
-function unpadded(flags: number, payload: Buffer): Buffer {
-  if ((flags & frameFlag.padded) === 0) return payload;
-  const padding = payload[0];
-  if (padding === undefined || padding >= payload.length) {
-    throw new ProtocolError(http2Error.protocol, 'a frame has more padding than bytes');
-  }
-  return payload.subarray(1, payload.length - padding);
-}
-
-/** The headers within a HEADERS frame: without padding and priority. */
-function requestPart(flags: number, payload: Buffer): Buffer {
-  return unpadded(flags, payload).subarray((flags & frameFlag.priority) === 0 ? 0 : 5);
 }

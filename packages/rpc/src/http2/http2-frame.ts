@@ -2,6 +2,8 @@
 export const frameHeadBytes = 9;
 /** The longest payload that both sides take without being asked. */
 export const maxPayloadBytes = 16_384;
+/** The most bytes that a flow-control window may have. */
+export const largestWindow = 0x7fff_ffff;
 
 /** Kinds of frames: RFC 9113, 6. */
 export const frameType = {
@@ -21,7 +23,13 @@ export const frameType = {
 export const frameFlag = { endStream: 0x1, ack: 0x1, endHeaders: 0x4, padded: 0x8, priority: 0x20 } as const;
 
 /** Settings that either side tells the other. */
-export const setting = { headerTableSize: 1, initialWindowSize: 4 } as const;
+export const setting = {
+  headerTableSize: 1,
+  enablePush: 2,
+  maxConcurrentStreams: 3,
+  initialWindowSize: 4,
+  maxFrameSize: 5,
+} as const;
 
 /** Why a stream or a connection was ended: RFC 9113, 7. */
 export const http2Error = {
@@ -58,4 +66,29 @@ export function frameOf(type: number, flags: number, stream: number, payload: Ui
   writeFrameHead(frame, 0, { length: payload.length, type, flags, stream });
   frame.set(payload, frameHeadBytes);
   return frame;
+}
+
+/** The head of the frame that begins at a place. */
+export function readFrameHead(bytes: Buffer, at: number): FrameHead {
+  return {
+    length: bytes.readUIntBE(at, 3),
+    type: bytes[at + 3] as number,
+    flags: bytes[at + 4] as number,
+    stream: bytes.readUInt32BE(at + 5) & 0x7fff_ffff,
+  };
+}
+
+/** A WINDOW_UPDATE or RST_STREAM frame, whose payload is one number. */
+export function numberFrame(type: number, stream: number, value: number): Buffer {
+  const payload = Buffer.alloc(4);
+  payload.writeUInt32BE(value, 0);
+  return frameOf(type, 0, stream, payload);
+}
+
+/** The frame that announces the end of a connection. No stream after `lastStream` has been begun. */
+export function goAwayFrame(lastStream: number, code: number, message: string): Buffer {
+  const payload = Buffer.concat([Buffer.alloc(8), Buffer.from(message)]);
+  payload.writeUInt32BE(lastStream, 0);
+  payload.writeUInt32BE(code, 4);
+  return frameOf(frameType.goAway, 0, 0, payload);
 }

@@ -1,35 +1,64 @@
+// An HTTP/2 connection is held until its first request, because two things need that request. Which server a connection is for shows in
+// the path alone. And Go's etcd client may write an endpoint as a URL into `:authority`, which Node's HTTP/2 resets as an error of the
+// protocol before any of our code runs: slashes there become dots, at the same length, so that the table of headers stays right.
+//
+// Clients send no request before they have the server's settings. So an empty SETTINGS frame goes out at once, and its acknowledgement
+// is taken out again, as the server that takes over knows nothing of it. An idle client's pings and settings are answered here.
 import type { Socket } from 'node:net';
-import { decodeHuffman, encodeHuffman } from './hpack-text.ts';
+import type { TimerHandle, Timers } from '@flotilla/runtime';
+import { firstRequestMs } from '../limits.ts';
+import { checkFrameHead, headerBlockOf, ProtocolError, readSettings } from './frame-rules.ts';
+import { BlockReader, HeaderError, type HeaderText, textOf } from './hpack-reader.ts';
+import { encodeHuffman } from './hpack-text.ts';
+import {
+  type FrameHead,
+  frameFlag,
+  frameHeadBytes,
+  frameOf,
+  frameType,
+  goAwayFrame,
+  http2Error,
+  readFrameHead,
+} from './http2-frame.ts';
+import { withoutAcknowledgements } from './without-acknowledgements.ts';
 
 /** The first bytes of every HTTP/2 connection. */
 export const http2Preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
-const frameHeaderBytes = 9;
-const frameType = { headers: 1, settings: 4, ping: 6 } as const;
-const flag = { ack: 0x1, padded: 0x8, priority: 0x20 } as const;
-/** A client may send no more than this before the server lets it. */
+/** A client may send no more than this before the server lets it, and leave no more than this unread. */
 const mostOpeningBytes = 256 * 1024;
-const emptySettings = Buffer.from([0, 0, 0, frameType.settings, 0, 0, 0, 0, 0]);
+/**
+ * Most requests come within this time, and the server that takes over acknowledges the settings. Acknowledging them here costs a
+ * filter for the rest of the connection's life.
+ */
+const acknowledgeAfterMs = 1_000;
+const noBytes = Buffer.alloc(0);
 
 /** Takes over a connection once its first request has arrived. */
 export type ServeHttp2 = (socket: Socket, path: string | undefined) => void;
 
 /** The HTTP/2 connections of a port that have not brought a request yet. */
 export class Http2Openings {
+  readonly #timers: Pick<Timers, 'after'>;
   readonly #held = new Set<Socket>();
 
-  /** Holds a connection until its first request is there, then hands it on. */
+  constructor(timers: Pick<Timers, 'after'>) {
+    this.#timers = timers;
+  }
+
+  /** Holds a connection until its first request is there, then puts back what was read and hands the connection on. */
   open(socket: Socket, serve: ServeHttp2): void {
     const forget = (): void => {
       this.#held.delete(socket);
     };
     this.#held.add(socket);
     socket.once('close', forget);
-    openHttp2(socket, (opened, path) => {
+    const opening = new Opening(socket, this.#timers, (opened, path) => {
       forget();
       socket.off('close', forget);
       serve(opened, path);
     });
+    opening.read();
   }
 
   /** Ends the connections that are held: nothing was asked on them. */
@@ -38,85 +67,127 @@ export class Http2Openings {
   }
 }
 
-/**
- * Holds an HTTP/2 connection until its first request, tells that request's path, and puts back what was read. Two things need it:
- * which server a connection is for shows in the path alone; and Go's etcd client may write an endpoint as a URL into
- * `:authority`, which Node's HTTP/2 resets as an error of the protocol before any of our code runs. Slashes there become dots,
- * at the same length, so that the connection's table of headers stays right.
- *
- * Clients send no request before they have the server's settings: an empty frame goes out at once, and its acknowledgement is
- * taken out again, as the server that takes over knows nothing of it. An idle client's pings are answered here.
- */
-function openHttp2(socket: Socket, serve: ServeHttp2): void {
-  let held: Buffer = Buffer.alloc(0);
-  /** Up to here `held` was looked at. */
-  let position = http2Preface.length;
-  let isAcknowledged = false;
-  let hasRequest = false;
-  let path: string | undefined;
+class Opening {
+  readonly #socket: Socket;
+  readonly #serve: ServeHttp2;
+  readonly #timers: readonly TimerHandle[];
+  /** What the server that takes over is to read, and its bytes. */
+  readonly #kept: Uint8Array[] = [];
+  #keptBytes = 0;
+  #unread: Buffer = noBytes;
+  /** The client's SETTINGS frames: how many have come, and how many of them were acknowledged here. */
+  readonly #settings = { received: 0, acknowledged: 0 };
+  #isIdle = false;
+  #isAcknowledged = false;
+  #request: { readonly path: string | undefined } | undefined;
 
-  const take = (type: number, flags: number, frame: Buffer): 'keep' | 'remove' => {
-    const isAck = (flags & flag.ack) !== 0;
-    if (type === frameType.settings && isAck && !isAcknowledged) {
-      isAcknowledged = true;
-      return 'remove';
-    }
-    if (type === frameType.ping && !isAck) {
-      const answer = Buffer.from(frame);
-      answer[4] = flag.ack;
-      socket.write(answer);
-      return 'remove';
-    }
-    if (type === frameType.headers && !hasRequest) {
-      hasRequest = true;
-      path = readHeaders(headerBlock(frame, flags));
-    }
-    return 'keep';
-  };
+  constructor(socket: Socket, timers: Pick<Timers, 'after'>, serve: ServeHttp2) {
+    this.#socket = socket;
+    this.#serve = serve;
+    this.#timers = [
+      timers.after(firstRequestMs, () => this.#end(http2Error.none, 'no request has come')),
+      timers.after(acknowledgeAfterMs, () => {
+        this.#isIdle = true;
+        this.#acknowledge();
+      }),
+    ];
+    socket.on('error', ignore).on('end', this.#destroy).on('close', this.#leave).on('readable', this.read);
+    socket.write(frameOf(frameType.settings, 0, 0, noBytes));
+  }
 
-  const read = (): void => {
-    for (let chunk = socket.read() as Buffer | null; chunk !== null; chunk = socket.read() as Buffer | null) {
-      held = Buffer.concat([held, chunk]);
+  readonly read = (): void => {
+    const socket = this.#socket;
+    const chunk = socket.read() as Buffer | null;
+    if (chunk === null) return;
+    this.#unread = Buffer.concat([this.#unread, chunk]);
+    try {
+      this.#takeFrames();
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      this.#end(error.code, error.message);
+      return;
     }
-    while (!(isAcknowledged && hasRequest) && held.length >= position + frameHeaderBytes) {
-      const end = position + frameHeaderBytes + held.readUIntBE(position, 3);
-      if (held.length < end) break;
-      const frame = held.subarray(position, end);
-      if (take(frame[3] as number, frame[4] as number, frame) === 'keep') position = end;
-      else held = Buffer.concat([held.subarray(0, position), held.subarray(end)]);
-    }
-    if (isAcknowledged && hasRequest) {
-      leave();
-      socket.unshift(held);
-      serve(socket, path);
-    } else if (held.length > mostOpeningBytes) socket.destroy();
-  };
-  const leave = (): void => {
-    socket.off('readable', read);
-    socket.off('error', ignore);
-    socket.off('end', end);
-  };
-  const end = (): void => {
-    socket.destroy();
+    if (this.#isAcknowledged && this.#request !== undefined) this.#handOver(this.#request.path);
+    else if (Math.max(this.#keptBytes, socket.writableLength) > mostOpeningBytes) socket.destroy();
+    else if (this.#isIdle) this.#acknowledge();
   };
 
-  socket.on('error', ignore);
-  socket.on('end', end);
-  socket.on('readable', read);
-  socket.write(emptySettings);
-  read();
+  #takeFrames(): void {
+    if (this.#kept.length === 0) this.#keep(this.#cut(http2Preface.length));
+    while (!(this.#isAcknowledged && this.#request !== undefined) && this.#unread.length >= frameHeadBytes) {
+      const head = readFrameHead(this.#unread, 0);
+      checkFrameHead(head);
+      if (this.#unread.length < frameHeadBytes + head.length) return;
+      this.#take(head, this.#cut(frameHeadBytes + head.length));
+    }
+  }
+
+  #take(head: FrameHead, frame: Buffer): void {
+    const { flags, type } = head;
+    const payload = frame.subarray(frameHeadBytes);
+    const isAck = (flags & frameFlag.ack) !== 0;
+    if (type === frameType.settings && !isAck) {
+      readSettings(payload);
+      this.#settings.received += 1;
+    } else if (this.#settings.received === 0) {
+      throw new ProtocolError(http2Error.protocol, 'a connection must begin with a SETTINGS frame');
+    } else if (type === frameType.settings && !this.#isAcknowledged) {
+      this.#isAcknowledged = true;
+      return;
+    } else if (type === frameType.ping && !isAck) {
+      this.#socket.write(frameOf(frameType.ping, frameFlag.ack, 0, payload));
+      return;
+    } else if (type === frameType.headers) {
+      this.#request ??= { path: readHeaders(headerBlockOf(head, payload)) };
+    }
+    this.#keep(frame);
+  }
+
+  #cut(length: number): Buffer {
+    const bytes = this.#unread.subarray(0, length);
+    this.#unread = this.#unread.subarray(length);
+    return bytes;
+  }
+
+  /** Keeps a copy, because a view would hold on to all that was read with the frame. */
+  #keep(frame: Buffer): void {
+    this.#kept.push(Buffer.from(frame));
+    this.#keptBytes += frame.length;
+  }
+
+  #acknowledge(): void {
+    const settings = this.#settings;
+    for (; settings.acknowledged < settings.received; settings.acknowledged += 1) {
+      this.#socket.write(frameOf(frameType.settings, frameFlag.ack, 0, noBytes));
+    }
+  }
+
+  #handOver(path: string | undefined): void {
+    const { acknowledged } = this.#settings;
+    this.#leave();
+    this.#socket.off('error', ignore);
+    this.#socket.unshift(Buffer.concat([...this.#kept, this.#unread]));
+    this.#serve(acknowledged === 0 ? this.#socket : withoutAcknowledgements(this.#socket, acknowledged), path);
+  }
+
+  #end(code: number, reason: string): void {
+    this.#leave();
+    this.#socket.write(goAwayFrame(0, code, reason));
+    this.#socket.resume().destroySoon();
+  }
+
+  readonly #leave = (): void => {
+    for (const timer of this.#timers) timer.cancel();
+    this.#socket.off('readable', this.read).off('end', this.#destroy).off('close', this.#leave);
+  };
+
+  readonly #destroy = (): void => {
+    this.#socket.destroy();
+  };
 }
 
 /** An error of a connection is followed by its close. */
 function ignore(): void {}
-
-/** The compressed headers within a HEADERS frame: without padding and priority. */
-function headerBlock(frame: Buffer, flags: number): Buffer {
-  const isPadded = (flags & flag.padded) !== 0;
-  const padding = isPadded ? (frame[frameHeaderBytes] ?? 0) : 0;
-  const start = frameHeaderBytes + (isPadded ? 1 : 0) + ((flags & flag.priority) === 0 ? 0 : 5);
-  return frame.subarray(start, Math.max(start, frame.length - padding));
-}
 
 /** Names of HPACK's static table that are looked for. Some clients write a name out, Python's among them. */
 const namesByIndex: ReadonlyMap<number, string> = new Map([
@@ -129,83 +200,30 @@ const namesByIndex: ReadonlyMap<number, string> = new Map([
 function readHeaders(block: Buffer): string | undefined {
   let path: string | undefined;
   const reader = new BlockReader(block);
-  while (!reader.isAtEnd) {
-    const first = reader.peek();
-    if (first >= 0x80) {
-      reader.integer(7);
-      continue;
+  try {
+    while (!reader.isAtEnd) {
+      const first = reader.peek();
+      if (first >= 0x80 || (first >= 0x20 && first < 0x40)) {
+        reader.integer(first >= 0x80 ? 7 : 5);
+        continue;
+      }
+      const index = reader.integer(first >= 0x40 ? 6 : 4);
+      const name = index === 0 ? textOf(reader.text()) : namesByIndex.get(index);
+      const value = reader.text();
+      if (name === ':authority') mendAuthority(value);
+      if (name === ':path') path = textOf(value);
     }
-    if (first >= 0x20 && first < 0x40) {
-      reader.integer(5);
-      continue;
-    }
-    const index = reader.integer(first >= 0x40 ? 6 : 4);
-    const name = index === 0 ? textOf(reader.text()) : namesByIndex.get(index);
-    const value = reader.text();
-    if (name === ':authority') mendAuthority(value);
-    if (name === ':path') path = textOf(value);
+  } catch (error) {
+    // The block may go on in a CONTINUATION frame. If it is malformed, the server that takes over says so.
+    if (!(error instanceof HeaderError)) throw error;
   }
   return path;
 }
 
-interface HeaderText {
-  readonly bytes: Buffer;
-  readonly isCompressed: boolean;
-}
-
-function textOf({ bytes, isCompressed }: HeaderText): string | undefined {
-  return isCompressed ? decodeHuffman(bytes) : bytes.toString('latin1');
-}
-
 function mendAuthority(value: HeaderText): void {
   const text = textOf(value);
-  if (text === undefined || !text.includes('/')) return;
+  if (!text.includes('/')) return;
   // A slash and a dot have codes of the same length.
   const mended = text.replaceAll('/', '.');
   value.bytes.set(value.isCompressed ? encodeHuffman(mended) : Buffer.from(mended, 'latin1'));
-}
-
-/** Reads HPACK's primitives; past the end it reads zeros and empty texts. */
-class BlockReader {
-  readonly #block: Buffer;
-  #position = 0;
-
-  constructor(block: Buffer) {
-    this.#block = block;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#position >= this.#block.length;
-  }
-
-  peek(): number {
-    return this.#block[this.#position] ?? 0;
-  }
-
-  /** A number that begins in the last `prefix` bits of the next byte. */
-  integer(prefix: number): number {
-    const most = 2 ** prefix - 1;
-    let value = this.#next() & most;
-    if (value < most) return value;
-    for (let scale = 1; !this.isAtEnd; scale *= 128) {
-      const byte = this.#next();
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) break;
-    }
-    return value;
-  }
-
-  text(): HeaderText {
-    const isCompressed = this.peek() >= 0x80;
-    const length = this.integer(7);
-    const start = this.#position;
-    this.#position = start + length;
-    return { bytes: this.#block.subarray(start, this.#position), isCompressed };
-  }
-
-  #next(): number {
-    const byte = this.peek();
-    this.#position += 1;
-    return byte;
-  }
 }

@@ -1,5 +1,5 @@
-import type { RequestHeaders } from './header-decoder.ts';
 import { http2Error } from './http2-frame.ts';
+import type { RequestHeaders } from './request-headers.ts';
 
 /** The methods of the connection that a stream uses. */
 export interface StreamConnection {
@@ -13,7 +13,12 @@ export interface StreamConnection {
 }
 
 /** How an answer ends: without an error, or with one. */
-export type AnswerEnd = { readonly code: number; readonly message: string };
+export interface AnswerEnd {
+  readonly code: number;
+  readonly message: string;
+  /** Set for a request that is no call of gRPC, and gets no status of gRPC. */
+  readonly httpStatus?: number;
+}
 
 const answerOk: AnswerEnd = { code: 0, message: '' };
 
@@ -38,6 +43,10 @@ export class Http2Stream {
   isRequestOver = false;
   /** Bytes of the request that were consumed and not yet returned by a window update. */
   takenBytes = 0;
+  /** Bytes of the request that were received and not yet returned by a window update. */
+  receivedBytes = 0;
+  /** Bytes of a whole answer that wait for the client's window. */
+  unsentBytes = 0;
 
   #isClosed = false;
   #isPaused = false;

@@ -3,6 +3,9 @@ const contentType = 31;
 const staticFields = 61;
 const status200 = Buffer.of(0x88);
 const emptyTable = Buffer.of(0x20);
+const httpStatus = 8;
+/** Characters of a status message. Encoded, it then fits one frame, and the 8 KiB of headers that gRPC's C library accepts. */
+const longestMessage = 800;
 
 /**
  * Writes the headers and trailers of a connection's answers. There are three fields that nearly all of them have; the
@@ -29,6 +32,11 @@ export class ResponseHeaderWriter {
     return firstStart;
   }
 
+  /** The headers that refuse a request which is no call of gRPC. */
+  refusal(status: number): Buffer {
+    return this.#plain(literal(httpStatus, String(status)));
+  }
+
   /** The trailers of a successful response. */
   ok(): Buffer {
     if (this.#isPlain) return this.#plain(statusFields(0, ''));
@@ -39,7 +47,7 @@ export class ResponseHeaderWriter {
 
   /** The trailers of a failed response; with `isWhole` no headers were sent before. */
   failure(code: number, message: string, isWhole: boolean): Buffer {
-    const status = statusFields(code, percentEncode(message));
+    const status = statusFields(code, percentEncode(message.slice(0, longestMessage)));
     return isWhole ? Buffer.concat([this.start(), status]) : this.#plain(status);
   }
 

@@ -12,6 +12,8 @@ import {
   tlsOpening,
 } from '@flotilla/security';
 import { http2Preface } from '../http2/http2-opening.ts';
+import { firstRequestMs } from '../limits.ts';
+import { descriptorBudget } from './descriptor-budget.ts';
 import { formatListenAddress, type ListenAddress } from './listen-address.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
 import { listenError } from './server-error.ts';
@@ -44,9 +46,6 @@ export interface ListeningPort {
   /** Takes no more connections. Those that a protocol has taken over are that protocol's to end; the others are closed. */
   close(): void;
 }
-
-/** A connection whose protocol is not recognised within this time is closed. */
-const openingTimeoutMs = 60_000;
 
 /**
  * Listens on an address and hands each connection to the protocol that its first bytes belong to. A name is listened on at all of
@@ -131,7 +130,7 @@ class Reception {
   }
 
   accept(socket: Socket): void {
-    this.#greet(socket, this.#outside);
+    if (descriptorBudget().admit(socket, this.#options.runtime.logger)) this.#greet(socket, this.#outside);
   }
 
   /** Ends the connections that no protocol has taken over. */
@@ -167,7 +166,7 @@ class Reception {
   /** Reads a connection's first bytes, puts them back, and hands it on. */
   #greet(socket: Socket, { protocols, serveOther }: Served, identity?: Identity): void {
     let head: Buffer = Buffer.alloc(0);
-    const timer = this.#options.runtime.timers.after(openingTimeoutMs, () => socket.destroy());
+    const timer = this.#options.runtime.timers.after(firstRequestMs, () => socket.destroy());
     const leave = (): void => {
       timer.cancel();
       this.#undecided.delete(socket);

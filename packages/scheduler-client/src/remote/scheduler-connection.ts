@@ -1,5 +1,5 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { FramedCalls } from '@flotilla/rpc';
+import { FramedCalls, maxReceivedBytes } from '@flotilla/rpc';
 import { backoffMs, onceAborted, type Runtime } from '@flotilla/runtime';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, type ClientDuplexStream, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
@@ -31,9 +31,6 @@ interface SendOptions extends Omit<CallOptions, 'clusterId'> {
   /** Whether the request only refreshes the member list. Its failure leaves the callers' attempts alone. */
   readonly isRefresh?: boolean;
 }
-
-/** Largest answer taken: a page of 1,024 regions with long keys. */
-const maxAnswerBytes = 32 * 1024 * 1024;
 
 /** How often the member list is refreshed, unless the configuration says otherwise. */
 const defaultMemberRefreshMs = 5000;
@@ -76,7 +73,7 @@ export class SchedulerConnection {
       'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs,
       'grpc.initial_reconnect_backoff_ms': config.backoffInitialMs,
       'grpc.max_reconnect_backoff_ms': config.backoffMaxMs,
-      'grpc.max_receive_message_length': maxAnswerBytes,
+      'grpc.max_receive_message_length': maxReceivedBytes,
     };
   }
 

@@ -13,6 +13,8 @@ export type Access =
   | 'each'
   /** The permission depends on the state machine call inside the message. */
   | 'machine'
+  /** Any user of transactions may ask, but is not believed: see `lock-admission.ts`. */
+  | 'resolution'
   /** The same, whatever is asked. */
   | Demand
   /** The permissions are derived from the request. */
@@ -27,7 +29,7 @@ export const order: Demand = { type: 'admin' };
 const monitor = { type: 'monitor' } as const;
 /** Any user with a grant may look up regions and stores, because clients need them for routing. */
 const membership = { type: 'membership' } as const;
-/** Any client may hold its snapshots back from collection, and resolve the abandoned locks that it meets, whose primary key may lie anywhere. */
+/** Any client may hold its snapshots back from collection, and wait for the locks that it meets, whose primary key may lie anywhere. */
 const transactions = { type: 'area', area: 'transactions' } as const;
 
 const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {
@@ -59,7 +61,7 @@ const tinyKv: AccessOf<typeof tinykvpb.TinyKv> = {
   },
   kvCommit: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
   kvBatchRollback: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
-  ...{ kvCheckTxnStatus: transactions, kvResolveLock: transactions },
+  ...{ kvCheckTxnStatus: 'resolution', kvResolveLock: 'resolution' },
 };
 
 const additionalTransactions: AccessOf<typeof flotillapb.Transactions> = {
@@ -73,7 +75,9 @@ const additionalTransactions: AccessOf<typeof flotillapb.Transactions> = {
     ...readsKeys('transactions', keys),
     ...ranges.flatMap(({ endKey, startKey }) => readsRange('transactions', startKey, endKey)),
   ],
-  ...{ kvCheckSecondaryLocks: transactions, kvAwaitUnlock: transactions, kvTxnWait: transactions },
+  // The question rolls the transaction back on a key that is not locked.
+  kvCheckSecondaryLocks: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
+  ...{ kvAwaitUnlock: transactions, kvTxnWait: transactions },
   ...{ kvGc: admin, kvScanLocks: admin },
 };
 
@@ -119,6 +123,15 @@ export const guardedCalls: ReadonlyMap<string, GuardedCall> = new Map(
     const methods = Object.entries(service) as [string, Method][];
     return methods.map(([name, method]) => [method.path, { method, access: access[name] ?? 'node' }] as const);
   }),
+);
+
+/** The paths of calls whose answers may have mebibytes, and which therefore count against a connection's budget. */
+export const largeAnswers: ReadonlySet<string> = new Set(
+  [
+    ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
+    ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
+    schedulerpb.Scheduler.scanRegions,
+  ].map(({ path }) => path),
 );
 
 /** Pairs a service with its permissions. The compiler checks that every call has one. */

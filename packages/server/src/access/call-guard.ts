@@ -1,13 +1,11 @@
-import type { Socket } from 'node:net';
 import type { MethodDefinition } from '@flotilla/protocol';
 import { RequestError, statusOf } from '@flotilla/rpc';
-import type { GrpcService } from '@flotilla/rpc/server';
-import { decodeRequest } from '@flotilla/rpc/server';
+import { type BoundMethod, decodeRequest, type UnaryAnswer } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
-import { guardedCalls, order } from './call-access.ts';
-import { Caller, callerOf, noteCaller } from './caller.ts';
+import { guardedCalls, largeAnswers, order } from './call-access.ts';
+import { Caller, noteCaller } from './caller.ts';
 
 /** Options of `CallGuard`. */
 export interface CallGuardOptions {
@@ -18,108 +16,131 @@ export interface CallGuardOptions {
   readonly nowMs: () => number;
 }
 
-type Call = ServerUnaryCall<unknown, unknown> | ServerDuplexStream<unknown, unknown>;
-type Handler = (call: Call, callback?: sendUnaryData<unknown>) => void;
+/** The other end of a connection. */
+export interface Peer {
+  /** From the connection's certificate; `undefined` on a port without certificates. */
+  readonly identity: Identity | undefined;
+  /** The address and port, for the log only. */
+  readonly from: string;
+}
 
-/** Tracks the identity of each connection of a port, refuses unauthorized calls, and audits administrative orders. */
+/** A single call as a port offers it. */
+export interface OfferedAnswer {
+  readonly path: string;
+  readonly answer: UnaryAnswer;
+  readonly encode: (response: unknown) => Uint8Array;
+}
+
+/** A handler as grpc-js calls it. */
+export type GrpcHandler = (
+  call: ServerUnaryCall<unknown, unknown> | ServerDuplexStream<unknown, unknown>,
+  callback?: sendUnaryData<unknown>,
+) => void;
+
+/** Refuses the unauthorized calls of a port's connections, and audits administrative orders. */
 export class CallGuard {
-  readonly #access: AccessList | undefined;
+  readonly #options: CallGuardOptions;
   readonly #audit: Audit;
-  readonly #nowMs: () => number;
-  /** By remote address and port, as gRPC names the caller. */
-  readonly #callers = new Map<string, Identity>();
 
-  constructor({ access, logger, nowMs }: CallGuardOptions) {
-    this.#nowMs = nowMs;
-    this.#access = access;
-    this.#audit = new Audit(logger);
+  constructor(options: CallGuardOptions) {
+    this.#options = options;
+    this.#audit = new Audit(options.logger);
   }
 
-  /** Notes whose a connection is, for as long as it lasts. */
-  admit(socket: Socket, identity: Identity): void {
-    const name = `${socket.remoteAddress}:${socket.remotePort}`;
-    this.#callers.set(name, identity);
-    socket.once('close', () => this.#callers.delete(name));
-  }
-
-  /** The caller on a connection, or `undefined` if permissions are not enforced. */
-  callerWith(identity: Identity | undefined): Caller | undefined {
-    return this.#access === undefined || identity === undefined
-      ? undefined
-      : new Caller(identity, this.#access, this.#audit);
-  }
-
-  /** Wraps each method of the service in a permission check. */
-  guard({ definition, implementation, ...rest }: GrpcService): GrpcService {
-    const guarded = Object.entries(definition).map(([name, { path, responseStream }]) => {
-      const handler = implementation[name] as Handler;
-      return [name, this.#guarded(path, responseStream, handler)];
-    });
-    return { ...rest, definition, implementation: Object.fromEntries(guarded) };
-  }
-
-  #guarded(path: string, responseStream: boolean, handler: Handler): Handler {
-    const { access, method } = guardedCalls.get(path) ?? {};
-    return (call, callback) => {
-      try {
-        if (this.#access !== undefined) this.#admit(call, path, method);
-        if (access === order) this.#noteOrder(call, path, method);
-      } catch (error) {
-        const refusal = statusOf(error);
-        // Without a listener, an error of a caller that has gone would end the process.
-        (call as ServerDuplexStream<unknown, unknown>).on('error', () => {});
-        if (responseStream) call.emit('error', refusal);
-        else callback?.(refusal);
-        return;
-      }
-      const caller = callerOf(call);
-      if (caller?.isBound !== true || callback === undefined) handler(call, callback);
-      else {
-        handler(call, (error, response, ...rest) => {
-          if (response !== undefined && response !== null) caller.noteAnswer(path, response);
-          callback(error, response, ...rest);
-        });
-      }
-    };
-  }
-
-  #admit(call: Call, path: string, method: MethodDefinition<unknown, unknown> | undefined): void {
-    const caller = this.callerWith(this.#identityOf(call));
-    if (caller === undefined)
+  /**
+   * The caller on a connection, or `undefined` if permissions are not enforced. A login token takes precedence over the certificate.
+   *
+   * @throws {RequestError} with code `permissionDenied` for a connection without an identity, and for a login that has ended.
+   */
+  callerWith(identity: Identity | undefined, token?: string): Caller | undefined {
+    const { access, nowMs } = this.#options;
+    if (access === undefined) return undefined;
+    if (identity === undefined) {
       throw new RequestError(
         'permissionDenied',
         'the connection has no identity: connect with a certificate of the cluster',
       );
-    noteCaller(call, caller);
-    // Requests of nodes and of root need no look, and those of a stream are looked at one by one.
-    if (!caller.isBound || method === undefined || !('request' in call)) {
-      caller.admit(path, undefined);
-      return;
     }
-    const request = decodeRequest(method.requestDeserialize, call.request as Buffer);
-    const admitted = caller.admit(path, request);
-    if (admitted !== request) call.request = method.requestSerialize(admitted);
-  }
-
-  /** The identity behind a call. A login token takes precedence over the certificate. */
-  #identityOf(call: Call): Identity | undefined {
-    const certified = this.#callers.get(call.getPeer());
-    const [token] = call.metadata.get(tokenHeader);
-    if (token === undefined || this.#access === undefined) return certified;
-    const user = this.#access.userOf(String(token), this.#nowMs());
-    if (user !== undefined) return user;
-    this.#audit.note('refusal', describeIdentity(certified), { reason: 'the login token is invalid or has expired' });
-    throw new RequestError('permissionDenied', 'your login has ended: log in again');
-  }
-
-  #noteOrder(call: Call, path: string, method: MethodDefinition<unknown, unknown> | undefined): void {
-    if (method === undefined || !('request' in call)) return;
-    const identity = this.#identityOf(call);
-    const { header: _, ...wish } = decodeRequest(method.requestDeserialize, call.request as Buffer) as {
-      readonly header?: unknown;
+    const identify = (): Identity => {
+      const user = token === undefined ? identity : access.userOf(token, nowMs());
+      if (user !== undefined) return user;
+      this.#audit.note('refusal', describeIdentity(identity), { reason: 'the login token is invalid or has expired' });
+      throw new RequestError('permissionDenied', 'your login has ended: log in again');
     };
-    const details = { call: path, from: call.getPeer(), order: JSON.stringify(wish, withoutKeys) };
-    this.#audit.note('order', describeIdentity(identity), details);
+    return new Caller(identify, access, this.#audit);
+  }
+
+  /** A single call as one connection may make it. The request is decoded by the answer, and the object that is checked is the one that runs. */
+  bind({ answer, encode, path }: OfferedAnswer, peer: Peer): BoundMethod {
+    return {
+      isPaced: largeAnswers.has(path),
+      answer: (bytes, { namedCluster, token }) => {
+        let caller: Caller | undefined;
+        try {
+          caller = this.#begin(path, peer, token);
+        } catch (error) {
+          return Promise.reject(statusOf(error));
+        }
+        const admit = <Request>(request: Request): Request => this.#admit(path, request, caller, peer);
+        return answer(bytes, { namedCluster, admit }).then((response) => {
+          try {
+            caller?.noteAnswer(path, response);
+            return encode(response);
+          } catch (error) {
+            throw statusOf(error);
+          }
+        });
+      },
+    };
+  }
+
+  /** Guards a stream, whose handler has each message checked by `callerOf(call)`, or a single call that a program has written for grpc-js. */
+  guard(
+    method: Pick<MethodDefinition<unknown, unknown>, 'path' | 'responseStream'>,
+    handler: GrpcHandler,
+    peer: Peer,
+  ): GrpcHandler {
+    const { path, responseStream } = method;
+    const known = guardedCalls.get(path)?.method;
+    return (call, callback) => {
+      try {
+        const caller = this.#begin(path, peer, call.metadata.get(tokenHeader)[0]?.toString());
+        if (caller !== undefined) noteCaller(call, caller);
+        if (known !== undefined && !responseStream && 'request' in call && Buffer.isBuffer(call.request)) {
+          const request = decodeRequest(known.requestDeserialize, call.request);
+          call.request = known.requestSerialize(this.#admit(path, request, caller, peer));
+        } else if (caller?.isBound === true && !responseStream && 'request' in call) {
+          call.request = this.#admit(path, call.request, caller, peer);
+        }
+      } catch (error) {
+        // Without a listener, an error of a caller that has gone would end the process.
+        (call as ServerDuplexStream<unknown, unknown>).on('error', () => {});
+        if (responseStream) call.emit('error', statusOf(error));
+        else callback?.(statusOf(error));
+        return;
+      }
+      handler(call, callback);
+    };
+  }
+
+  /** Checks what can be checked before the request is read. */
+  #begin(path: string, { identity }: Peer, token: string | undefined): Caller | undefined {
+    const caller = this.callerWith(identity, token);
+    caller?.admitCall(path);
+    return caller;
+  }
+
+  #admit<Request>(path: string, request: Request, caller: Caller | undefined, { from }: Peer): Request {
+    const admitted = caller === undefined ? request : caller.admit(path, request);
+    if (guardedCalls.get(path)?.access === order) {
+      const { header: _, ...wish } = request as { readonly header?: unknown };
+      this.#audit.note('order', describeIdentity(caller?.identity), {
+        call: path,
+        from,
+        order: JSON.stringify(wish, withoutKeys),
+      });
+    }
+    return admitted;
   }
 }
 

@@ -1,52 +1,57 @@
-import { coordinationpb, etcdserverpb, type flotillapb, WireError, Writer } from '@flotilla/protocol';
-import { RequestError } from '@flotilla/rpc';
+// The coordination machine checks permissions itself, because only the machine knows which keys are attached to a lease. So the caller has
+// to travel through the log. A user's bytes never get there: the call is decoded here, and encoded anew with the connection's user.
+import { asBuffer, type Codec, coordinationpb, etcdserverpb, type flotillapb } from '@flotilla/protocol';
+import { decodeRequest } from '@flotilla/rpc/server';
 import { type Demand, spanOfKey } from '@flotilla/security';
 
 /** The key prefix of the coordination machine, the only machine that checks its callers. */
 const coordinationLetter = 'm'.charCodeAt(0);
-/** The protobuf tag of the caller in `coordinationpb.Command` and `coordinationpb.Query`. */
-const callerTag = (100 << 3) | 2;
 /** The first byte of an answer that is a refusal. */
 const errorTag = (1 << 3) | 2;
 const membership: Demand = { type: 'area', area: 'coordination' };
 const admin: Demand = { type: 'admin' };
+const secretsRefusal = 'the key that signs logins and the hashes of passwords are given only to nodes of the cluster';
 
-type Check = (demand: Demand) => void;
-
-/**
- * Adds the user's name to a call of a state machine. The machine checks permissions, because it knows which keys are
- * attached to a lease.
- */
-export function admitMachineCall(
-  request: flotillapb.MachineCallRequest,
-  user: string,
-  check: Check,
-): flotillapb.MachineCallRequest {
-  check(request.key[0] === coordinationLetter ? membership : admin);
-  return { ...request, payload: withCaller(request.payload, user) };
+/** A caller who is not a node. */
+export interface MachineGuard {
+  /** `undefined` for root, who needs no permissions. */
+  readonly user: string | undefined;
+  /** Throws unless the caller has the permission. */
+  readonly check: (demand: Demand) => void;
+  readonly refuse: (reason: string) => never;
 }
 
-/** A user's subscription to a state machine: a watch of keys, a query, or what only administrators may read. */
+/** A call of a state machine as it is carried out for the caller. */
+export function admitMachineCall(
+  request: flotillapb.MachineCallRequest,
+  guard: MachineGuard,
+): flotillapb.MachineCallRequest {
+  const isCoordination = request.key[0] === coordinationLetter;
+  guard.check(isCoordination ? membership : admin);
+  if (!isCoordination) return request;
+  const { isRead, payload } = request;
+  return { ...request, payload: isRead ? admitQuery(payload, guard) : admitCommand(payload, guard) };
+}
+
+/** A subscription to a state machine as it is carried out for the caller: a watch of keys, or a query. */
 export function admitSubscription(
   request: flotillapb.MachineSubscribeRequest,
-  user: string,
-  check: Check,
+  guard: MachineGuard,
 ): flotillapb.MachineSubscribeRequest {
-  const { accounts, dump, query } = decode(coordinationpb.Subscription.decode, request.payload);
-  if (request.key[0] !== coordinationLetter || accounts !== undefined || dump !== undefined) {
-    check(admin);
-    return request;
-  }
-  check(membership);
-  if (query.length > 0) {
-    const subscription = coordinationpb.Subscription.create({ query: withCaller(query, user) });
-    return { ...request, payload: coordinationpb.Subscription.encode(subscription) };
-  }
-  const { key, rangeEnd } = decode(etcdserverpb.WatchCreateRequest.decode, request.payload);
+  const isCoordination = request.key[0] === coordinationLetter;
+  guard.check(isCoordination ? membership : admin);
+  if (!isCoordination) return request;
+  const { Subscription } = coordinationpb;
+  const { accounts, dump, query } = decode(Subscription, request.payload);
+  if (accounts !== undefined || dump !== undefined) guard.refuse(secretsRefusal);
+  if (query.length > 0)
+    return { ...request, payload: Subscription.encode(Subscription.create({ query: admitQuery(query, guard) })) };
+  const watch = decode(etcdserverpb.WatchCreateRequest, request.payload);
+  const { key, rangeEnd } = watch;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   const span = rangeEnd.length === 0 ? spanOfKey(key) : { start: key, end: isOpen ? undefined : rangeEnd };
-  check({ type: 'keys', area: 'coordination', access: 'read', ...span });
-  return request;
+  guard.check({ type: 'keys', area: 'coordination', access: 'read', ...span });
+  return { ...request, payload: etcdserverpb.WatchCreateRequest.encode(watch) };
 }
 
 /** Whether the coordination machine has answered that the caller may not do that. */
@@ -55,19 +60,23 @@ export function isMachineRefusal(payload: Uint8Array): boolean {
   return coordinationpb.Answer.decode(payload).error?.code === coordinationpb.ErrorCode.PermissionDenied;
 }
 
-/** Appends the caller to an encoded call. If a field occurs twice, the last one counts. */
-function withCaller(payload: Uint8Array, user: string): Uint8Array {
-  const loginRevision = Number.MAX_SAFE_INTEGER;
-  const caller = coordinationpb.Caller.create({ user, loginRevision, isCertified: true });
-  const field = Writer.create().uint32(callerTag).bytes(coordinationpb.Caller.encode(caller)).finish();
-  return Buffer.concat([payload, field]);
+function admitCommand(payload: Uint8Array, { user }: MachineGuard): Uint8Array {
+  return user === undefined
+    ? payload
+    : withCaller(coordinationpb.Command, decode(coordinationpb.Command, payload), user);
 }
 
-function decode<T>(decoder: (bytes: Uint8Array) => T, bytes: Uint8Array): T {
-  try {
-    return decoder(bytes);
-  } catch (cause) {
-    if (cause instanceof WireError) throw new RequestError('invalidArgument', `payload: ${cause.message}`, { cause });
-    throw cause;
-  }
+function admitQuery(payload: Uint8Array, { refuse, user }: MachineGuard): Uint8Array {
+  const query = decode<coordinationpb.Query>(coordinationpb.Query, payload);
+  if ((query.account?.login ?? query.account?.tokenKey) !== undefined) refuse(secretsRefusal);
+  return user === undefined ? payload : withCaller(coordinationpb.Query, query, user);
+}
+
+function withCaller<Call>(codec: Pick<Codec<Call>, 'encode'>, call: Call, user: string): Uint8Array {
+  const caller = coordinationpb.Caller.create({ user, loginRevision: Number.MAX_SAFE_INTEGER, isCertified: true });
+  return codec.encode({ ...call, caller });
+}
+
+function decode<Message>(codec: Pick<Codec<Message>, 'decode'>, bytes: Uint8Array): Message {
+  return decodeRequest(codec.decode, asBuffer(bytes));
 }

@@ -2,12 +2,14 @@ import { flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } fr
 import { fromWireMessage, type Message } from '@flotilla/raft';
 import { RequestError } from '@flotilla/rpc';
 import {
+  answerOf,
   type CallContext,
   decodeRequest,
   type GrpcService,
   type RequestStream,
   serveClientStream,
   serveUnary,
+  unaryHandlerOf,
   undecoded,
 } from '@flotilla/rpc/server';
 import { isDialable } from '@flotilla/runtime';
@@ -109,7 +111,12 @@ function servedByLeader(
   cores.subscribe({ next: follow, error: () => follow(), complete: () => follow() });
   const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
   const served = entries.map(([name, method]) => {
-    const refuse = refuseBy(method, () => known().then(leadingAddress, () => undefined));
+    const leader = () => known().then(leadingAddress, () => undefined);
+    if (!method.requestStream && !method.responseStream) {
+      const refuse = async (): Promise<never> => Promise.reject(refusalOf(await leader()));
+      return [name, unaryHandlerOf((bytes, call) => (answerOf(current?.implementation[name]) ?? refuse)(bytes, call))];
+    }
+    const refuse = refuseBy(method, leader);
     const handler: Handler = (call, callback) => {
       const serving = current?.implementation[name] as Handler | undefined;
       (serving ?? (refuse as Handler))(call, callback);
@@ -132,7 +139,7 @@ function leadingAddress(known: KnownMembers | undefined): string | undefined {
   return known?.leader === undefined ? undefined : memberAddress(known.leader);
 }
 
-/** Ends calls of a method with the address of the leading member, if it is known. */
+/** Ends the streams of a method with the address of the leading member, if it is known. */
 function refuseBy(
   { requestStream, responseStream }: MethodDefinition<unknown, unknown>,
   leader: () => Promise<string | undefined>,

@@ -1,5 +1,5 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { statusOf } from '@flotilla/rpc';
+import { isInternal, statusOf } from '@flotilla/rpc';
 import { type CallContext, decodeRequest } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
@@ -71,7 +71,7 @@ export class SchedulerStreams {
           const status = statusOf(error);
           observe(method.path, status.code, nowMs() - startMs);
           if (!call.cancelled) {
-            if (status.details.startsWith('internal error')) {
+            if (isInternal(status)) {
               this.#context.logger.error('a stream failed', { path: method.path, error });
             }
             call.emit('error', status);

@@ -23,7 +23,8 @@ export interface CommandProtocolOptions extends TinyKvServiceOptions {
  * `flotillapb.CommandAnswerBatch` go. For `protocols` of `startGrpcServer`.
  */
 export function createCommandProtocol(options: CommandProtocolOptions): PortProtocol {
-  const { access = new AccessList(), config, runtime, store } = options;
+  const { config, runtime, store } = options;
+  const access = runtime.certificates === undefined ? undefined : (options.access ?? new AccessList());
   const guard = new CallGuard({ access, logger: runtime.logger, nowMs: () => runtime.clock.wallMs() });
   const parts = servedCommandsPartsOf(options);
   const streams = new Set<ServedCommands>();
@@ -35,7 +36,7 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
     let sign: TimerHandle | undefined;
     const signLater = (): void => {
       sign = runtime.timers.after(signMs, () => {
-        socket.write(emptyFrame);
+        if (!socket.writableNeedDrain) socket.write(emptyFrame);
         signLater();
       });
     };
@@ -78,15 +79,9 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
   return {
     ...protocol,
     shutDown: (timeoutMs) =>
-      new Promise((resolve) => {
-        const end = (outcome: 'ended' | 'cutOff'): void => {
-          timer.cancel();
-          protocol.close();
-          resolve(outcome);
-        };
-        const timer = runtime.timers.after(timeoutMs, () => end('cutOff'));
+      protocol.closeAfter(timeoutMs, (end) => {
         isDraining = true;
-        drained = () => end('ended');
+        drained = end;
         if (streams.size === 0) drained();
         for (const stream of streams) stream.drain();
       }),

@@ -1,25 +1,22 @@
-import { asBuffer, flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { type CallStatus, RequestError, statusOf } from '@flotilla/rpc';
-import { type CallObserver, decodeRequest } from '@flotilla/rpc/server';
+import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@flotilla/protocol';
+import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
+import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
 import type { Logger, Timers } from '@flotilla/runtime';
+import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
 import type { ServerConfig } from '../config.ts';
+import { HeldCommands } from './held-commands.ts';
 import { createStoreCalls, type LocalStoreCalls } from './local-store.ts';
 import { type SingleKeyCall, singleKeyCalls } from './raw-service.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
-import { additionalTransactionMethods, tinyKvTransactionMethods } from './transaction-calls.ts';
 
 type Method = MethodDefinition<unknown, unknown>;
 
 const { CommandMethod } = flotillapb;
-const methods: ReadonlyMap<flotillapb.CommandMethod, Method> = new Map([
-  [CommandMethod.RawGet, tinykvpb.TinyKv.rawGet as Method],
-  [CommandMethod.RawPut, tinykvpb.TinyKv.rawPut as Method],
-  [CommandMethod.RawDelete, tinykvpb.TinyKv.rawDelete as Method],
-  [CommandMethod.RawBatchWrite, flotillapb.RawBatch.rawBatchWrite as Method],
-  [CommandMethod.MachineCall, flotillapb.Machines.call as Method],
-  ...transactionCommands(),
-]);
+
+const largeCommands = new Set(
+  [...commandMethods].flatMap(([name, { path }]) => (largeAnswers.has(path) ? [name] : [])),
+);
 
 /**
  * A valid command names its region, epoch and peer, and so is longer than this. A message of many shorter commands is
@@ -28,8 +25,6 @@ const methods: ReadonlyMap<flotillapb.CommandMethod, Method> = new Map([
 const smallestCommandBytes = 16;
 /** Answers gathered in one turn leave as messages of about this size. */
 const answerBytes = 1024 * 1024;
-/** The longest answer; a client takes messages of 32 MiB, and ends the stream, with all calls on it, at a longer one. */
-const maxAnswerBytes = 30 * 1024 * 1024;
 
 /** The dependencies of a command stream. */
 export interface ServedCommandsParts {
@@ -82,7 +77,10 @@ export class ServedCommands {
   readonly #parts: ServedCommandsParts;
   readonly #caller: Caller | undefined;
   readonly #onEnd: () => void;
+  readonly #held = new HeldCommands();
+  readonly #budget = new AnswerBudget();
   #underWay = 0;
+  #answerBytes = 0;
   #answers: flotillapb.CommandAnswer[] = [];
   #isFlushDue = false;
   /** Whether the sender has sent its last. */
@@ -95,8 +93,7 @@ export class ServedCommands {
   constructor(stream: AnswerStream, parts: ServedCommandsParts, caller: Caller | undefined, onEnd: () => void) {
     this.#stream = stream;
     this.#parts = parts;
-    // Whoever may do everything costs nothing.
-    this.#caller = caller?.isBound === true ? caller : undefined;
+    this.#caller = caller;
     this.#onEnd = onEnd;
   }
 
@@ -111,17 +108,12 @@ export class ServedCommands {
 
   /** Takes a `flotillapb.CommandBatch`. */
   take(bytes: Buffer): void {
-    let batch: flotillapb.CommandBatch;
     try {
-      const maxCommands = this.#parts.config.maxStreamedCommands + bytes.length / smallestCommandBytes;
-      batch = decodeRequest(flotillapb.CommandBatch.decode, bytes, maxCommands);
+      this.#held.add(bytes, this.#parts.config.maxStreamedCommands + bytes.length / smallestCommandBytes);
     } catch (error) {
-      this.#stream.fail(statusOf(error));
-      this.closed();
-      return;
+      this.#fail(error);
     }
-    for (const command of batch.commands) this.#run(command);
-    this.#adjustFlow();
+    this.#goOn();
   }
 
   /** The sender has sent its last. */
@@ -133,7 +125,7 @@ export class ServedCommands {
   /** The stream accepts answers again. */
   drained(): void {
     this.#isBlocked = false;
-    this.#adjustFlow();
+    this.#goOn();
   }
 
   /** The sender has gone. */
@@ -143,19 +135,45 @@ export class ServedCommands {
     this.#onEnd();
   }
 
-  #run({ id, method: name, request: bytes }: flotillapb.Command): void {
-    const method = methods.get(name);
+  #fail(error: unknown): void {
+    if (!this.#hasEnded) this.#stream.fail(statusOf(error));
+    this.closed();
+  }
+
+  /** Begins the commands for which there is room, and decides whether to read more. */
+  #goOn(): void {
+    const { maxStreamedCommands } = this.#parts.config;
+    try {
+      // Answers that wait count too, so that commands which are refused at once cannot hold the thread either.
+      while (!this.#hasEnded && !this.#isBlocked && this.#underWay + this.#answers.length < maxStreamedCommands) {
+        const command = this.#held.peek();
+        if (command === undefined) break;
+        const isLarge = largeCommands.has(command.method);
+        if (isLarge && !this.#budget.hasRoom(this.#answerBytes)) break;
+        this.#held.shift();
+        this.#run(command, isLarge);
+      }
+    } catch (error) {
+      this.#fail(error);
+    }
+    this.#adjustFlow();
+    this.#endWhenDone();
+  }
+
+  #run({ id, method: name, request: bytes }: flotillapb.Command, isLarge: boolean): void {
+    const method = commandMethods.get(name);
     const startMs = this.#parts.nowMs();
     const answer = (response: unknown): void => {
       try {
         this.#caller?.noteAnswer((method as Method).path, response);
-        this.#answer(id, method as Method, startMs, response);
+        this.#send(this.#answerOf(id, method as Method, startMs, response), isLarge);
       } catch (error) {
         refuse(error);
       }
     };
-    const refuse = (error: unknown): void => this.#refuse(id, method, startMs, error);
+    const refuse = (error: unknown): void => this.#send(this.#refusalOf(id, method, startMs, error), isLarge);
     this.#underWay += 1;
+    if (isLarge) this.#budget.begin();
     try {
       const { calls, singleKeyCalls } = this.#parts;
       const { path, request } = this.#read(method, bytes);
@@ -184,7 +202,7 @@ export class ServedCommands {
     return { path, request: this.#caller === undefined ? request : this.#caller.admit(path, request) };
   }
 
-  #answer(id: number, method: Method, startMs: number, answer: unknown): void {
+  #answerOf(id: number, method: Method, startMs: number, answer: unknown): flotillapb.CommandAnswer {
     const response = method.responseSerialize(answer);
     if (response.length > maxAnswerBytes) {
       // Not a refusal: what was asked for has been done.
@@ -193,20 +211,22 @@ export class ServedCommands {
     }
     const { nowMs, observe } = this.#parts;
     observe(method.path, 0, nowMs() - startMs);
-    this.#send({ id, code: 0, details: '', response });
+    return { id, code: 0, details: '', response };
   }
 
-  #refuse(id: number, method: Method | undefined, startMs: number, error: unknown): void {
+  #refusalOf(id: number, method: Method | undefined, startMs: number, error: unknown): flotillapb.CommandAnswer {
     const { logger, nowMs, observe } = this.#parts;
     const { code, details } = statusOf(error);
     if (method !== undefined) observe(method.path, code, nowMs() - startMs);
-    if (details.startsWith('internal error')) logger.error('a command failed', { id, error });
-    this.#send({ id, code, details, response: noBytes });
+    if (isInternal({ code, details })) logger.error('a command failed', { id, error });
+    return { id, code, details, response: noBytes };
   }
 
-  #send(answer: flotillapb.CommandAnswer): void {
+  #send(answer: flotillapb.CommandAnswer, isLarge: boolean): void {
     this.#underWay -= 1;
+    if (isLarge) this.#budget.end(answer.response.length);
     if (this.#hasEnded) return;
+    this.#answerBytes += answer.response.length;
     this.#answers.push(answer);
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
@@ -220,6 +240,7 @@ export class ServedCommands {
     if (this.#hasEnded) return;
     const waiting = this.#answers;
     this.#answers = [];
+    this.#answerBytes = 0;
     let bytes = 0;
     let first = 0;
     for (const [position, { response }] of waiting.entries()) {
@@ -231,31 +252,23 @@ export class ServedCommands {
       first = position + 1;
       bytes = 0;
     }
-    this.#adjustFlow();
-    this.#endWhenDone();
+    this.#goOn();
   }
 
   /** Keeps reading while there is room for commands and earlier answers are not backed up. */
   #adjustFlow(): void {
     if (this.#hasEnded) return;
-    const isFull = this.#isBlocked || this.#underWay >= this.#parts.config.maxStreamedCommands;
+    const isFull = this.#isBlocked || !this.#held.isEmpty || this.#underWay >= this.#parts.config.maxStreamedCommands;
     if (isFull && !this.#stream.isPaused()) this.#stream.pause();
     else if (!isFull && this.#stream.isPaused()) this.#stream.resume();
   }
 
   #endWhenDone(): void {
-    if (!this.#isEnding || this.#hasEnded || this.#underWay > 0 || this.#answers.length > 0) return;
+    if (!this.#isEnding || this.#hasEnded || this.#underWay > 0 || this.#answers.length > 0 || !this.#held.isEmpty)
+      return;
     this.#stream.end();
     this.closed();
   }
 }
 
 const noBytes = new Uint8Array(0);
-
-/** Commands of transactions are named as their methods are: `KvGet` for `kvGet`. */
-function transactionCommands(): [flotillapb.CommandMethod, Method][] {
-  const transactional = { ...tinyKvTransactionMethods, ...additionalTransactionMethods };
-  return Object.entries(transactional).map(([name, method]) => {
-    return [CommandMethod[`K${name.slice(1)}` as keyof typeof CommandMethod], method];
-  });
-}

@@ -1,11 +1,11 @@
 import { flotillapb } from '@flotilla/protocol';
-import { RequestError, statusOf } from '@flotilla/rpc';
+import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
 import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
 import type { Timers } from '@flotilla/runtime';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { type Caller, callerOf } from '../access/caller.ts';
 import type { MachineCalls } from './machine-calls.ts';
-import type { LocalStream } from './served-streams.ts';
+import { type LocalStream, openAdmitted } from './served-streams.ts';
 
 type Call = ServerDuplexStream<Buffer, flotillapb.FollowedBatch>;
 
@@ -121,9 +121,8 @@ class FollowStream {
   #follow({ close, id, pieces, subscribe }: flotillapb.Follow): void {
     if (subscribe !== undefined && !this.#followed.has(id)) {
       try {
-        const { subscribe: method } = flotillapb.Machines;
-        const request = this.#caller === undefined ? subscribe : this.#caller.admit(method.path, subscribe);
-        const stream = this.#calls.subscribe(request as flotillapb.MachineSubscribeRequest);
+        const { path } = flotillapb.Machines.subscribe;
+        const stream = openAdmitted(this.#caller, path, subscribe, (request) => this.#calls.subscribe(request));
         this.#followed.set(id, { id, stream, wanted: 0, isSending: false });
       } catch (error) {
         this.#tellEnd(id, error);
@@ -173,7 +172,7 @@ class FollowStream {
 
   #tellEnd(id: number, error: unknown): void {
     const { code, details } = error === undefined ? { code: 0, details: '' } : statusOf(error);
-    if (details.startsWith('internal error')) this.#context.logger.error('a subscription failed', { error });
+    if (isInternal({ code, details })) this.#context.logger.error('a subscription failed', { error });
     this.#push({ id, piece: undefined, code, details });
   }
 

@@ -1,7 +1,8 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import { RequestError, statusOf } from '@flotilla/rpc';
+import { isInternal, RequestError, statusOf } from '@flotilla/rpc';
 import { type CallContext, checkCluster, decodeRequest } from '@flotilla/rpc/server';
 import type { handleServerStreamingCall, ServerWritableStream } from '@grpc/grpc-js';
+import { type Caller, callerOf } from '../access/caller.ts';
 
 /** A source of answers that is pulled at the reader's pace. */
 export interface LocalStream<Message> {
@@ -35,7 +36,8 @@ export class ServedStreams {
       const startMs = nowMs();
       // Without a listener, the error of a call whose caller has gone would end the process.
       call.on('error', () => {});
-      const begin = (): LocalStream<Response> => open(decodeRequest(method.requestDeserialize, call.request));
+      const begin = (): LocalStream<Response> =>
+        openAdmitted(callerOf(call), method.path, decodeRequest(method.requestDeserialize, call.request), open);
       this.#run(call, begin).then(
         () => {
           observe(method.path, 0, nowMs() - startMs);
@@ -44,8 +46,7 @@ export class ServedStreams {
         (error: unknown) => {
           const status = statusOf(error);
           observe(method.path, status.code, nowMs() - startMs);
-          if (status.details.startsWith('internal error'))
-            logger.error('a stream failed', { path: method.path, error });
+          if (isInternal(status)) logger.error('a stream failed', { path: method.path, error });
           if (!call.cancelled) call.emit('error', status);
         },
       );
@@ -81,6 +82,37 @@ export class ServedStreams {
     if (this.#isDraining) throw new RequestError('unavailable', 'the store is shutting down');
     if (stream.isCutOff) throw new RequestError('unavailable', 'the stream can be resumed at another store');
   }
+}
+
+/** Opens a stream if the caller may read it. Once the caller may not any more, the stream's `next` rejects with the refusal. */
+export function openAdmitted<Request, Response>(
+  caller: Caller | undefined,
+  path: string,
+  request: Request,
+  open: (request: Request) => LocalStream<Response>,
+): LocalStream<Response> {
+  if (caller === undefined) return open(request);
+  const stream = open(caller.admit(path, request));
+  let refusal: unknown;
+  const stop = caller.whileAdmitted(path, request, (error) => {
+    refusal = error;
+    stream.close();
+  });
+  return {
+    async next() {
+      const message = await stream.next();
+      if (refusal !== undefined) throw refusal;
+      if (message === undefined) stop();
+      return message;
+    },
+    get isCutOff() {
+      return stream.isCutOff;
+    },
+    close() {
+      stop();
+      stream.close();
+    },
+  };
 }
 
 async function forward<Response>(stream: LocalStream<Response>, call: Call<Response>): Promise<void> {

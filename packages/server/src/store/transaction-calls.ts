@@ -1,6 +1,7 @@
 import { flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import { RequestError } from '@flotilla/rpc';
 import type { TransactionStore } from '@flotilla/transaction/store';
+import { isBelieved } from '../access/lock-admission.ts';
 import type { ServerConfig } from '../config.ts';
 import { checkKey, checkValue, requireContext } from './input-limits.ts';
 
@@ -69,6 +70,11 @@ export function createTransactionCalls(store: TransactionStore, config: ServerCo
 
 function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {
   const keysOf = ({ keys }: { readonly keys: readonly Uint8Array[] }) => keys;
+  const resolverFor = (request: kvrpcpb.CheckTxnStatusRequest | kvrpcpb.ResolveLockRequest) => {
+    const resolver = isBelieved(request) ? store : store.verified;
+    if (resolver !== undefined) return resolver;
+    throw new RequestError('permissionDenied', "this store cannot verify the fate of other users' transactions");
+  };
   const mutatedKeys = ({ mutations, primaryLock }: kvrpcpb.PrewriteRequest) => {
     return [primaryLock, ...mutations.map(({ key }) => key)];
   };
@@ -89,13 +95,13 @@ function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerC
   serve(
     TinyKv.kvCheckTxnStatus,
     ({ primaryKey }) => [primaryKey],
-    (request) => store.checkTxnStatus(request),
+    (request) => resolverFor(request).checkTxnStatus(request),
   );
   serve(TinyKv.kvBatchRollback, keysOf, (request) => store.batchRollback(request));
   serve(
     TinyKv.kvResolveLock,
     ({ keys = [] }) => keys,
-    (request) => store.resolveLock(request),
+    (request) => resolverFor(request).resolveLock(request),
   );
 }
 

@@ -1,3 +1,4 @@
+export { maxTimestamp } from '../timestamp.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';

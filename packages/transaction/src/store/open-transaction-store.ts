@@ -1,6 +1,7 @@
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
+import { LockArbiter } from '../client/lock-arbiter.ts';
 import { timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
 import { createRaftRegionStorage } from './raft-region-storage.ts';
@@ -19,6 +20,7 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
   const { maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
   return new TransactionStore({
+    arbiter: new LockArbiter(schedulerClient, timestamps, runtime),
     maxWalkedVersions,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),

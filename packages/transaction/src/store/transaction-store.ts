@@ -1,10 +1,12 @@
 import { DamageError } from '@flotilla/engine';
 import { complete, errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
+import type { LockArbiter } from '../client/lock-arbiter.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
 import { commit, resolveKey } from './commit.ts';
 import { type CommitQuestion, CommitSearches } from './commit-searches.ts';
+import { lockedError } from './key-error.ts';
 import { KnownKeys } from './known-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
@@ -21,6 +23,7 @@ import { batchRollback } from './rollback.ts';
 import { findChange, findChangedKey, scanRegion } from './scan.ts';
 import { checkTxnStatus } from './status.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
+import { VerifiedResolution } from './verified-resolution.ts';
 import { WaitTable } from './wait-table.ts';
 
 /** The dependencies of a store's transactions. */
@@ -31,6 +34,8 @@ export interface TransactionStoreOptions {
   readonly time?: ClusterTime | undefined;
   /** The most versions of a key that a request reads one by one, 128 unless given. Older ones are searched for without holding up the thread. */
   readonly maxWalkedVersions?: number | undefined;
+  /** Asks other stores about a transaction, for `verified`. Closed with the store. */
+  readonly arbiter?: Pick<LockArbiter, 'close' | 'fateOf'> | undefined;
 }
 
 /** Every answer can tell that the region refused the request. */
@@ -70,6 +75,9 @@ const keysPerStep = 64;
  * Latches keep other requests from the same keys until the write is applied.
  */
 export class TransactionStore {
+  /** Resolves locks for callers who are not believed; `undefined` without an arbiter. */
+  readonly verified: VerifiedResolution | undefined;
+  readonly #arbiter: TransactionStoreOptions['arbiter'];
   readonly #storage: RegionStorage;
   readonly #latches = new Latches();
   readonly #shared: SharedState;
@@ -80,7 +88,9 @@ export class TransactionStore {
   readonly #waits: WaitTable;
   readonly #counts = new TransactionCounts();
 
-  constructor({ maxWalkedVersions = 128, runtime, storage, time }: TransactionStoreOptions) {
+  constructor({ arbiter, maxWalkedVersions = 128, runtime, storage, time }: TransactionStoreOptions) {
+    this.#arbiter = arbiter;
+    this.verified = arbiter && new VerifiedResolution(this, arbiter);
     this.#shared = { known: new KnownKeys(), searches: new CommitSearches(), maxWalkedVersions };
     this.#storage = storage;
     this.#knowledge = new RegionKnowledge(time, this.#horizon, runtime.timers, runtime.logger);
@@ -92,6 +102,7 @@ export class TransactionStore {
   /** Answers clients that wait for locks. */
   close(): void {
     this.#waiters.close();
+    this.#arbiter?.close();
   }
 
   figures(): TransactionFigures {
@@ -185,9 +196,7 @@ export class TransactionStore {
     const answer = kvrpcpb.ResolveLockResponse.create;
     let { keys } = request;
     if (keys.length === 0) {
-      const found = await this.#withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) => {
-        return scanLocks(snapshot, { only: request.startVersion, limit: Number.POSITIVE_INFINITY });
-      });
+      const found = await this.locksOf(request);
       if (found.regionError !== undefined) return answer({ regionError: found.regionError });
       keys = found.locks.map(({ key }) => key);
     }
@@ -203,6 +212,24 @@ export class TransactionStore {
       if (response.regionError !== undefined) return response;
     }
     return answer();
+  }
+
+  /** The locks that a transaction has on the keys of a request; for no keys, all its locks in the region. */
+  locksOf(request: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ScanLocksResponse> {
+    const { keys = [], startVersion } = request;
+    const { create } = kvrpcpb.ScanLocksResponse;
+    if (keys.length === 0) {
+      const query = { only: startVersion, limit: Number.POSITIVE_INFINITY };
+      return this.#withSnapshot(request, create, (snapshot) => scanLocks(snapshot, query));
+    }
+    const decide = (scope: RequestScope) => {
+      const locks = keys.flatMap((key) => {
+        const lock = scope.records(key).lockOf(startVersion);
+        return (lock && lockedError(key, lock).locked) ?? [];
+      });
+      return create({ locks });
+    };
+    return this.#change(request, create, { keys, decide });
   }
 
   heartBeat(request: kvrpcpb.TxnHeartBeatRequest): Promise<kvrpcpb.TxnHeartBeatResponse> {

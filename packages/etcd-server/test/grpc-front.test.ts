@@ -1,0 +1,79 @@
+import { once } from 'node:events';
+import { type ClientHttp2Session, connect } from 'node:http2';
+import { type CodedMethod, etcdserverpb, v3lockpb } from '@flotilla/protocol';
+import { frameOf } from '@flotilla/rpc/server';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type MemoryNode, startMemoryNode } from './memory-node.ts';
+
+const { KV, Lease } = etcdserverpb;
+const { Lock } = v3lockpb;
+
+let node: MemoryNode;
+let session: ClientHttp2Session;
+
+beforeAll(async () => {
+  node = await startMemoryNode();
+  session = connect(`http://${node.endpoint}`);
+});
+
+afterAll(() => {
+  session.destroy();
+  return node.close();
+});
+
+/** Node's client sends what it is given, and never cancels a call by itself. */
+async function send(path: string, body: Uint8Array, headers = {}) {
+  const stream = session.request(
+    { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', ...headers },
+    { endStream: false },
+  );
+  const fields: Record<string, unknown> = {};
+  for (const event of ['response', 'trailers']) stream.on(event, (more) => Object.assign(fields, more));
+  const chunks: Buffer[] = [];
+  stream.on('data', (chunk) => chunks.push(chunk)).end(body);
+  await once(stream, 'close');
+  return { http: fields[':status'], code: fields['grpc-status'], answer: Buffer.concat(chunks).subarray(5) };
+}
+
+const encoded = <Request, Response>({ request }: CodedMethod<Request, Response>, fields: Partial<Request>) =>
+  frameOf(request.encode(request.create(fields)));
+
+async function call<Request, Response>(method: CodedMethod<Request, Response>, fields: Partial<Request>) {
+  return method.response.decode((await send(method.path, encoded(method, fields))).answer);
+}
+
+test('a single request that is missing, cut short or doubled does not run', async () => {
+  const whole = encoded(Lease.leaseGrant, { TTL: 60n });
+  for (const body of [new Uint8Array(0), whole.subarray(0, -1), Buffer.concat([whole, whole])]) {
+    expect((await send(Lease.leaseGrant.path, body)).code).toBe('13');
+  }
+  expect((await call(Lease.leaseLeases, {})).leases).toEqual([]);
+});
+
+test('a request that is not gRPC gets a status of HTTP', async () => {
+  const body = encoded(Lease.leaseGrant, { TTL: 60n });
+  expect((await send(Lease.leaseGrant.path, body, { ':method': 'PUT' })).http).toBe(405);
+  expect((await send(Lease.leaseGrant.path, body, { 'content-type': 'text/plain' })).http).toBe(415);
+});
+
+test('a status about a long path leaves the connection usable', async () => {
+  expect((await send(`/etcdserverpb.KV/${'%'.repeat(6_000)}`, frameOf(new Uint8Array(0)))).code).toBe('12');
+  expect((await call(KV.range, { key: Buffer.from('none') })).count).toBe(0n);
+});
+
+test('a call ends at its deadline, and leaves the line of a lock', async () => {
+  const name = Buffer.from('lock');
+  await call(Lock.lock, { name });
+  expect((await send(Lock.lock.path, encoded(Lock.lock, { name }), { 'grpc-timeout': '200m' })).code).toBe('4');
+  const line = { key: Buffer.from('lock/'), rangeEnd: Buffer.from('lock0') };
+  await expect.poll(async () => (await call(KV.range, line)).count, { timeout: 60_000 }).toBe(1n);
+});
+
+test('many large answers at once all arrive, although they are begun a few at a time', async () => {
+  const key = Buffer.from('large');
+  await call(KV.put, { key, value: Buffer.alloc(512 * 1024) });
+  const sizeOf = async () => (await call(KV.range, { key })).kvs[0]?.value.length;
+  session.destroy();
+  session = connect(`http://${node.endpoint}`, { maxSessionMemory: 1_000 });
+  expect(new Set(await Promise.all(Array.from({ length: 150 }, sizeOf)))).toEqual(new Set([512 * 1024]));
+});

@@ -1,0 +1,33 @@
+import type { Metadata } from '@grpc/grpc-js';
+import type { CallStatus } from './request-error.ts';
+
+/** What travels beside a single request, whichever transport has brought it. */
+export interface UnaryCall {
+  /** The cluster that the caller has named, if any. */
+  readonly namedCluster: string | undefined;
+  /** Checks the decoded request against the caller's permissions, and returns the request that is to run. Throws a refusal. */
+  readonly admit: <Request>(request: Request) => Request;
+}
+
+/** How a single call has failed. The trailers reach callers over gRPC only. */
+export interface UnaryFailure extends CallStatus {
+  readonly metadata?: Metadata;
+}
+
+/** Answers an encoded request. Rejects with a {@link UnaryFailure}. */
+export type UnaryAnswer<Response = unknown> = (request: Buffer, call: UnaryCall) => Promise<Response>;
+
+/** A single call's origin. */
+export interface CallOrigin {
+  readonly namedCluster: string | undefined;
+  /** The caller's login token. */
+  readonly token: string | undefined;
+}
+
+/** A method as one connection may call it. Frames and gRPC serve the same list of these. */
+export interface BoundMethod {
+  /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
+  readonly isPaced: boolean;
+  /** Resolves with the encoded answer. Rejects with a {@link UnaryFailure}. */
+  answer(request: Buffer, origin: CallOrigin): Promise<Uint8Array>;
+}

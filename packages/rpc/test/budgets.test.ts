@@ -1,0 +1,84 @@
+import { EventEmitter, once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { createMemoryLogger } from '@flotilla/runtime';
+import { expect, onTestFinished, test } from 'vitest';
+import { PacedCalls } from '../src/answer-budget.ts';
+import { timeoutMsOf } from '../src/grpc/grpc-timeout.ts';
+import { DescriptorBudget } from '../src/port/descriptor-budget.ts';
+import { createHttp1Server } from '../src/port/http1-server.ts';
+
+const mib = 1024 * 1024;
+const turn = () => new Promise(setImmediate);
+
+test('a client that reads no answers stops its further calls, which go on when it reads', async () => {
+  let [unsent, begun] = [0, 0];
+  const paced = new PacedCalls(() => unsent);
+  for (let count = 0; count < 1_000; count += 1) {
+    paced.run(async () => {
+      begun += 1;
+      await turn();
+      unsent += mib;
+      return mib;
+    });
+  }
+  for (let round = 0; round < 5; round += 1) await turn();
+  expect([begun, unsent]).toEqual([32, 32 * mib]);
+  unsent = 0;
+  paced.resume();
+  expect(begun).toBe(64);
+});
+
+test('calls with small answers soon run by the thousand, and a dropped call never runs', async () => {
+  const paced = new PacedCalls(() => 0);
+  let [underWay, most, hasRun] = [0, 0, false];
+  for (let count = 0; count < 5_000; count += 1) {
+    paced.run(async () => {
+      underWay += 1;
+      most = Math.max(most, underWay);
+      await turn();
+      underWay -= 1;
+      return 100;
+    });
+  }
+  const dropped = async () => {
+    hasRun = true;
+    return 0;
+  };
+  expect(paced.run(dropped)).toBe(true);
+  paced.drop(dropped);
+  while (underWay > 0) await turn();
+  expect(most).toBeGreaterThan(1_000);
+  expect(hasRun).toBe(false);
+});
+
+test('half of a small limit of open files is kept from connections, with one warning', () => {
+  const [budget, logger] = [new DescriptorBudget(6), createMemoryLogger()];
+  const sockets = Array.from({ length: 6 }, () => Object.assign(new EventEmitter(), { destroy() {} }) as Socket);
+  expect(sockets.slice(0, 5).map((socket) => budget.admit(socket, logger))).toEqual([true, true, true, false, false]);
+  expect(logger.lines).toHaveLength(1);
+  sockets[0]?.emit('close');
+  expect(budget.admit(sockets[5] as Socket, logger)).toBe(true);
+});
+
+test('a request whose head never ends is answered with 408 on a connection that was handed over', async () => {
+  const http = createHttp1Server(() => {}, { headersTimeout: 20, connectionsCheckingInterval: 5 });
+  const port = createServer((socket) => http.emit('connection', socket)).listen(0, '127.0.0.1');
+  await once(port, 'listening');
+  onTestFinished(() => void [http.close(), port.close()]);
+  const socket = connect((port.address() as AddressInfo).port, '127.0.0.1');
+  socket.write('GET / HTTP/1.1\r\nhost: localhost\r\n');
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 408 /);
+});
+
+test.each([
+  ['300m', 300],
+  ['2S', 2_000],
+  ['1H', 3_600_000],
+  ['1500u', 2],
+  ['99999999H', undefined],
+  ['soon', undefined],
+  [undefined, undefined],
+])('grpc-timeout %s allows %s ms', (header, ms) => {
+  expect(timeoutMsOf(header)).toBe(ms);
+});

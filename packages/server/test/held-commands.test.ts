@@ -1,0 +1,70 @@
+import { flotillapb } from '@flotilla/protocol';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { defaultServerConfig } from '../src/config.ts';
+import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
+import { until } from './test-server.ts';
+
+const { CommandBatch, CommandMethod } = flotillapb;
+const { timers } = createSystemRuntime({ logger: silentLogger });
+
+/** A stream whose store answers only when `answerAll` is called. */
+function served(method: flotillapb.CommandMethod, count: number, answer: object) {
+  const waiting: ((answer: object) => void)[] = [];
+  const answered: number[] = [];
+  const flow = { isPaused: false, isReading: true };
+  const calls = { call: () => new Promise((resolve) => waiting.push(resolve)) };
+  const parts = {
+    calls,
+    singleKeyCalls: new Map(),
+    config: defaultServerConfig,
+    timers,
+    logger: silentLogger,
+    nowMs: () => 0,
+    observe() {},
+  };
+  const stream = new ServedCommands(
+    {
+      write: ({ answers }) => answered.push(...answers.map(({ id }) => id)) > 0 && flow.isReading,
+      isPaused: () => flow.isPaused,
+      pause: () => Object.assign(flow, { isPaused: true }),
+      resume: () => Object.assign(flow, { isPaused: false }),
+      end() {},
+      fail: ({ details }) => expect.fail(details),
+    },
+    parts as unknown as ServedCommandsParts,
+    undefined,
+    () => {},
+  );
+  // Field 15 is unknown, and stands for the context of a real command.
+  const request = Buffer.concat([Buffer.of(0x7a, 16), Buffer.alloc(16)]);
+  stream.take(
+    Buffer.from(CommandBatch.encode({ commands: Array.from({ length: count }, (_, id) => ({ id, method, request })) })),
+  );
+  const answerAll = async (): Promise<void> => {
+    const count = answered.length + waiting.length;
+    for (const resolve of waiting.splice(0)) resolve(answer);
+    await until(() => answered.length === count);
+  };
+  return { answerAll, answered, flow, stream, waiting };
+}
+
+test('one message of 10,000 commands begins 4,096 at a time, and all in their order', async () => {
+  const { answerAll, answered, flow, waiting } = served(CommandMethod.RawPut, 10_000, { error: '' });
+  for (const begun of [4_096, 4_096, 1_808]) {
+    expect([waiting.length, flow.isPaused]).toEqual([begun, begun === 4_096]);
+    await answerAll();
+  }
+  expect(answered).toEqual(Array.from({ length: 10_000 }, (_, id) => id));
+});
+
+test('reads of large values begin a few at a time, and not at all while the client does not read', async () => {
+  const answer = { error: '', value: Buffer.alloc(4 * 1024 * 1024), notFound: false };
+  const { answerAll, flow, stream, waiting } = served(CommandMethod.RawGet, 1_000, answer);
+  expect(waiting).toHaveLength(32);
+  flow.isReading = false;
+  await answerAll();
+  expect(waiting).toHaveLength(0);
+  stream.drained();
+  expect(waiting).toHaveLength(8);
+});
