@@ -3,7 +3,7 @@ import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flot
 import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
-import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
+import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { Gauge, type Registry } from 'prom-client';
 import { Visitors } from './access/visitors.ts';
 
@@ -62,8 +62,14 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const refusals = new WeakMap<Socket, string>();
   const audit = new Audit(runtime.logger);
   const visitors = new Visitors(options.access ?? new AccessList(), audit);
-  const monitorRefusalOf = (request: FastifyRequest): string | undefined =>
-    siteRefusalOf(request.raw, options.trusted ?? {}) ?? visitors.refusalOf(request, { type: 'monitor' });
+  const monitorRefusalOf = (request: FastifyRequest, reply: FastifyReply): string | undefined => {
+    const refusal =
+      siteRefusalOf(request.raw, options.trusted ?? {}) ?? visitors.refusalOf(request, { type: 'monitor' });
+    const { origin } = request.headers;
+    if (refusal === undefined && origin !== undefined)
+      reply.headers({ 'access-control-allow-origin': origin, vary: 'origin' });
+    return refusal;
+  };
   app.addHook('onRequest', async (request, reply) => {
     const refusal = refusals.get(request.raw.socket);
     if (refusal === undefined || openPaths.includes(request.routeOptions.url ?? '')) return;
@@ -76,12 +82,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     return reply.code(isReady ? 200 : 503).send({ ready: isReady, reasons });
   });
   app.get('/metrics', async (request, reply) => {
-    const refusal = monitorRefusalOf(request);
+    const refusal = monitorRefusalOf(request, reply);
     if (refusal !== undefined) return reply.code(403).type('text/plain').send(`${refusal}\n`);
     return reply.type(registry.contentType).send(await registry.metrics());
   });
   app.get('/status', async (request, reply) => {
-    const refusal = monitorRefusalOf(request);
+    const refusal = monitorRefusalOf(request, reply);
     if (refusal !== undefined) return reply.code(403).send({ error: refusal });
     const isShown = (key: Uint8Array): boolean => visitors.mayRead(request, key);
     return reply.type('application/json').send(JSON.stringify(status(), textOfBytes(isShown)));

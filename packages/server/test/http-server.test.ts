@@ -17,7 +17,9 @@ import { FakeStore, testPeer } from './fake-store.ts';
 const logger = createMemoryLogger();
 const runtime = createSystemRuntime({ logger, seed: 1 });
 
-async function start(options: Partial<HttpServerOptions> = {}): Promise<(path: string) => Promise<Response>> {
+async function start(
+  options: Partial<HttpServerOptions> = {},
+): Promise<(path: string, init?: RequestInit) => Promise<Response>> {
   const server = await startHttpServer({
     listen: ':0',
     registry: new Registry(),
@@ -28,13 +30,23 @@ async function start(options: Partial<HttpServerOptions> = {}): Promise<(path: s
   });
   onTestFinished(() => server.close());
   expect(server.address.host).toBe('127.0.0.1');
-  return (path) => fetch(`http://127.0.0.1:${server.address.port}${path}`);
+  return (path, init) => fetch(`http://127.0.0.1:${server.address.port}${path}`, init);
 }
 
 it('tells that it lives, whatever its readiness', async () => {
   const get = await start({ readiness: () => ({ isReady: false, reasons: ['no leader'] }) });
   const answer = await get('/livez');
   expect([answer.status, await answer.text()]).toEqual([200, 'ok\n']);
+});
+
+it('lets the pages of a trusted site read the status, and those of no other site', async () => {
+  const get = await start({ trusted: { origins: ['https://admin.example'] } });
+  const askedBy = async (origin: string) => {
+    const { headers, status } = await get('/status', { headers: { origin } });
+    return [status, headers.get('access-control-allow-origin')];
+  };
+  expect(await askedBy('https://admin.example')).toEqual([200, 'https://admin.example']);
+  expect(await askedBy('https://other.example')).toEqual([403, null]);
 });
 
 it('tells whether it is ready, and why not', async () => {

@@ -26,7 +26,8 @@ function notesOf(damage: flotillapb.DamageReport): (readonly [TextStyle, string]
     notes.push(['red', `has ${ranges}, in ${damagedFiles.join(', ')}; its log names the keys`]);
   }
   if (soleRegionIds.length > 0) {
-    const cure = 'restore a backup, or stop the node and run: flotilla check --data-dir DIR --accept-loss';
+    const cure =
+      'restore a backup, or stop the node and run flotilla check --data-dir on its directory, with --export FILE to save what is whole or --accept-loss to give up the rest';
     notes.push(['red', `has the only copy of the damaged keys in ${regionsText(soleRegionIds)}; ${cure}`]);
   }
   if (rebuilding.length > 0) notes.push(['yellow', `is rebuilding ${regionsText(rebuilding)} from other stores`]);

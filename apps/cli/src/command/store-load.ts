@@ -40,8 +40,9 @@ function waiting({ gauges, workers }: Metrics): string {
   return `${grouped(messages)} messages, ${grouped(tasks)} tasks`;
 }
 
-function troubles({ counters, workers }: Metrics): string[] {
+function troubles({ counters, gauges, workers }: Metrics): string[] {
   const found: (readonly [number, string])[] = [
+    [figureOf(gauges, 'damaged_ranges'), 'damaged ranges'],
     [figureOf(counters, 'slow_writes'), 'slow writes'],
     [figureOf(counters, 'inconsistencies'), 'inconsistent regions'],
     [sum(workers.map(({ failed }) => failed)), 'failed tasks'],

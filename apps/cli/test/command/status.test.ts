@@ -113,6 +113,7 @@ test('shows how the stores do their work, from their own figures', async () => {
       { name: 'raft_mailbox_length', value: 1_000 },
       { name: 'apply_mailbox_length', value: 3 },
       { name: 'apply_queue_bytes', value: 99_999 },
+      { name: 'damaged_ranges', value: 5 },
     ],
     workers: [flotillapb.WorkerStatus.create({ name: 'region', done: 4, failed: 1, replaced: 3, pending: 2 })],
   });
@@ -121,7 +122,7 @@ test('shows how the stores do their work, from their own figures', async () => {
   bench.cluster.reports = [{ ...report, status: { ...report.status, metrics: figures } }, answered(1, 0, 6)];
   await bench.run('status');
   expect(bench.terminal.output).toMatch(
-    /│ 1 +│ 12,345 │ 1\.2\/25 +│ 0\.1\/0\.4 │ 0\.3\/1\.0 +│ 0 +│ - +│ 1,003 messages, 2 tasks │ 2 slow writes, 1 failed tasks, 3 replaced workers │/,
+    /│ 1 +│ 12,345 │ 1\.2\/25 +│ 0\.1\/0\.4 │ 0\.3\/1\.0 +│ 0 +│ - +│ 1,003 messages, 2 tasks │ 5 damaged ranges, 2 slow writes, 1 failed tasks, 3 replaced workers │/,
   );
   bench.clear();
   await bench.run('status', '--json');

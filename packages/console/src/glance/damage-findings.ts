@@ -20,7 +20,7 @@ function presentFindings(storeId: number, report: flotillapb.DamageReport): Find
     findings.push({
       severity: 'trouble',
       what: `Store ${storeId} has damaged keys of which there is no other copy, in ${soleRegionIds.length === 1 ? 'region' : 'regions'} ${ids}`,
-      todo: `${where} All other keys are served. Restore a backup, or stop the node and give the damaged keys up:`,
+      todo: `${where} All other keys are served. Restore a backup, or stop the node and give the damaged keys up. DIR is the node's data directory, and --export FILE instead saves what is whole:`,
       command: 'flotilla check --data-dir DIR --accept-loss',
     });
   }
