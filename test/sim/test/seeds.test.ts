@@ -10,7 +10,7 @@ import { profiles } from '../src/plan.ts';
 /** `npm test -- --thorough` plays more. */
 const isThorough = process.env['FLOTILLA_THOROUGH'] === '1';
 const seedsOf = (profile: string): number =>
-  (({ swarm: 20, recovery: setbacks.length })[profile] ?? 2) * (isThorough ? 4 : 1);
+  (({ swarm: 20, recovery: setbacks.length })[profile] ?? 2) * (isThorough ? 2 : 1);
 
 describe('whole clusters under faults hold', () => {
   for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {

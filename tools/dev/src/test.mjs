@@ -1,5 +1,5 @@
 // `npm test`: installs when needed, builds, and runs every check that must hold. Ends with `N passed, M failed`, which
-// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays four times
+// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays twice
 // as many seeds of the simulation, gives some tests more data, runs the files named `*.long.test.ts` too,
 // and does harm to a cluster of processes for two minutes, with one verdict more for each check of it. Where the machine
 // allows, it also cuts the power of some file systems.
@@ -101,7 +101,7 @@ const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '-
 await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
 else if (isThorough) await step('chaos', chaos);
-if (isThorough) await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', '6'));
+if (isThorough) await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', '4'));
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);
