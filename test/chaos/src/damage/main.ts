@@ -26,7 +26,7 @@ end as right data or as a refusal that names the damage, and a cluster has to be
   --summary-file PATH   also writes the two numbers there, as JSON
   --help                this text
 
-Exit codes: 0 every run passed · 1 a run failed · 64 invalid options
+Exit codes: 0 every run passed · 1 a run failed · 64 invalid options · 130 interrupted
 `;
 
 function say(line: string): void {
@@ -65,7 +65,8 @@ async function run({ firstPort, parallel, plans, seed, ...options }: ReturnType<
     say(`${results.length - failed} passed, ${failed} failed`);
     return process.exit(code);
   };
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => conclude(130));
+  const interrupt = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupt.abort());
   say(`== damage in ${plans.length} runs, from seed ${seed}`);
   const onResult = (plan: RunPlan, result: RunResult): void => {
     results.push([plan, result]);
@@ -77,7 +78,8 @@ async function run({ firstPort, parallel, plans, seed, ...options }: ReturnType<
     if (results.length % 50 === 0)
       say(`${results.length} of ${plans.length} runs, after ${Math.round(process.uptime())} s`);
   };
-  await playSeries({ plans, parallel, scratch, firstPort, onResult });
+  await playSeries({ plans, parallel, scratch, firstPort, signal: interrupt.signal, onResult });
+  if (interrupt.signal.aborted) conclude(130);
   conclude(failed === 0 ? 0 : 1);
 }
 

@@ -11,6 +11,8 @@ export interface SeriesOptions {
   readonly scratch: string;
   /** Where the ports of the nodes begin; free ones are found unless given. */
   readonly firstPort: number | undefined;
+  /** Ends the runs under way, which then have no result. */
+  readonly signal: AbortSignal;
   readonly onResult: (plan: RunPlan, result: RunResult) => void;
 }
 
@@ -39,13 +41,17 @@ class Lane {
   async end(): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
-    if (child?.kill('SIGKILL') === true) await once(child, 'exit');
+    if (child?.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+    // The whole group, since the process may have started a writer.
+    process.kill(-child.pid, 'SIGKILL');
+    await once(child, 'exit');
   }
 
   async #ask(seed: number): Promise<RunResult> {
     if (this.#child === undefined) {
       // The warnings of `open()` about damage are expected.
       this.#child = fork(new URL('./lane-main.js', import.meta.url), this.#args, {
+        detached: true,
         execArgv: ['--disable-warning=FLOTILLA_DAMAGED_DATA'],
       });
       await answerOf(this.#child);
@@ -70,12 +76,20 @@ function answerOf(child: ChildProcess): Promise<unknown> {
   });
 }
 
-/** Plays every plan, several at once. */
-export async function playSeries({ firstPort, onResult, parallel, plans, scratch }: SeriesOptions): Promise<void> {
+/** Plays every plan, several at once. Resolves when the processes that played them have ended. */
+export async function playSeries(options: SeriesOptions): Promise<void> {
+  const { firstPort, onResult, parallel, plans, scratch, signal } = options;
   const waiting = plans.values();
+  const lanes: Lane[] = [];
+  signal.addEventListener('abort', () => void Promise.all(lanes.map((lane) => lane.end())));
   const playLane = async (_: unknown, number: number): Promise<void> => {
     const lane = new Lane(firstPort === undefined ? [scratch] : [scratch, String(firstPort + number * portsPerLane)]);
-    for (const plan of waiting) onResult(plan, await lane.play(plan.seed));
+    lanes.push(lane);
+    for (const plan of waiting) {
+      const result = await lane.play(plan.seed);
+      if (signal.aborted) break;
+      onResult(plan, result);
+    }
     await lane.end();
   };
   await Promise.all(Array.from({ length: parallel }, playLane));
