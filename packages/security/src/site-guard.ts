@@ -34,7 +34,7 @@ export function siteRefusalOf(
   return 'pages of other sites must not call this server; start it with --allow-origins ORIGIN to accept a site';
 }
 
-/** Whether a `Host` header has an address, `localhost`, or one of the names. */
+/** Whether a `Host` header holds an IP address, `localhost`, or one of the names. */
 export function isOwnHost(host: string, names: readonly string[]): boolean {
   const name = host
     .replace(/:\d+$/, '')

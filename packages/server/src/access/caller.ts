@@ -20,7 +20,7 @@ export class Caller {
   readonly #access: AccessList;
   readonly #audit: Audit;
 
-  /** `identify` tells who calls, and throws once a login has ended. */
+  /** `identify` returns the caller's identity, and throws once a login has ended. */
   constructor(identify: () => Identity, access: AccessList, audit: Audit) {
     this.identity = identify();
     this.#identify = identify;
@@ -45,7 +45,7 @@ export class Caller {
   /**
    * The request as it is carried out for this caller.
    *
-   * @throws {RequestError} with code `permissionDenied` when the caller may not make it, and `unavailable` when nobody knows yet.
+   * @throws {RequestError} with code `permissionDenied` when the caller may not make it, and `unavailable` while this node has not loaded the permissions.
    */
   admit<Request>(path: string, request: Request): Request {
     if (this.identity.type === 'node') return request;
@@ -117,7 +117,7 @@ function accessTo(path: string): Access {
 
 const callers = new WeakMap<object, Caller>();
 
-/** Notes who makes a call, for a handler whose messages are looked at one by one. */
+/** Records the caller of a stream, so that its handler can check each message. */
 export function noteCaller(call: object, caller: Caller): void {
   callers.set(call, caller);
 }
