@@ -1,1 +1,2 @@
-export { type BackupFile, openBackup } from './backup/backup-file.ts';
+export { type BackupFile, BackupWriter, openBackup } from './backup/backup-file.ts';
+export { CommandError } from './command-context.ts';

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { type Console, type ConsoleCluster, createConsole, StoreHistory } from '@flotilla/console';
 import type { schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
-import { hostOf } from '@flotilla/runtime';
+import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createLocalStore, defaultServerConfig } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
@@ -33,7 +32,8 @@ export class NodeConsole {
     this.pages = createConsole({
       cluster: () => this.#cluster,
       hostNames: trustedSitesOfNode(config).hosts,
-      isEditable: config.console === 'on' || (config.console === undefined && isLoopback(hostOf(config.http))),
+      isEditable:
+        config.console === 'on' || (config.console === undefined && isLoopback(hostOf(config.http) || 'localhost')),
       playground,
       runtime,
     });
@@ -94,9 +94,4 @@ export function overhear(client: SchedulerClient, { onReport, isCutOff }: Overhe
       };
     },
   });
-}
-
-/** Whether a host is reachable from this machine only. */
-function isLoopback(host: string): boolean {
-  return host === '' || host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 }

@@ -1,4 +1,5 @@
-import { status } from '@grpc/grpc-js';
+import { grpcStatus as status } from '@flotilla/rpc';
+import { type StatusError, wasNeverProcessed } from '@flotilla/rpc/client';
 import {
   type ClientError,
   DamagedDataError,
@@ -9,22 +10,9 @@ import {
 import type { AttemptFailure } from './store-channels.ts';
 
 /** Whether a store refuses a request with that status before it acts on it. */
-function isRefusal(code: status): boolean {
+function isRefusal(code: number): boolean {
   const { INVALID_ARGUMENT, PERMISSION_DENIED, UNAUTHENTICATED, UNIMPLEMENTED } = status;
-  return [INVALID_ARGUMENT, UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED].includes(code);
-}
-
-/**
- * Whether grpc-js says that a server did not begin with a request: no connection was left to send it on, or the server refused
- * the stream, which HTTP/2 allows only before anything was processed. The library tells these by their texts alone; with
- * other texts they would count as `broken`, which is safe.
- *
- * Source: RFC 9113, section 8.7.
- */
-function wasNeverProcessed(error: { readonly code: status; readonly details: string }): boolean {
-  if (error.code === status.INTERNAL) return error.details.startsWith('Failed to start HTTP/2 stream');
-  if (error.code !== status.UNAVAILABLE) return false;
-  return error.details === 'Stream refused by server' || error.details.startsWith('No connection established');
+  return [INVALID_ARGUMENT, UNIMPLEMENTED, UNAUTHENTICATED, PERMISSION_DENIED].some((refusal) => refusal === code);
 }
 
 /** Whether an answer was too large to be sent or taken in. */
@@ -39,9 +27,7 @@ export function damageError(name: string, cause: unknown): DamagedDataError | un
 }
 
 /** The consequence of a call's failure for its request. */
-export function failedOutcome(
-  error: (Error & { readonly code: status; readonly details: string }) | null,
-): AttemptFailure {
+export function failedOutcome(error: StatusError | null): AttemptFailure {
   // A store of another cluster, at an address that was ours: the next attempt asks where ours is now.
   if (error?.code === status.FAILED_PRECONDITION) return { type: 'notSent', cause: error };
   if (error !== null && wasNeverProcessed(error)) return { type: 'notSent', cause: error };

@@ -1,9 +1,7 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { maxReceivedBytes } from '@flotilla/rpc';
-import { onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
+import { Connection } from '@flotilla/rpc/client';
+import { type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { openClient } from '@flotilla/security/grpc';
-import { type Client, type ClientUnaryCall, connectivityState, Metadata } from '@grpc/grpc-js';
 import { failedOutcome } from './call-failure.ts';
 import { openOwnCommandLink } from './command-link.ts';
 import { CommandStream } from './command-stream.ts';
@@ -14,24 +12,27 @@ import { attemptLocally, type LocalStore, streamLocally } from './local-store.ts
 import { SharedStoreStream } from './shared-store-stream.ts';
 import type { AttemptOutcome, StoreChannels, StoreStream } from './store-channels.ts';
 
-interface Channel {
-  readonly address: string;
-  readonly client: Client;
+/** The streams that share a store's gRPC connection. */
+interface Streams {
   /** Carries most requests. */
   readonly commands: CommandStream;
   /** Carries the subscriptions to machines. */
   readonly follows: FollowStream;
-  /** The connecting under way, shared by all who wait for it. */
-  connecting: Promise<void> | undefined;
 }
 
-/** One gRPC connection to each store, found through the scheduler, made when first needed and kept. */
+interface Channel {
+  readonly connection: Connection;
+  /** Made at their first use, since they load gRPC. */
+  streams: Streams | undefined;
+}
+
+/** One connection to each store, found through the scheduler, made when first needed and kept. */
 export class GrpcStoreChannels implements StoreChannels {
   readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore'>;
   readonly #config: RawClientConfig;
   readonly #runtime: Runtime;
   readonly #local: LocalStore | undefined;
-  readonly #metadata = new Metadata();
+  readonly #prefersFrames: boolean;
   readonly #channels = new Map<number, Channel>();
   readonly #resolving = new Map<number, Promise<Channel>>();
   /** Stores whose address is asked for again before the next attempt. */
@@ -43,12 +44,13 @@ export class GrpcStoreChannels implements StoreChannels {
     config: RawClientConfig,
     runtime: Runtime,
     local?: LocalStore,
+    prefersFrames = false,
   ) {
     this.#scheduler = scheduler;
     this.#config = config;
     this.#runtime = runtime;
     this.#local = local;
-    this.#metadata.set('flotilla-cluster-id', String(scheduler.clusterId));
+    this.#prefersFrames = prefersFrames;
   }
 
   async attempt<Request, Response>(
@@ -64,15 +66,20 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     let channel: Channel;
     try {
-      channel = this.#connected(storeId) ?? (await this.#reach(storeId, signal));
+      channel = this.#connected(storeId) ?? (await this.#reach(storeId, signal, 'single'));
     } catch (cause) {
       this.doubt(storeId);
       return { type: 'notSent', cause };
     }
-    const streamed = channel.commands.send(method, request, { signal, timeoutMs });
+    const { connection } = channel;
+    const limits = { signal, timeoutMs };
+    const streamed = connection.usesFrames
+      ? undefined
+      : this.#streamsOf(channel).commands.send(method, request, limits);
     let outcome = streamed === undefined ? undefined : await streamed;
     if (outcome === undefined || outcome === 'unsupported') {
-      outcome = await this.#send(channel.client, method, request, signal, timeoutMs);
+      const single = await connection.call(method, request, { ...limits, connectSignal: signal });
+      outcome = single.type === 'refused' ? failedOutcome(single.cause) : (single as AttemptOutcome<Response>);
     }
     if (outcome.type !== 'answered') this.doubt(storeId);
     return outcome;
@@ -90,21 +97,20 @@ export class GrpcStoreChannels implements StoreChannels {
       new GrpcStoreStream({
         method,
         request,
-        metadata: this.#metadata,
-        connect: async (signal) => (await this.#reach(storeId, signal)).client,
+        connect: async (signal) => (await this.#reach(storeId, signal, 'stream')).connection.grpc,
         onLost,
       });
     if (method.path !== flotillapb.Machines.subscribe.path) return openAlone();
     return new SharedStoreStream({
       request: request as flotillapb.MachineSubscribeRequest,
-      connect: async (signal) => (await this.#reach(storeId, signal)).follows,
+      connect: async (signal) => this.#streamsOf(await this.#reach(storeId, signal, 'stream')).follows,
       openAlone: openAlone as () => StoreStream<flotillapb.MachinePiece>,
       onLost,
     }) as StoreStream<unknown> as StoreStream<Response>;
   }
 
   commandsTo(storeId: number): CommandStream | undefined {
-    const commands = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId)?.commands;
+    const commands = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId)?.streams?.commands;
     return commands?.isOpen === true ? commands : undefined;
   }
 
@@ -121,23 +127,31 @@ export class GrpcStoreChannels implements StoreChannels {
   #drop(storeId: number): void {
     const channel = this.#channels.get(storeId);
     this.#channels.delete(storeId);
-    channel?.commands.close();
-    channel?.follows.close();
-    channel?.client.close();
+    channel?.streams?.commands.close();
+    channel?.streams?.follows.close();
+    channel?.connection.end();
   }
 
   /** The connection to a store, if it stands. */
   #connected(storeId: number): Channel | undefined {
     const channel = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId);
-    return channel !== undefined && this.#connecting(storeId, channel) === undefined ? channel : undefined;
+    return channel !== undefined && (channel.connection.usesFrames || channel.connection.grpc.isReady)
+      ? channel
+      : undefined;
   }
 
   /** Makes a connection to a store, or waits for the one that is being made. */
-  async #reach(storeId: number, signal: AbortSignal): Promise<Channel> {
+  async #reach(storeId: number, signal: AbortSignal, use: 'single' | 'stream'): Promise<Channel> {
     const known = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId);
     const channel = known ?? (await untilAborted(this.#resolveOnce(storeId), signal));
-    const connecting = this.#connecting(storeId, channel);
-    if (connecting !== undefined) await untilAborted(connecting, signal);
+    const { connection } = channel;
+    if ((use === 'single' && connection.usesFrames) || connection.grpc.isReady) return channel;
+    const connecting = connection.grpc.ready().catch((error: unknown) => {
+      // The next attempt begins afresh and looks the name up again: the store may have come back elsewhere behind it.
+      if (this.#channels.get(storeId) === channel) this.#open(storeId, connection.address);
+      throw error;
+    });
+    await untilAborted(connecting, signal);
     return channel;
   }
 
@@ -169,24 +183,45 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     if (store.address === '') throw new Error(`store ${storeId} cannot be found: another store answers at its address`);
     this.#doubted.delete(storeId);
-    if (known !== undefined && known.address === store.address) return known;
+    if (known !== undefined && known.connection.address === store.address) return known;
     return this.#open(storeId, store.address);
   }
 
   /** Opens a channel that replaces the one to the store's old address; calls under way on the old one end by themselves. */
   #open(storeId: number, address: string): Channel {
     const former = this.#channels.get(storeId);
-    former?.commands.end();
-    former?.client.close();
-    const client = this.#connect(address);
-    const own = { address, clusterId: this.#scheduler.clusterId, config: this.#config, runtime: this.#runtime };
-    const commands = new CommandStream(client, this.#metadata, this.#runtime.timers, (events, signal) =>
-      openOwnCommandLink({ ...own, signal }, events),
+    former?.streams?.commands.end();
+    former?.connection.end();
+    const { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs, retryInitialMs, retryMaxMs } = this.#config;
+    const channelOptions = {
+      'grpc.initial_reconnect_backoff_ms': Math.max(100, retryInitialMs),
+      'grpc.max_reconnect_backoff_ms': Math.max(100, retryMaxMs),
+      // Retries are ours alone: only we know which requests may be repeated.
+      'grpc.enable_retries': 0,
+    };
+    const { clusterId } = this.#scheduler;
+    const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
+    const connection = new Connection(
+      { address, clusterId, ...patience, channelOptions, runtime: this.#runtime },
+      { prefersFrames: this.#prefersFrames && former === undefined },
     );
-    const follows = new FollowStream(client, this.#metadata, this.#runtime.timers);
-    const channel = { address, client, commands, follows, connecting: undefined };
+    const channel = { connection, streams: undefined };
     this.#channels.set(storeId, channel);
     return channel;
+  }
+
+  #streamsOf(channel: Channel): Streams {
+    if (channel.streams !== undefined) return channel.streams;
+    const { address, grpc } = channel.connection;
+    const { timers } = this.#runtime;
+    const own = { address, clusterId: this.#scheduler.clusterId, config: this.#config, runtime: this.#runtime };
+    channel.streams = {
+      commands: new CommandStream(grpc.client, grpc.headers, timers, (events, signal) =>
+        openOwnCommandLink({ ...own, signal }, events),
+      ),
+      follows: new FollowStream(grpc.client, grpc.headers, timers),
+    };
+    return channel.streams;
   }
 
   /** Looks a store up at the scheduler. A stalled scheduler is not waited for long, since another peer may answer. */
@@ -200,91 +235,5 @@ export class GrpcStoreChannels implements StoreChannels {
     } finally {
       timer.cancel();
     }
-  }
-
-  #connect(address: string): Client {
-    const { keepaliveTimeMs, keepaliveTimeoutMs, retryMaxMs } = this.#config;
-    return openClient(address, this.#runtime, {
-      'grpc.keepalive_time_ms': keepaliveTimeMs,
-      'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
-      'grpc.max_receive_message_length': maxReceivedBytes,
-      'grpc.initial_reconnect_backoff_ms': Math.max(100, this.#config.retryInitialMs),
-      'grpc.max_reconnect_backoff_ms': Math.max(100, retryMaxMs),
-      // Retries are ours alone: only we know which requests may be repeated.
-      'grpc.enable_retries': 0,
-    });
-  }
-
-  /** Resolves when the connection stands, rejects as soon as it cannot be made; `undefined` when it stands already. */
-  #connecting(storeId: number, channel: Channel): Promise<void> | undefined {
-    if (channel.client.getChannel().getConnectivityState(true) === connectivityState.READY) return undefined;
-    channel.connecting ??= this.#waitUntilReady(channel)
-      .catch((error: unknown) => {
-        // The next attempt begins afresh and looks the name up again: the store may have come back elsewhere behind it.
-        if (this.#channels.get(storeId) === channel) this.#open(storeId, channel.address);
-        throw error;
-      })
-      .finally(() => {
-        channel.connecting = undefined;
-      });
-    return channel.connecting;
-  }
-
-  #waitUntilReady({ address, client }: Channel): Promise<void> {
-    const channel = client.getChannel();
-    const { connectTimeoutMs } = this.#config;
-    return new Promise((resolve, reject) => {
-      let isOver = false;
-      const timer = this.#runtime.timers.after(connectTimeoutMs, () => {
-        isOver = true;
-        reject(new Error(`no connection to ${address} within ${connectTimeoutMs} ms`));
-      });
-      const end = (settle: () => void): void => {
-        isOver = true;
-        timer.cancel();
-        settle();
-      };
-      const look = (): void => {
-        if (isOver) return;
-        const state = channel.getConnectivityState(true);
-        if (state === connectivityState.READY) end(resolve);
-        else if (state === connectivityState.TRANSIENT_FAILURE || state === connectivityState.SHUTDOWN) {
-          end(() => reject(new Error(`cannot connect to ${address}`)));
-        } else channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, look);
-      };
-      look();
-    });
-  }
-
-  #send<Request, Response>(
-    client: Client,
-    method: MethodDefinition<Request, Response>,
-    request: Request,
-    signal: AbortSignal,
-    timeoutMs: number | undefined,
-  ): Promise<AttemptOutcome<Response>> {
-    const { path, requestSerialize, responseDeserialize } = method;
-    return new Promise((resolve) => {
-      if (signal.aborted) {
-        resolve({ type: 'notSent', cause: signal.reason });
-        return;
-      }
-      const cancel = (): void => call.cancel();
-      const timer = timeoutMs === undefined ? undefined : this.#runtime.timers.after(timeoutMs, cancel);
-      onceAborted(signal, cancel);
-      const call: ClientUnaryCall = client.makeUnaryRequest(
-        path,
-        requestSerialize,
-        responseDeserialize,
-        request,
-        this.#metadata,
-        (error, response) => {
-          timer?.cancel();
-          signal.removeEventListener('abort', cancel);
-          if (error === null && response !== undefined) resolve({ type: 'answered', response });
-          else resolve(failedOutcome(error));
-        },
-      );
-    });
   }
 }

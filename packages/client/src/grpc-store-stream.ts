@@ -1,5 +1,6 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import { type Client, type ClientReadableStream, type Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import type { GrpcChannel } from '@flotilla/rpc/client';
+import { type ClientReadableStream, type ServiceError, status } from '@grpc/grpc-js';
 import { endOf } from './follow-stream.ts';
 import type { StoreStream, StreamEvent } from './store-channels.ts';
 
@@ -7,9 +8,8 @@ import type { StoreStream, StreamEvent } from './store-channels.ts';
 export interface GrpcStoreStreamOptions<Request, Response> {
   readonly method: MethodDefinition<Request, Response>;
   readonly request: Request;
-  readonly metadata: Metadata;
   /** Gives the connection, once it stands. */
-  readonly connect: (signal: AbortSignal) => Promise<Client>;
+  readonly connect: (signal: AbortSignal) => Promise<GrpcChannel>;
   /** Called when the store could not be reached, or was lost. */
   readonly onLost: () => void;
 }
@@ -50,11 +50,11 @@ export class GrpcStoreStream<Request, Response> implements StoreStream<Response>
   }
 
   async #open(): Promise<void> {
-    const { connect, metadata, method, onLost, request } = this.#options;
+    const { connect, method, onLost, request } = this.#options;
     const { signal } = this.#closing;
-    let client: Client;
+    let channel: GrpcChannel;
     try {
-      client = await connect(signal);
+      channel = await connect(signal);
     } catch (cause) {
       if (!signal.aborted) onLost();
       this.#finish({ type: 'broken', cause });
@@ -62,7 +62,13 @@ export class GrpcStoreStream<Request, Response> implements StoreStream<Response>
     }
     if (signal.aborted) return;
     const { path, requestSerialize, responseDeserialize } = method;
-    const call = client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request, metadata);
+    const call = channel.client.makeServerStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      request,
+      channel.headers,
+    );
     this.#call = call;
     call.on('data', (message: Response) => {
       if (signal.aborted) return;

@@ -1,5 +1,5 @@
 import { type errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, retryPauseMs } from '@flotilla/runtime';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { isTooLarge, refusedError } from './call-failure.ts';
 import {
@@ -218,8 +218,7 @@ export class RegionCaller {
   /** Waits, longer each time; ends early, without an error, at the deadline. */
   async #pause(pauses: number, deadline: CallDeadline): Promise<void> {
     const { runtime, config } = this.#options;
-    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(pauses, 30));
-    const delayMs = ceiling * (0.5 + runtime.random.fraction() / 2);
+    const delayMs = retryPauseMs(pauses + 1, config, runtime.random);
     await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
   }
 }

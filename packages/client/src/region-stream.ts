@@ -1,5 +1,5 @@
 import { type errorpb, kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { onceAborted, type Runtime, retryPauseMs } from '@flotilla/runtime';
 import { CallDeadline } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import {
@@ -135,8 +135,7 @@ export class RegionStream<Request, Response extends Answer> {
         if (outcome.type === 'opened') return outcome.answer;
         last = outcome.error;
         if (outcome.isAtOnce && attempt < 3) continue;
-        const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(attempt, 30));
-        const delayMs = ceiling * (0.5 + runtime.random.fraction() / 2);
+        const delayMs = retryPauseMs(attempt + 1, config, runtime.random);
         await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
       }
       throw this.#failure ?? last ?? deadline.ended ?? new UnavailableError(`${this.#request.name}: never tried`);

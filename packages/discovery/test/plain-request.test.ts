@@ -33,6 +33,7 @@ describe('plain requests', () => {
     ['a bare line feed', 'GET /discovery/nodes HTTP/1.1\r\nhost: x\ncontent-length: 5\r\n\r\n'],
     ['the end of the connection', 'GET /discovery/nodes HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n'],
     ['a long body', 'POST /discovery/renew HTTP/1.1\r\nhost: x\r\ncontent-length: 100000\r\n\r\n'],
+    ['a control character in a header', 'GET /discovery/nodes HTTP/1.1\r\nhost: x\r\na: \u0017\r\n\r\n'],
     ['noise', '\u0016\u0003\u0001'],
   ])('are not those with %s', (_what, text) => {
     expect(read(text)).toBe('unusual');

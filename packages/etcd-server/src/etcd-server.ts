@@ -2,7 +2,7 @@ import { createMachineClient, type LocalStore } from '@flotilla/client';
 import { machineRange } from '@flotilla/coordination/machine';
 import { etcdserverpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
-import type { ServedMethod } from '@flotilla/rpc/server';
+import { recentCallersOf, type ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
@@ -85,7 +85,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
   const methods = guardMethods(createServices(context, options, keepsSecrets), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
-  const grpc = new GrpcFront(methods, leaderGuard, runtime);
+  const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), runtime);
   const http = new HttpFront({ access, methods, pages: createPages(context, options), runtime, trusted });
   return {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),

@@ -60,3 +60,16 @@ test('says of a damaged file that it is damaged, whatever is wrong', async () =>
     await file.write(whole, position, 1, position);
   }
 });
+
+test.each([
+  ['a branch that names one child twice', 'has two parents', (page: Buffer) => page.copy(page, 40, 24, 32)],
+  ['a page that is longer than the file', 'is too long', (page: Buffer) => page.writeUInt32LE(200_000, 12)],
+])('refuses %s', async (_what, words, harm) => {
+  const pairs = Array.from({ length: 300 }, (_, index) => [String(index).padStart(4, '0'), Buffer.alloc(50)] as const);
+  const { file, bytes } = await writeDatabase({ pairs });
+  // The bucket's only branch stands before the last page, which lists the buckets.
+  const { buffer: branch } = await file.read(Buffer.alloc(4_096), 0, 4_096, bytes - 8_192);
+  harm(branch);
+  await file.write(branch, 0, 4_096, bytes - 8_192);
+  await expect(readBucket(await BoltReader.open(file), 'pairs')).rejects.toThrow(words);
+});

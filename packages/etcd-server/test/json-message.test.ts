@@ -65,3 +65,7 @@ test.each([
 ])('refuses %s', (_name, text) => {
   expect(() => parseJsonValues(text)).toThrow(SyntaxError);
 });
+
+test.each(['{1234567890123456789:1}', '{"a":0123456789012345678}', '{"a":"\\"'])('%s is no JSON', (text) => {
+  expect(() => parseJsonValues(text)).toThrow(SyntaxError);
+});

@@ -1,4 +1,4 @@
-import { hostOf } from '@flotilla/runtime';
+import { hostOf, isLoopback } from '@flotilla/runtime';
 import * as z from 'zod';
 import type { OptionRow } from './option.ts';
 import { isWildcard } from './option-schema.ts';
@@ -46,7 +46,7 @@ export function protectionViolations({ certs, insecure }: Protection, reachable:
     return insecure ? [{ option: 'insecure', reason: 'contradicts certs: leave out one of them' }] : [];
   }
   const { advertise, listeners, program } = reachable;
-  const open = Object.entries(listeners).find(([, address]) => !isLoopback(address));
+  const open = Object.entries(listeners).find(([, address]) => !isLoopback(hostOf(address)));
   if (insecure || open === undefined) return [];
   const [option, value] = open;
   const host = [advertise, value].find((address) => address !== undefined && !isWildcard(address));
@@ -57,9 +57,4 @@ export function protectionViolations({ certs, insecure }: Protection, reachable:
     `${program} --certs ./certs …`,
   ];
   return [{ option, value, reason: lines.join('\n    ') }];
-}
-
-/** Whether an address can be reached from this machine alone. */
-function isLoopback(address: string): boolean {
-  return /^(localhost|127(\.\d{1,3}){3}|\[::1\]|\[::ffff:127(\.\d{1,3}){3}\]):/.test(address);
 }

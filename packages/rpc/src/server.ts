@@ -21,6 +21,8 @@ export {
 } from './grpc/grpc-service.ts';
 export { timeoutMsOf } from './grpc/grpc-timeout.ts';
 export { handlerOverFrames } from './grpc/handler-over-frames.ts';
+export { HeaderDecoder } from './http2/header-decoder.ts';
+export { HeaderError } from './http2/hpack-reader.ts';
 export { decodeHuffman } from './http2/hpack-text.ts';
 export { Http2Connection } from './http2/http2-connection.ts';
 export { http2Error } from './http2/http2-frame.ts';
@@ -28,6 +30,7 @@ export { Http2Openings, http2Preface } from './http2/http2-opening.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';
 export { openListeningPort } from './port/listening-port.ts';
 export { type PortProtocol, recognise } from './port/port-protocol.ts';
+export { RecentCallers, recentCallersOf } from './recent-callers.ts';
 export {
   type Call,
   type CallStream,

@@ -280,3 +280,24 @@ test('resets a stream whose headers are malformed, or whose data go beyond its w
   }
   expect(codes).toEqual([1, 1, 1, 1, 1, 1, 1, 3]);
 });
+
+test('takes a burst of requests over several turns of the event loop, and loses none', async () => {
+  const perTurn: number[] = [];
+  let isNewTurn = true;
+  const { port } = await listen((stream) => {
+    if (isNewTurn) {
+      perTurn.push(0);
+      isNewTurn = false;
+      queueMicrotask(() => {
+        isNewTurn = true;
+      });
+    }
+    perTurn.push((perTurn.pop() ?? 0) + 1);
+    echo(stream);
+  });
+  const client = connectTo(port);
+  await ask(client, Buffer.alloc(1));
+  const answers = await Promise.all(Array.from({ length: 1_500 }, (_, seed) => ask(client, patternOf(3, seed))));
+  expect(answers.every(({ body }, seed) => body.equals(patternOf(3, seed)))).toBe(true);
+  expect(Math.max(...perTurn)).toBeLessThanOrEqual(256);
+});

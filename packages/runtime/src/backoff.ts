@@ -15,3 +15,12 @@ export function backoffMs(failures: number, bounds: BackoffBounds, random: Rando
   const fullMs = Math.min(bounds.backoffInitialMs * 2 ** doublings, bounds.backoffMaxMs);
   return fullMs * (1 - random.fraction() / 2);
 }
+
+/** {@link backoffMs} for the configurations of clients, which name its bounds `retryInitialMs` and `retryMaxMs`. */
+export function retryPauseMs(
+  failures: number,
+  { retryInitialMs, retryMaxMs }: { readonly retryInitialMs: number; readonly retryMaxMs: number },
+  random: Random,
+): number {
+  return backoffMs(failures, { backoffInitialMs: retryInitialMs, backoffMaxMs: retryMaxMs }, random);
+}

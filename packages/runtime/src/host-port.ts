@@ -15,3 +15,8 @@ export function isDialable(address: string): boolean {
   const port = portOf(address);
   return port >= 1 && port <= 65_535;
 }
+
+/** Whether a host, without brackets, can be reached from this machine alone. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|::1|(::ffff:)?127(\.\d{1,3}){3})$/.test(host);
+}

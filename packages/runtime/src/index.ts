@@ -1,5 +1,5 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
-export { type BackoffBounds, backoffMs } from './backoff.ts';
+export { type BackoffBounds, backoffMs, retryPauseMs } from './backoff.ts';
 export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
 export {
   type CheckedFile,
@@ -20,7 +20,7 @@ export {
 } from './durable-files.ts';
 export { createElapsedClock } from './elapsed-clock.ts';
 export { hasCode } from './error-code.ts';
-export { hostOf, isDialable, portOf } from './host-port.ts';
+export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { onceAborted, untilAborted } from './once-aborted.ts';

@@ -2,6 +2,7 @@
 // site. `Host` shows DNS rebinding: whoever owns a name can point it at this machine, and its pages then count as the server's own.
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
+import { isLoopback } from '@flotilla/runtime';
 
 /** The names and the sites that a server trusts beyond its own. `*` stands for all. */
 export interface TrustedSites {
@@ -25,7 +26,7 @@ export function siteRefusalOf(
   const { host, origin } = headers;
   const isKnownHost = host === undefined || isOwnHost(host, [hostname(), ...hosts]);
   // On other addresses, programs come under all the names that a network has for a machine.
-  if (!isKnownHost && isLoopback(socket.localAddress)) {
+  if (!isKnownHost && isLoopback(socket.localAddress ?? '')) {
     return 'the name in the Host header is not one of this machine; start the server with --allow-hosts NAME to accept it';
   }
   if (origin === undefined || origins.some((trusted) => trusted === '*' || trusted.toLowerCase() === origin))
@@ -42,8 +43,4 @@ export function isOwnHost(host: string, names: readonly string[]): boolean {
     .toLowerCase();
   if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost')) return true;
   return names.some((own) => own === '*' || own.toLowerCase() === name);
-}
-
-function isLoopback(address: string | undefined): boolean {
-  return address === '::1' || /^(::ffff:)?127\./.test(address ?? '');
 }

@@ -1,4 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
+import { RecentCallers } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { defaultServerConfig } from '../src/config.ts';
@@ -9,12 +10,13 @@ const { CommandBatch, CommandMethod } = flotillapb;
 const { timers } = createSystemRuntime({ logger: silentLogger });
 
 /** A stream whose store answers only when `answerAll` is called. */
-function served(method: flotillapb.CommandMethod, count: number, answer: object) {
+function served(method: flotillapb.CommandMethod, count: number, answer: object, callers = new RecentCallers()) {
   const waiting: ((answer: object) => void)[] = [];
   const answered: number[] = [];
   const flow = { isPaused: false, isReading: true };
   const calls = { call: () => new Promise((resolve) => waiting.push(resolve)) };
   const parts = {
+    callers,
     calls,
     singleKeyCalls: new Map(),
     config: defaultServerConfig,
@@ -67,4 +69,14 @@ test('reads of large values begin a few at a time, and not at all while the clie
   expect(waiting).toHaveLength(0);
   stream.drained();
   expect(waiting).toHaveLength(8);
+});
+
+test('while another client calls, a backlog begins 64 at a time', async () => {
+  const callers = new RecentCallers();
+  callers.note({}, 0);
+  const { answerAll, waiting } = served(CommandMethod.RawPut, 10_000, { error: '' }, callers);
+  for (let round = 0; round < 3; round += 1) {
+    expect(waiting).toHaveLength(64);
+    await answerAll();
+  }
 });

@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { testServerConfig } from '../src/index.ts';
-import { batchWrite } from '../src/store/raw-batch-service.ts';
+import { batchWrite } from '../src/store/store-handlers.ts';
 import { testContext } from './fake-store.ts';
 import { startTestServer } from './test-server.ts';
 

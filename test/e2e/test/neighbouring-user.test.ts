@@ -1,13 +1,16 @@
-// A user with every permission on the prefix `shop/` must learn and change nothing beside it, whatever the user sends.
+// A user with every permission on the prefix `shop/` must learn and change nothing beside it, whatever the user sends. Nor must a user
+// without any permission.
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { get } from 'node:https';
+import { Agent, request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { gatewayRoutes, toJson } from '@flotilla/etcd-server';
 import {
   type Codec,
   type CodedMethod,
+  commandMethods,
   coordinationpb,
   etcdserverpb,
   type FieldDescription,
@@ -39,6 +42,7 @@ let ports: readonly number[];
 let node: ProcessUnderTest;
 let root: User;
 let alice: User;
+let bob: User;
 const closing: (() => unknown)[] = [];
 const address = (): string => `127.0.0.1:${ports[0]}`;
 
@@ -55,11 +59,13 @@ async function flotilla(line: string): Promise<string> {
 
 type User = Awaited<ReturnType<typeof connectAs>>;
 
-async function connectAs(name: string) {
-  const runtime: Runtime = await withCertificates(createSystemRuntime({ logger: silentLogger }), {
-    directory: join(directory, 'certs'),
-    name,
-  });
+function runtimeOf(name: string): Promise<Runtime> {
+  return withCertificates(createSystemRuntime({ logger: silentLogger }), { directory: join(directory, 'certs'), name });
+}
+
+/** `guide` looks regions up for a user who may not even do that. */
+async function connectAs(name: string, guide = name) {
+  const [runtime, guideRuntime] = [await runtimeOf(name), await runtimeOf(guide)];
   const [own, etcd] = [openClient(address(), runtime), openClient(address(), runtime)];
   const frames = new FramedCalls({
     address: address(),
@@ -68,11 +74,17 @@ async function connectAs(name: string) {
     keepaliveTimeoutMs: 60_000,
     runtime,
   });
-  const schedulerClient = await GrpcSchedulerClient.connect({ endpoints: [address()], runtime });
+  const schedulerClient = await GrpcSchedulerClient.connect({ endpoints: [address()], runtime: guideRuntime });
   const transactions = createTransactionClient({ schedulerClient, runtime, encoding: 'text' });
   closing.push(async () => {
     await transactions.close();
-    for (const part of [own, etcd, frames, schedulerClient, runtime.certificates as CertificateFiles])
+    for (const part of [
+      own,
+      etcd,
+      frames,
+      schedulerClient,
+      ...[runtime, guideRuntime].map(({ certificates }) => certificates as CertificateFiles),
+    ])
       await part.close();
   });
   const call = <Request, Response>(method: CodedMethod<Request, Response>, fields: Partial<Request>) =>
@@ -115,13 +127,43 @@ async function connectAs(name: string) {
     });
     return timestampOf(answer?.timestamp?.physical ?? 0, answer?.timestamp?.logical ?? 0);
   };
-  return { call, contextOf, frames, machine, now, subscribe, transactions };
+  /** The answers to requests that travel as commands of a stream; none for a method that cannot. */
+  const commands = async (method: CodedMethod<object, unknown>, requests: readonly object[]): Promise<Uint8Array[]> => {
+    const [number] = [...commandMethods].find(([, { path }]) => path === method.path) ?? [];
+    if (number === undefined) return [];
+    const { path, requestSerialize, responseDeserialize } = flotillapb.Commands.run;
+    const stream = own.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    stream.end({
+      commands: requests.map((each, id) => ({ id, method: number, request: method.requestSerialize(each) })),
+    });
+    const answers = ((await stream.toArray()) as flotillapb.CommandAnswerBatch[]).flatMap((batch) => batch.answers);
+    expect(answers).toHaveLength(requests.length);
+    return answers.filter(({ code }) => code === 0).map(({ response }) => response);
+  };
+  const agent = new Agent({ keepAlive: true, maxSockets: 2 });
+  closing.push(() => agent.destroy());
+  /** The answer of the JSON gateway, with its base64 decoded; `undefined` for a refusal, and for a method without a route. */
+  const json = async (method: CodedMethod<object, unknown>, fields: object): Promise<Uint8Array | undefined> => {
+    const [route] = Object.entries(gatewayRoutes).find(([, { path }]) => path === method.path) ?? [];
+    if (route === undefined) return undefined;
+    const options = { port: ports[0], method: 'POST', agent };
+    const { body, status } = await page(
+      name,
+      `/v3/${route}`,
+      {},
+      options,
+      JSON.stringify(toJson(method.request, fields)),
+    );
+    return status === 200 ? Buffer.concat(body.split('"').map((part) => Buffer.from(part, 'base64'))) : undefined;
+  };
+  return { call, commands, contextOf, frames, json, machine, now, subscribe, transactions };
 }
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'flotilla-neighbour-'));
   ports = await findFreePorts(3);
-  for (const line of ['cert init', 'cert node --host 127.0.0.1', 'cert client alice']) await flotilla(line);
+  for (const line of ['cert init', 'cert node --host 127.0.0.1', 'cert client alice', 'cert client bob'])
+    await flotilla(line);
   const [listen = '', http = '', scheduler = ''] = ports.map((port) => `127.0.0.1:${port}`);
   node = new ProcessUnderTest('node', [
     ...[
@@ -154,7 +196,9 @@ beforeAll(async () => {
     await root.call(KV.put, { key: bytes(key), value: bytes('SECRET') });
     await root.transactions.transaction(async (tx) => tx.put(key, 'SECRET'));
   }
+  await root.call(Auth.userAdd, { name: 'bob', options: { noPassword: true } });
   alice = await connectAs('alice');
+  bob = await connectAs('bob', 'root');
 }, 180_000);
 
 afterAll(async () => {
@@ -163,7 +207,13 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-function page(user: string, path: string, headers = {}): Promise<{ status: number | undefined; body: string }> {
+function page(
+  user: string,
+  path: string,
+  headers = {},
+  more = {},
+  body = '',
+): Promise<{ status: number | undefined; body: string }> {
   const [ca, cert, key] = ['ca.crt', `${user}.crt`, `${user}.key`].map((name) =>
     readFileSync(join(directory, 'certs', name)),
   );
@@ -177,12 +227,12 @@ function page(user: string, path: string, headers = {}): Promise<{ status: numbe
     key,
     agent: false,
     checkServerIdentity: () => undefined,
+    ...more,
   };
   return new Promise((resolve, reject) => {
-    get(options, async (response) => resolve({ status: response.statusCode, body: await text(response) })).on(
-      'error',
-      reject,
-    );
+    httpsRequest(options, async (response) => resolve({ status: response.statusCode, body: await text(response) }))
+      .on('error', reject)
+      .end(body);
   });
 }
 
@@ -209,63 +259,88 @@ function messagesOf(codec: Codec<unknown>, now: bigint, depth = 3): fc.Arbitrary
   return fc.record(Object.fromEntries(entries)).map((given) => codec.create(given) as Record<string, unknown>);
 }
 
-test('no single call reads or changes a neighbouring key, over gRPC or frames', async () => {
-  const now = await root.now();
-  const { kvAwaitUnlock: _waits, ...transactional } = flotillapb.Transactions;
-  const { campaign: _waitsToo, ...election } = v3electionpb.Election;
-  const services = [
-    TinyKv,
-    flotillapb.RawBatch,
-    transactional,
-    flotillapb.Backups,
-    etcdserverpb.KV,
-    etcdserverpb.Lease,
-    etcdserverpb.Auth,
-    election,
-  ];
-  const methods = (services.flatMap(Object.values) as CodedMethod<Record<string, unknown>, unknown>[]).filter(
-    (method) => !method.requestStream && !method.responseStream,
-  );
-  const contexts = await Promise.all([bytes('rshop'), clusterKeyOf(bytes('shop'))].map(root.contextOf));
-  const answers: Uint8Array[] = [];
-  for (const method of methods) {
-    const context = contexts[method.path.includes('/Kv') ? 1 : 0];
-    const requests = fc.sample(messagesOf(method.request as Codec<unknown>, now), { seed: 1, numRuns: 40 });
-    await Promise.all(
-      requests.map(async (fields) => {
-        const framed = await alice.frames.call(method, { ...fields, context }, {});
-        const { answer } = await alice.call(method, { ...fields, context });
-        for (const one of [answer, framed.type === 'answered' ? framed.response : undefined]) {
-          if (one !== undefined) answers.push(method.response.encode(one));
-        }
-      }),
+test.each(['alice', 'bob'])(
+  'no call of %s reads or changes a foreign key, over gRPC, frames, commands or JSON',
+  async (name) => {
+    const user = name === 'alice' ? alice : bob;
+    const now = await root.now();
+    const { kvAwaitUnlock: _waits, ...transactional } = flotillapb.Transactions;
+    const { campaign: _waitsToo, ...election } = v3electionpb.Election;
+    const services = [
+      TinyKv,
+      flotillapb.RawBatch,
+      transactional,
+      flotillapb.Backups,
+      etcdserverpb.KV,
+      etcdserverpb.Lease,
+      etcdserverpb.Auth,
+      flotillapb.Admin,
+      flotillapb.Members,
+      flotillapb.Operators,
+      flotillapb.Scheduling,
+      schedulerpb.Scheduler,
+      election,
+    ];
+    const methods = (services.flatMap(Object.values) as CodedMethod<Record<string, unknown>, unknown>[]).filter(
+      (method) => !method.requestStream && !method.responseStream,
     );
-  }
-  for (const codec of [Command, Query] as Codec<unknown>[]) {
-    for (const call of fc.sample(messagesOf(codec, 0n), { seed: 1, numRuns: 100 })) {
-      for (const name of Object.keys(call).slice(0, 4)) {
-        // Each of the members about keys comes first once, and whatever else the call has comes behind it.
-        const { answer } = await alice.machine(
-          Buffer.concat([
-            codec.encode(codec.create({ [name]: call[name] })),
-            codec.encode(codec.create({ watchStart: { key: bytes('shop/a'), rangeEnd: bytes('') } })),
-          ]),
-          codec === Query,
-        );
-        if (answer !== undefined) answers.push(Answer.encode(answer));
+    const contexts = await Promise.all([bytes('rshop'), clusterKeyOf(bytes('shop'))].map(root.contextOf));
+    const answers: Uint8Array[] = [];
+    for (const method of methods) {
+      const context = contexts[method.path.includes('/Kv') ? 1 : 0];
+      const requests = fc.sample(messagesOf(method.request as Codec<unknown>, now), {
+        seed: 1,
+        numRuns: user === alice && /Kv|KV|Raw/.test(method.path) ? 40 : 8,
+      });
+      answers.push(
+        ...(await user.commands(
+          method as never,
+          requests.map((fields) => ({ ...fields, context })),
+        )),
+      );
+      await Promise.all(
+        requests.map(async (fields) => {
+          const framed = await user.frames.call(method, { ...fields, context }, {});
+          const { answer } = await user.call(method, { ...fields, context });
+          const viaJson = await user.json(method as never, fields);
+          if (viaJson !== undefined) answers.push(viaJson);
+          for (const one of [answer, framed.type === 'answered' ? framed.response : undefined]) {
+            if (one !== undefined) answers.push(method.response.encode(one));
+          }
+        }),
+      );
+    }
+    for (const codec of [Command, Query] as Codec<unknown>[]) {
+      for (const call of fc.sample(messagesOf(codec, 0n), { seed: 1, numRuns: user === alice ? 100 : 5 })) {
+        for (const name of Object.keys(call).slice(0, 4)) {
+          // Each of the members about keys comes first once, and whatever else the call has comes behind it.
+          const { answer } = await user.machine(
+            Buffer.concat([
+              codec.encode(codec.create({ [name]: call[name] })),
+              codec.encode(codec.create({ watchStart: { key: bytes('shop/a'), rangeEnd: bytes('') } })),
+            ]),
+            codec === Query,
+          );
+          if (answer !== undefined) answers.push(Answer.encode(answer));
+        }
       }
     }
-  }
-  expect(answers.length).toBeGreaterThan(500);
-  expect(Buffer.concat(answers).includes('SECRET')).toBe(false);
-  const outside = (await flotilla('scan')).split('\n').filter((line) => !line.startsWith('shop/'));
-  expect(outside).toEqual(['shop\tSECRET', 'shop0\tSECRET', '']);
-  for (const key of ['shop', 'shop0']) {
-    expect(await root.transactions.transaction((tx) => tx.get(key))).toBe('SECRET');
-    expect((await root.call(etcdserverpb.KV.range, { key: bytes(key) })).answer?.kvs).toMatchObject([{ version: 1n }]);
-  }
-  expect((await root.call(etcdserverpb.Auth.userGet, { name: 'alice' })).answer?.roles).toEqual(['shop']);
-}, 300_000);
+    if (user === alice) expect(answers.length).toBeGreaterThan(500);
+    expect(Buffer.concat(answers).includes('SECRET')).toBe(false);
+    const outside = (await flotilla('scan')).split('\n').filter((line) => !line.startsWith('shop/'));
+    expect(outside).toEqual(['shop\tSECRET', 'shop0\tSECRET', '']);
+    for (const key of ['shop', 'shop0']) {
+      expect(await root.transactions.transaction((tx) => tx.get(key))).toBe('SECRET');
+      expect((await root.call(etcdserverpb.KV.range, { key: bytes(key) })).answer?.kvs).toMatchObject([
+        { version: 1n },
+      ]);
+    }
+    expect((await root.call(etcdserverpb.Auth.userGet, { name })).answer?.roles).toEqual(
+      user === alice ? ['shop'] : [],
+    );
+  },
+  300_000,
+);
 
 test('the token key and the password hashes are given to nobody, not even to root', async () => {
   for (const user of [alice, root]) {
@@ -353,6 +428,32 @@ test("a user cannot decide another's running transaction, and gets past an aband
   await prewrite(1, primary, bytes('shop/late'));
   await alice.transactions.transaction(async (tx) => tx.put('shop/late', 'hers'));
   expect(await root.transactions.transaction((tx) => tx.get('shop/late'))).toBe('hers');
+});
+
+test("a user's locks under the start of another's transaction do not decide that transaction", async () => {
+  const startVersion = await root.now();
+  const context = await root.contextOf(clusterKeyOf(bytes('bonus')));
+  const prewrite = (user: User, ...locked: string[]) => {
+    const mutations = locked.map((key) => ({ op: kvrpcpb.Op.Put, key: bytes(key), value: bytes('9') }));
+    return user.call(TinyKv.kvPrewrite, {
+      context,
+      mutations,
+      primaryLock: bytes(locked[0] ?? ''),
+      startVersion,
+      lockTtl: 600_000,
+    });
+  };
+  await prewrite(root, 'bonus', 'bonus2');
+  await prewrite(alice, 'shop/bait', 'shop/bait2');
+  await alice.call(TinyKv.kvCommit, {
+    context,
+    startVersion,
+    commitVersion: await root.now(),
+    keys: [bytes('shop/bait')],
+  });
+  await root.call(TinyKv.kvBatchRollback, { context, startVersion, keys: [bytes('bonus')] });
+  expect(await root.transactions.transaction((tx) => tx.get('shop/bait2'))).toBe('9');
+  expect(await root.transactions.transaction((tx) => tx.get('bonus2'))).toBeUndefined();
 });
 
 test("the console's cursor stays within the prefix, and other names are refused unless they are allowed", async () => {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { assert, type Runtime } from '@flotilla/runtime';
+import { assert, backoffMs, type Runtime } from '@flotilla/runtime';
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
@@ -101,8 +101,8 @@ export class EtcdConnection {
 
   /** A pause after the `failures`-th failure in a row, counted from 1. Rejects with the signal's reason. */
   pause(failures: number, signal: AbortSignal): Promise<void> {
-    const fullMs = Math.min(firstPauseMs * 2 ** Math.min(failures - 1, 20), lastPauseMs);
-    return this.runtime.timers.sleep(fullMs * (1 - this.runtime.random.fraction() / 2), signal);
+    const bounds = { backoffInitialMs: firstPauseMs, backoffMaxMs: lastPauseMs };
+    return this.runtime.timers.sleep(backoffMs(failures, bounds, this.runtime.random), signal);
   }
 
   close(): void {

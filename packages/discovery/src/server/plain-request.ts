@@ -21,7 +21,7 @@ const requestLine =
   /^(GET|POST) \/discovery\/(register|renew|cancel|set|override|fetchs?|polls?|nodes)(?:\?([!-~]*))? HTTP\/1\.1\r\n/;
 /** Headers that change how a request is framed, and lines and characters that no well-behaved client sends. */
 const unusualHead =
-  /\r\n(?:transfer-encoding|expect|upgrade|trailer|connection:(?![ \t]*keep-alive[ \t]*\r\n))|\r\n(?!$|[\w-]+:)|\r(?!\n)|[^\r]\n|\0/i;
+  /\r\n(?:transfer-encoding|expect|upgrade|trailer|proxy-connection|connection:(?![ \t]*keep-alive[ \t]*\r\n))|\r\n(?!$|[\w-]+:)|\r(?!\n)|[^\r]\n|[^\t\r\n -~]/i;
 const contentLengths = /\r\ncontent-length:([^\r]*)/gi;
 const hosts = /\r\nhost:/gi;
 
@@ -54,6 +54,6 @@ function mayBecomePlain(bytes: Buffer): boolean {
 }
 
 function contentLengthOf(found: readonly RegExpExecArray[]): number | undefined {
-  const text = found[0]?.[1]?.trim() ?? '';
-  return found.length === 1 && /^\d{1,9}$/.test(text) ? Number(text) : undefined;
+  const text = found[0]?.[1] ?? '';
+  return found.length === 1 && /^ *\d{1,9} *$/.test(text) ? Number(text) : undefined;
 }

@@ -8,7 +8,7 @@ const { Election } = v3electionpb;
 type AnyMethod = MethodDefinition<any, any>;
 
 /** Paths of the HTTP gateway below `/v3/`, as etcd 3.4 has them. */
-const methods: Readonly<Record<string, AnyMethod>> = {
+export const gatewayRoutes: Readonly<Record<string, AnyMethod>> = {
   'kv/range': KV.range,
   'kv/put': KV.put,
   'kv/deleterange': KV.deleteRange,
@@ -63,5 +63,5 @@ const methods: Readonly<Record<string, AnyMethod>> = {
 export function methodPathOf(urlPath: string): string | undefined {
   const match = /^\/v3(?:beta)?\/(.+)$/.exec(urlPath);
   const name = match?.[1] ?? '';
-  return Object.hasOwn(methods, name) ? methods[name]?.path : undefined;
+  return Object.hasOwn(gatewayRoutes, name) ? gatewayRoutes[name]?.path : undefined;
 }

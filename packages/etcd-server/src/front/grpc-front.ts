@@ -1,7 +1,15 @@
 import type { Socket } from 'node:net';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
 import type { CallStream, Http2Stream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
-import { FrameError, FrameReader, frameOf, Http2Connection, http2Error, PacedCalls } from '@flotilla/rpc/server';
+import {
+  FrameError,
+  FrameReader,
+  frameOf,
+  Http2Connection,
+  http2Error,
+  PacedCalls,
+  type RecentCallers,
+} from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
@@ -30,11 +38,13 @@ interface Client {
 export class GrpcFront {
   readonly #methods: ReadonlyMap<string, ServedMethod>;
   readonly #leaderGuard: LeaderGuard;
+  readonly #callers: RecentCallers;
   readonly #runtime: Runtime;
   readonly #connections = new Set<Http2Connection>();
 
   /** `leaderGuard` ends streams that ask for a leader. */
-  constructor(methods: readonly ServedMethod[], leaderGuard: LeaderGuard, runtime: Runtime) {
+  constructor(methods: readonly ServedMethod[], leaderGuard: LeaderGuard, callers: RecentCallers, runtime: Runtime) {
+    this.#callers = callers;
     this.#leaderGuard = leaderGuard;
     this.#methods = new Map(methods.map((served) => [served.method.path, served]));
     this.#runtime = runtime;
@@ -68,6 +78,7 @@ export class GrpcFront {
   }
 
   #serve(stream: Http2Stream, client: Client): void {
+    this.#callers.note(client, this.#runtime.clock.monotonicMs());
     const { headers } = stream;
     const path = headers.get(':path') ?? '';
     const served = this.#methods.get(path);

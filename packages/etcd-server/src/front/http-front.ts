@@ -32,6 +32,10 @@ export interface HttpFrontOptions {
 /** Bytes of the largest body: the largest request in base64, and what surrounds it. */
 const maxBodyBytes = 4 * 1024 * 1024;
 
+/** A large body that is malformed is refused after this many times the time of its parsing, so that its sender cannot keep the thread busy. */
+const restPerParse = 50;
+const largeBodyBytes = 64 * 1024;
+
 /** Written as etcd writes them: some scripts look for the exact text. The pages of sites that are not trusted are refused before. */
 const commonHeaders = {
   'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
@@ -104,10 +108,23 @@ export class HttpFront {
     if (served === undefined) return sendText(response, 404, missing);
     if (request.method !== 'POST') return sendText(response, 405, 'Method Not Allowed\n');
     const call = callOf(request, response, identity);
-    const messages = (await readJson(request)).map((json) => fromJson(served.method.request as Codec<unknown>, json));
+    const messages = await this.#parse(await readBody(request), served.method.request as Codec<unknown>);
     if (served.type === 'stream') return this.#serveStream(response, served, messages, call);
     if (messages.length > 1) throw new JsonMessageError('json: the body has more than one message');
     return serveUnary(response, served, messages[0], call);
+  }
+
+  /** The messages of a body; an empty body is one empty message. */
+  async #parse(body: Buffer, codec: Codec<unknown>): Promise<unknown[]> {
+    const { clock, timers } = this.#runtime;
+    const startMs = clock.monotonicMs();
+    try {
+      const values = parseJsonValues(body.toString());
+      return (values.length === 0 ? [{}] : values).map((json) => fromJson(codec, json));
+    } catch (error) {
+      if (body.length > largeBodyBytes) await timers.sleep(restPerParse * (clock.monotonicMs() - startMs));
+      throw error;
+    }
   }
 
   async #showPage(
@@ -201,8 +218,7 @@ async function* each(messages: readonly unknown[]): AsyncGenerator<unknown> {
   yield* messages;
 }
 
-/** The JSON values of the body; none is an empty message. */
-async function readJson(request: IncomingMessage): Promise<unknown[]> {
+async function readBody(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
@@ -211,8 +227,7 @@ async function readJson(request: IncomingMessage): Promise<unknown[]> {
       throw new EtcdError(grpcCode.resourceExhausted, `the body is larger than ${maxBodyBytes} bytes`);
     chunks.push(chunk);
   }
-  const values = parseJsonValues(Buffer.concat(chunks).toString());
-  return values.length === 0 ? [{}] : values;
+  return Buffer.concat(chunks);
 }
 
 function sendText(response: ServerResponse, status: number, text: string): void {

@@ -3,7 +3,9 @@ const maxDepth = 1_000;
 /** Values that one text may have. Each costs far more than its two bytes. */
 const maxValues = 10_000;
 /** A double cannot hold every whole number of this many digits. */
-const longInteger = /^-?\d{16,}$/;
+const longInteger = /^-?[1-9]\d{15,}$/;
+/** Follows the name of a field, which must not be a number. */
+const colon = /\s*:/y;
 
 const code = (character: string): number => character.charCodeAt(0);
 const [quote, backslash] = [code('"'), code('\\')];
@@ -26,7 +28,7 @@ export function parseJsonValues(text: string): unknown[] {
   for (let at = 0; at < text.length; ) {
     const first = text.charCodeAt(at);
     const end = tokenEnd(text, at);
-    if (first !== quote && end - at >= 16 && longInteger.test(text.slice(at, end))) {
+    if (first !== quote && end - at >= 16 && longInteger.test(text.slice(at, end)) && !isColonAt(text, end)) {
       value += `${text.slice(copied, at)}"${text.slice(at, end)}"`;
       copied = end;
     }
@@ -43,6 +45,11 @@ export function parseJsonValues(text: string): unknown[] {
   return rest.trim() === '' ? values : [...values, JSON.parse(rest)];
 }
 
+function isColonAt(text: string, at: number): boolean {
+  colon.lastIndex = at;
+  return colon.test(text);
+}
+
 /** The end of the string or the number that begins at a place; else of the character there. */
 function tokenEnd(text: string, start: number): number {
   const first = text.charCodeAt(start);
@@ -51,6 +58,7 @@ function tokenEnd(text: string, start: number): number {
     for (let next = text.charCodeAt(at); at < text.length && next !== quote; next = text.charCodeAt(at)) {
       at += next === backslash ? 2 : 1;
     }
+    if (at >= text.length) throw new SyntaxError('the JSON ends within a string');
     return at + 1;
   }
   if (withinNumber.has(first)) while (withinNumber.has(text.charCodeAt(at))) at += 1;

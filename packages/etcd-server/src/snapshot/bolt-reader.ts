@@ -27,9 +27,11 @@ export class BoltReader {
   readonly #pageBytes: number;
   readonly #root: bigint;
   readonly #end: bigint;
+  readonly #fileBytes: number;
 
-  private constructor(file: FileHandle, meta: Buffer) {
+  private constructor(file: FileHandle, fileBytes: number, meta: Buffer) {
     this.#file = file;
+    this.#fileBytes = fileBytes;
     this.#pageBytes = meta.readUInt32LE(metaLayout.pageSizeAt);
     this.#root = meta.readBigUInt64LE(metaLayout.rootAt);
     this.#end = meta.readBigUInt64LE(metaLayout.endAt);
@@ -44,26 +46,30 @@ export class BoltReader {
       .filter(isMeta)
       .sort((left, right) => Number(transactionOf(right) - transactionOf(left)));
     if (latest === undefined) throw new SnapshotError('notADatabase', 'the file is no database of etcd');
-    return new BoltReader(file, latest);
+    return new BoltReader(file, (await file.stat()).size, latest);
   }
 
   /** The pairs of a bucket in the order of their keys; none when there is no such bucket. */
   async *bucket(name: string): AsyncGenerator<BoltPair> {
-    for await (const { key, value, isBucket } of this.#tree(this.#root, 0)) {
+    const seen = new Set<bigint>();
+    for await (const { key, value, isBucket } of this.#tree(this.#root, 0, seen)) {
       if (!isBucket || key.toString() !== name) continue;
       if (value.length < pageHeaderBytes) throw damaged(`the head of the bucket ${name} is too short`);
       const root = value.readBigUInt64LE();
       if (root === 0n) yield* leafPairs(pageOf(value.subarray(pageHeaderBytes)));
-      else yield* this.#tree(root, 0);
+      else yield* this.#tree(root, 0, seen);
     }
   }
 
-  async *#tree(number: bigint, level: number): AsyncGenerator<BoltPair> {
+  async *#tree(number: bigint, level: number, seen: Set<bigint>): AsyncGenerator<BoltPair> {
     if (level > mostLevels) throw damaged('its tree of pages has no end');
+    // Branches that share their children would make the walk exponential.
+    if (seen.has(number)) throw damaged(`page ${number} has two parents`);
+    seen.add(number);
     const page = await this.#read(number);
     if (page.kind === pageKind.leaf) yield* leafPairs(page);
     else if (page.kind === pageKind.branch) {
-      for (const child of branchChildren(page)) yield* this.#tree(child, level + 1);
+      for (const child of branchChildren(page)) yield* this.#tree(child, level + 1, seen);
     } else throw damaged(`page ${number} is of kind ${page.kind}`);
   }
 
@@ -73,7 +79,7 @@ export class BoltReader {
     const head = await readAt(this.#file, position, pageHeaderBytes);
     if (head.length < pageHeaderBytes || head.readBigUInt64LE() !== number) throw damaged(`page ${number} is another`);
     const length = (head.readUInt32LE(12) + 1) * this.#pageBytes;
-    if (length > mostPageBytes) throw damaged(`page ${number} is too long`);
+    if (length > Math.min(mostPageBytes, this.#fileBytes - position)) throw damaged(`page ${number} is too long`);
     return pageOf(await readAt(this.#file, position, length));
   }
 }

@@ -106,7 +106,10 @@ async function readAccounts(reader: BoltReader): Promise<coordinationpb.Accounts
   let revision = 1;
   for await (const { key, value } of reader.bucket(bucketNames.accounts)) {
     if (key.toString() === 'authEnabled') isEnabled = value[0] === 1;
-    if (key.toString() === 'authRevision') revision = Number(value.readBigUInt64BE());
+    if (key.toString() !== 'authRevision') continue;
+    if (value.length !== 8)
+      throw new SnapshotError('damaged', 'the database is damaged: the revision of its accounts is no number');
+    revision = Number(value.readBigUInt64BE());
   }
   return { isEnabled, revision, tokenKey: newTokenKey(true) };
 }

@@ -47,6 +47,10 @@ const defaultTableBytes = 4_096;
 const maxHeaderBlockBytes = 256 * 1024;
 /** While more bytes than these wait for a client, nothing is read from it. */
 const mostUnreadBytes = 64 * 1024 * 1024;
+/** Frames that are taken in one go, so that a burst does not hold up other connections. A client with many open streams gets fewer. */
+const framesPerTurn = 256;
+const framesPerTurnOfCrowded = 16;
+const crowdedStreams = 1_024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
 
@@ -79,6 +83,8 @@ export class Http2Connection implements StreamConnection {
   #isFlushDue = false;
   #isFull = false;
   #isClosing = false;
+  /** Whether frames that have come wait for their turn. */
+  #isResting = false;
   #pings: (() => void)[] = [];
   #pingAnswer: Buffer | undefined;
   #whenClosed: (() => void)[] = [];
@@ -91,7 +97,7 @@ export class Http2Connection implements StreamConnection {
     socket.on('end', () => socket.destroySoon());
     socket.on('drain', () => {
       this.#isFull = false;
-      socket.resume();
+      if (!this.#isResting) socket.resume();
       for (const stream of this.#streams.values()) if (stream.pending.length === 0) stream.tellDrained();
       options.onSent?.();
     });
@@ -276,7 +282,8 @@ export class Http2Connection implements StreamConnection {
   }
 
   #take(chunk: Buffer): void {
-    let received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
+    let received = this.#received.length === 0 ? chunk : this.#received;
+    if (received !== chunk && chunk.length > 0) received = Buffer.concat([received, chunk]);
     try {
       if (!this.#hasPreface) {
         if (received.length < prefaceBytes) {
@@ -288,7 +295,8 @@ export class Http2Connection implements StreamConnection {
         this.#hasPreface = true;
       }
       let at = 0;
-      while (received.length - at >= frameHeadBytes && !this.#socket.destroyed) {
+      let left = this.#streams.size > crowdedStreams ? framesPerTurnOfCrowded : framesPerTurn;
+      for (; left > 0 && received.length - at >= frameHeadBytes && !this.#socket.destroyed; left -= 1) {
         const head = readFrameHead(received, at);
         checkFrameHead(head);
         const end = at + frameHeadBytes + head.length;
@@ -297,10 +305,21 @@ export class Http2Connection implements StreamConnection {
         at = end;
       }
       this.#received = received.subarray(at);
-      this.#checkReads();
+      if (left === 0) this.#rest();
+      else this.#adjustReading();
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  /** Lets other connections have the thread before the next frames are taken. */
+  #rest(): void {
+    this.#isResting = true;
+    this.#socket.pause();
+    this.#options.timers.after(1, () => {
+      this.#isResting = false;
+      this.#take(Buffer.alloc(0));
+    });
   }
 
   /** Tells the client what is wrong, and ends the connection. */
@@ -370,8 +389,9 @@ export class Http2Connection implements StreamConnection {
   }
 
   /** Headers, resets and the answers to pings and settings have no window that would bound them. */
-  #checkReads(): void {
+  #adjustReading(): void {
     if (this.#socket.writableLength > mostUnreadBytes) this.#socket.pause();
+    else if (this.#socket.isPaused()) this.#socket.resume();
   }
 
   /** The open stream with a number; `undefined` if it has ended. @throws {ProtocolError} if it was never opened. */

@@ -1,15 +1,14 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { FramedCalls, maxReceivedBytes } from '@flotilla/rpc';
-import { backoffMs, onceAborted, type Runtime } from '@flotilla/runtime';
-import { openClient } from '@flotilla/security/grpc';
-import { type Client, type ClientDuplexStream, type ClientOptions, connectivityState, Metadata } from '@grpc/grpc-js';
+import { Connection, type StatusError } from '@flotilla/rpc/client';
+import { backoffMs, type Runtime } from '@flotilla/runtime';
+import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';
 import { isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import { followMembers } from './member-refresh.ts';
 import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
-import { fromServiceError, fromStatus, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
+import { fromServiceError, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
 
 /** Every answer of the scheduler begins with a header. */
 interface Answer {
@@ -44,17 +43,16 @@ const mostElectionPauseMs = 200;
  */
 export class SchedulerConnection {
   readonly #endpoints: SchedulerEndpoints;
-  readonly #clients = new Map<string, Client>();
-  readonly #channelOptions: ClientOptions;
+  /** By endpoint. */
+  readonly #connections = new Map<string, Connection>();
+  readonly #prefersFrames: boolean;
   readonly #runtime: Runtime;
   readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
-  readonly #underWay = new Set<{ cancel(): void }>();
-  /** By endpoint, while calls go over frames. */
-  #framed: Map<string, FramedCalls> | undefined;
+  #underWay = 0;
 
   /**
-   * With `prefersFrames`, calls go over frames until one does not end as it should; from then on gRPC is used.
+   * `prefersFrames` is that of each member's `Connection`.
    *
    * @throws {SchedulerError} with code `invalidArgument` when an endpoint is not `host:port`.
    */
@@ -67,14 +65,7 @@ export class SchedulerConnection {
     this.#endpoints = new SchedulerEndpoints(endpoints);
     this.#runtime = runtime;
     this.#config = config;
-    this.#framed = prefersFrames ? new Map() : undefined;
-    this.#channelOptions = {
-      'grpc.keepalive_time_ms': config.keepaliveTimeMs,
-      'grpc.keepalive_timeout_ms': config.keepaliveTimeoutMs,
-      'grpc.initial_reconnect_backoff_ms': config.backoffInitialMs,
-      'grpc.max_reconnect_backoff_ms': config.backoffMaxMs,
-      'grpc.max_receive_message_length': maxReceivedBytes,
-    };
+    this.#prefersFrames = prefersFrames;
   }
 
   /** The endpoint in use. */
@@ -180,28 +171,27 @@ export class SchedulerConnection {
 
   /** Opens the stream of region heartbeats. */
   openStream<Request, Response>(method: MethodDefinition<Request, Response>): ClientDuplexStream<Request, Response> {
-    return this.#clientOf(this.endpoint).makeBidiStreamRequest(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      new Metadata(),
-    );
+    const { client, headers } = this.#connectionTo(this.endpoint).grpc;
+    return client.makeBidiStreamRequest(method.path, method.requestSerialize, method.responseDeserialize, headers);
   }
 
-  /** Opens calls over frames to one member. The caller closes them. */
-  openFramedCalls(address: string): FramedCalls {
-    const { keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
-    const patience = { keepaliveTimeMs, keepaliveTimeoutMs: Math.min(keepaliveTimeoutMs, requestTimeoutMs) };
-    return new FramedCalls({ address, clusterId: undefined, ...patience, runtime: this.#runtime });
+  /** Opens a further connection to one member. The caller closes it. */
+  connect(address: string, prefersFrames: boolean): Connection {
+    const { backoffInitialMs, backoffMaxMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
+    const channelOptions = {
+      'grpc.initial_reconnect_backoff_ms': backoffInitialMs,
+      'grpc.max_reconnect_backoff_ms': backoffMaxMs,
+    };
+    const patience = { connectTimeoutMs: requestTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
+    const options = { address, clusterId: undefined, ...patience, channelOptions, runtime: this.#runtime };
+    return new Connection(options, { prefersFrames });
   }
 
   /** Fails the pending calls with `closed`. */
   close(): void {
     if (this.isClosed) return;
     this.#closing.abort();
-    this.#leaveFrames();
-    for (const call of this.#underWay) call.cancel();
-    for (const client of this.#clients.values()) client.close();
+    for (const connection of this.#connections.values()) connection.close();
   }
 
   async #sendToLeader<Request, Response extends Answer>(
@@ -240,98 +230,38 @@ export class SchedulerConnection {
     request: Request,
     options: SendOptions,
   ): Promise<Response> {
-    const framed = this.#framedCallsTo(options.address);
-    if (framed === undefined) return this.#sendOverGrpc(method, name, request, options);
-    const { signal } = options;
-    const outcome = await framed.call(method, request, { signal, timeoutMs: this.#timeoutMs(options) });
-    if (outcome.type === 'answered') return outcome.response;
-    this.#leaveFrames();
-    if (this.isClosed || signal?.aborted === true) throw this.#stopError(name, signal, outcome);
-    if (outcome.type === 'notSent') return this.#sendOverGrpc(method, name, request, options);
-    if (outcome.type === 'refused') throw fromStatus(outcome, name);
-    throw new SchedulerError('unavailable', `${name}: no answer came`, { cause: outcome.cause });
-  }
-
-  #framedCallsTo(address: string): FramedCalls | undefined {
-    if (this.#framed === undefined) return undefined;
-    let calls = this.#framed.get(address);
-    if (calls === undefined) {
-      calls = this.openFramedCalls(address);
-      this.#framed.set(address, calls);
-    }
-    return calls;
-  }
-
-  #leaveFrames(): void {
-    const all = [...(this.#framed?.values() ?? [])];
-    this.#framed = undefined;
-    for (const calls of all) calls.close();
-  }
-
-  #sendOverGrpc<Request, Response>(
-    method: MethodDefinition<Request, Response>,
-    name: string,
-    request: Request,
-    options: SendOptions,
-  ): Promise<Response> {
-    const { address: used, isRefresh = false, signal, waitForReady = false } = options;
-    const client = this.#clientOf(used);
+    const { address, isRefresh = false, signal } = options;
+    if (this.isClosed) throw this.#stopError(name, signal, undefined);
+    const connection = this.#connectionTo(address);
     // Where there are other members, the next one is asked rather than waited for a connection.
-    const waits = waitForReady && !this.#endpoints.hasSeveral;
-    return new Promise((resolve, reject) => {
-      const deadline = this.#runtime.clock.wallMs() + this.#timeoutMs(options);
-      const call = client.makeUnaryRequest(
-        method.path,
-        method.requestSerialize,
-        method.responseDeserialize,
-        request,
-        new Metadata({ waitForReady: waits }),
-        { deadline },
-        (error, response) => {
-          signal?.removeEventListener('abort', cancel);
-          this.#underWay.delete(call);
-          if (error === null && response !== undefined) {
-            resolve(response);
-          } else if (this.isClosed || signal?.aborted === true) {
-            reject(this.#stopError(name, signal, error));
-          } else {
-            const failure =
-              error === null ? new SchedulerError('unknown', `${name}: no answer`) : fromServiceError(error, name);
-            if (failure.code === 'unavailable') {
-              if (!isRefresh || this.#underWay.size === 0) this.#renew(used, client);
-              if (!isRefresh) this.rotate(used, error);
-            }
-            reject(failure);
-          }
-        },
-      );
-      const cancel = (): void => call.cancel();
-      onceAborted(signal, cancel);
-      this.#underWay.add(call);
+    const waitForReady = options.waitForReady === true && !this.#endpoints.hasSeveral;
+    const wasFramed = connection.usesFrames;
+    this.#underWay += 1;
+    const outcome = await connection.call(method, request, {
+      signal,
+      timeoutMs: this.#timeoutMs(options),
+      waitForReady,
     });
+    this.#underWay -= 1;
+    if (outcome.type === 'answered') return outcome.response;
+    const { cause } = outcome;
+    if (this.isClosed || signal?.aborted === true) throw this.#stopError(name, signal, cause);
+    const { details = 'no answer came' } = cause as Partial<StatusError>;
+    const failure =
+      outcome.type === 'refused'
+        ? fromServiceError(outcome.cause, name)
+        : new SchedulerError('unavailable', `${name}: ${details}`, { cause });
+    if (failure.code !== 'unavailable') throw failure;
+    if (!isRefresh || this.#underWay === 0) connection.renew();
+    // Over frames a member cannot name the leader, so it is asked once more, over gRPC.
+    if (!isRefresh && !(wasFramed && outcome.type === 'refused')) this.rotate(address, cause);
+    throw failure;
   }
 
-  #connect(endpoint: string): Client {
-    return openClient(endpoint, this.#runtime, this.#channelOptions);
-  }
-
-  /**
-   * Gives up a connection that could not be made in time for a new one, which looks the address up again: the scheduler may have
-   * come back elsewhere behind its name, and gRPC would go on trying where it was for as long as the system lets it.
-   */
-  #renew(endpoint: string, failed: Client): void {
-    const isCurrent = this.#clients.get(endpoint) === failed;
-    if (!isCurrent || failed.getChannel().getConnectivityState(false) === connectivityState.READY) return;
-    this.#clients.delete(endpoint);
-    failed.close();
-  }
-
-  #clientOf(endpoint: string): Client {
-    const known = this.#clients.get(endpoint);
-    if (known !== undefined) return known;
-    const client = this.#connect(endpoint);
-    this.#clients.set(endpoint, client);
-    return client;
+  #connectionTo(address: string): Connection {
+    const connection = this.#connections.get(address) ?? this.connect(address, this.#prefersFrames);
+    this.#connections.set(address, connection);
+    return connection;
   }
 
   #stopError(call: string, signal: AbortSignal | undefined, cause: unknown): SchedulerError {

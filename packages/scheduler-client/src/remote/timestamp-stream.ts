@@ -1,5 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import type { FramedCalls } from '@flotilla/rpc';
+import type { Connection } from '@flotilla/rpc/client';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
@@ -10,7 +10,7 @@ import { fromServiceError, refuseHeaderError } from './wire-error.ts';
 /** The part of a connection that opens timestamp streams. */
 export type TimestampConnection = Pick<
   SchedulerConnection,
-  'openStream' | 'openFramedCalls' | 'rotate' | 'isClosed' | 'endpoint'
+  'openStream' | 'connect' | 'rotate' | 'isClosed' | 'endpoint'
 >;
 
 type Stream = ClientDuplexStream<schedulerpb.TsoRequest, schedulerpb.TsoResponse>;
@@ -43,7 +43,7 @@ export class TimestampStream {
   #endpoint = '';
   #answers = 0;
   /** Calls over frames beside the stream. They are used once a trial has been answered. */
-  #frames: { readonly calls: FramedCalls; isProven: boolean } | undefined;
+  #frames: { readonly calls: Connection; isProven: boolean } | undefined;
 
   constructor(
     connection: TimestampConnection,
@@ -70,7 +70,7 @@ export class TimestampStream {
         new SchedulerError('unavailable', `${call}: ${this.#endpoint} was left for another member`),
       );
     }
-    return this.#frames?.isProven === true
+    return this.#frames?.isProven === true && this.#frames.calls.usesFrames
       ? this.#overFrames(this.#frames.calls, count, signal)
       : this.#overStream(count, signal);
   }
@@ -81,11 +81,7 @@ export class TimestampStream {
     if (stream !== undefined) this.#lose(stream, new SchedulerError('closed', 'the client was closed'));
   }
 
-  async #overFrames(
-    calls: FramedCalls,
-    count: number,
-    signal: AbortSignal | undefined,
-  ): Promise<schedulerpb.Timestamp> {
+  async #overFrames(calls: Connection, count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
     const outcome = await this.#ask(calls, count, signal);
     if (outcome.type === 'answered') return this.#timestampIn(outcome.response);
     refuseIfAborted(signal, call);
@@ -101,7 +97,7 @@ export class TimestampStream {
     return this.#overStream(count, signal);
   }
 
-  #ask(calls: FramedCalls, count: number, signal?: AbortSignal) {
+  #ask(calls: Connection, count: number, signal?: AbortSignal) {
     const request = { header: { clusterId: this.#clusterId }, count };
     const options = { signal, timeoutMs: this.#config.requestTimeoutMs };
     return calls.call(schedulerpb.Scheduler.allocTimestamps, request, options);
@@ -109,9 +105,9 @@ export class TimestampStream {
 
   /** No caller waits for this trial, which fails with an older scheduler, behind a gRPC proxy, and with a login. */
   async #tryFrames(): Promise<void> {
-    const frames = { calls: this.#connection.openFramedCalls(this.#endpoint), isProven: false };
+    const frames = { calls: this.#connection.connect(this.#endpoint, true), isProven: false };
     this.#frames = frames;
-    frames.isProven = (await this.#ask(frames.calls, 1)).type === 'answered';
+    frames.isProven = (await this.#ask(frames.calls, 1)).type === 'answered' && frames.calls.usesFrames;
     if (!frames.isProven) frames.calls.close();
   }
 

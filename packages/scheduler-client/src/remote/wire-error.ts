@@ -1,5 +1,6 @@
 import { schedulerpb } from '@flotilla/protocol';
-import { type ServiceError, status } from '@grpc/grpc-js';
+import { grpcStatus as status } from '@flotilla/rpc';
+import type { StatusError } from '@flotilla/rpc/client';
 import { SchedulerError, type SchedulerErrorCode } from '../scheduler-error.ts';
 
 /**
@@ -31,7 +32,7 @@ export function isOfOtherCluster(
 }
 
 /** Converts the error of a gRPC call into a `SchedulerError`. */
-export function fromServiceError(error: ServiceError | (Error & CallStatus), call: string): SchedulerError {
+export function fromServiceError(error: StatusError, call: string): SchedulerError {
   const message = `${call}: ${error.details || error.message}`;
   switch (error.code) {
     case status.UNAVAILABLE:
@@ -48,17 +49,6 @@ export function fromServiceError(error: ServiceError | (Error & CallStatus), cal
     default:
       return new SchedulerError('unknown', message, { cause: error });
   }
-}
-
-/** A gRPC status that came over frames. */
-interface CallStatus {
-  readonly code: number;
-  readonly details: string;
-}
-
-/** Converts the status of a refused framed call into a `SchedulerError`. */
-export function fromStatus({ code, details }: CallStatus, call: string): SchedulerError {
-  return fromServiceError(Object.assign(new Error(details), { code, details }), call);
 }
 
 function codeOf(type: schedulerpb.ErrorType): SchedulerErrorCode {

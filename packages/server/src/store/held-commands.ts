@@ -16,6 +16,11 @@ export class HeldCommands {
     return this.#position === this.#decoded.length && this.#slices.length === 0;
   }
 
+  /** Whether a batch waits that had to be cut, because it has thousands of commands. */
+  get hasMoreThanOneSlice(): boolean {
+    return this.#slices.length > 1;
+  }
+
   /** Takes an encoded `flotillapb.CommandBatch`. @throws {RequestError} if it is malformed, or has more than `maxCommands`. */
   add(batch: Buffer, maxCommands: number): void {
     // No command is shorter than two bytes.

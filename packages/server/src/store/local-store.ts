@@ -1,4 +1,4 @@
-import { flotillapb, type kvrpcpb, type raft_cmdpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, type raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
@@ -6,10 +6,8 @@ import { defaultServerConfig, type ServerConfig } from '../config.ts';
 import { createBackupCalls } from './backup-calls.ts';
 import { createMachineCalls } from './machine-calls.ts';
 import { ownAnswer, ownResult } from './own-answers.ts';
-import { batchWrite } from './raw-batch-service.ts';
-import { createRawService } from './raw-service.ts';
 import type { LocalStream } from './served-streams.ts';
-import { createTransactionCalls } from './transaction-calls.ts';
+import { storeHandlers } from './store-handlers.ts';
 
 /** The calls of a store for a client in the same process: what the server answers, without a connection. */
 export interface LocalStoreCalls {
@@ -73,32 +71,13 @@ export function createStoreCalls(
   transactions?: TransactionStore,
   runtime?: Runtime,
 ): Required<LocalStoreCalls> {
-  const transactional = transactions === undefined ? undefined : createTransactionCalls(transactions, config);
+  const handlers = storeHandlers(store, config, transactions);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
-  const raw = createRawService(store, config);
   const machines = createMachineCalls(store, config);
-  const { TinyKv } = tinykvpb;
   const { Machines } = flotillapb;
   return {
     storeId: store.storeId,
-    call(path, request) {
-      switch (path) {
-        case TinyKv.rawGet.path:
-          return raw.get(request as kvrpcpb.RawGetRequest);
-        case TinyKv.rawPut.path:
-          return raw.put(request as kvrpcpb.RawPutRequest);
-        case TinyKv.rawDelete.path:
-          return raw.delete(request as kvrpcpb.RawDeleteRequest);
-        case TinyKv.rawScan.path:
-          return raw.scan(request as kvrpcpb.RawScanRequest);
-        case flotillapb.RawBatch.rawBatchWrite.path:
-          return batchWrite(store, config, request as flotillapb.RawBatchWriteRequest);
-        case Machines.call.path:
-          return machines.call(request as flotillapb.MachineCallRequest);
-        default:
-          return transactional?.(path, request) ?? backups?.call(path, request);
-      }
-    },
+    call: (path, request) => handlers.get(path)?.(request as never) ?? backups?.call(path, request),
     execute(command, hear) {
       if (store.submit === undefined) void store.execute(command).then(hear);
       else store.submit(command, hear);

@@ -1,9 +1,9 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { type GrpcService, undecoded } from '@flotilla/rpc/server';
 import { createMachineCalls } from './machine-calls.ts';
 import { ServedFollows } from './served-follows.ts';
 import { ServedStreams } from './served-streams.ts';
-import { callContextOf, type TinyKvServiceOptions } from './tinykv-service.ts';
+import { callContextOf, serveStoreCalls, type TinyKvServiceOptions } from './tinykv-service.ts';
 
 /** The service `flotillapb.Machines` of one store. */
 export function createMachineService(options: TinyKvServiceOptions): GrpcService {
@@ -13,14 +13,15 @@ export function createMachineService(options: TinyKvServiceOptions): GrpcService
   const calls = createMachineCalls(store, config);
   const streams = new ServedStreams(context);
   const follows = new ServedFollows(calls, context, options.runtime.timers);
+  const single = serveStoreCalls({ call: Machines.call }, options);
   return {
     definition: {
-      call: undecoded(Machines.call),
+      ...single.definition,
       subscribe: undecoded(Machines.subscribe),
       follow: undecoded(Machines.follow),
     },
     implementation: {
-      call: serveUnary(Machines.call, context, (request) => calls.call(request)),
+      ...single.implementation,
       subscribe: streams.serve(Machines.subscribe, (request) => calls.subscribe(request)),
       follow: follows.serve,
     },

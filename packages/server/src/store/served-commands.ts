@@ -1,6 +1,12 @@
 import { asBuffer, commandMethods, flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { type CallStatus, isInternal, maxAnswerBytes, RequestError, statusOf } from '@flotilla/rpc';
-import { AnswerBudget, type CallObserver, decodeRequest } from '@flotilla/rpc/server';
+import {
+  AnswerBudget,
+  type CallObserver,
+  decodeRequest,
+  type RecentCallers,
+  recentCallersOf,
+} from '@flotilla/rpc/server';
 import type { Logger, Timers } from '@flotilla/runtime';
 import { largeAnswers } from '../access/call-access.ts';
 import type { Caller } from '../access/caller.ts';
@@ -23,6 +29,11 @@ const largeCommands = new Set(
  * refused as a whole, since refusing each would take seconds.
  */
 const smallestCommandBytes = 16;
+/**
+ * Commands under way for a stream that has sent more than `maxStreamedCommands`, until its backlog is gone, while others call too. Their
+ * commands would otherwise wait in the same batches as its thousands.
+ */
+const commandsOfBacklog = 64;
 /** Answers gathered in one turn leave as messages of about this size. */
 const answerBytes = 1024 * 1024;
 
@@ -31,6 +42,7 @@ export interface ServedCommandsParts {
   readonly calls: Required<LocalStoreCalls>;
   /** Calls that are commands of the store itself, which take no promise. */
   readonly singleKeyCalls: ReadonlyMap<flotillapb.CommandMethod, SingleKeyCall<unknown, unknown>>;
+  readonly callers: RecentCallers;
   readonly config: ServerConfig;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -49,6 +61,7 @@ export function servedCommandsPartsOf(options: TinyKvServiceOptions): ServedComm
       [CommandMethod.RawPut, single.put as SingleKeyCall<unknown, unknown>],
       [CommandMethod.RawDelete, single.delete as SingleKeyCall<unknown, unknown>],
     ]),
+    callers: recentCallersOf(store),
     config,
     timers: runtime.timers,
     logger: runtime.logger,
@@ -87,6 +100,7 @@ export class ServedCommands {
   #isEnding = false;
   #isDraining = false;
   #isBlocked = false;
+  #hasBacklog = false;
   #hasEnded = false;
 
   /** `caller` is the sender of the commands; without one, permissions are not checked. */
@@ -108,6 +122,7 @@ export class ServedCommands {
 
   /** Takes a `flotillapb.CommandBatch`. */
   take(bytes: Buffer): void {
+    this.#parts.callers.note(this, this.#parts.nowMs());
     try {
       this.#held.add(bytes, this.#parts.config.maxStreamedCommands + bytes.length / smallestCommandBytes);
     } catch (error) {
@@ -142,10 +157,13 @@ export class ServedCommands {
 
   /** Begins the commands for which there is room, and decides whether to read more. */
   #goOn(): void {
-    const { maxStreamedCommands } = this.#parts.config;
+    const { config, nowMs } = this.#parts;
+    this.#hasBacklog = this.#held.isEmpty ? false : this.#hasBacklog || this.#held.hasMoreThanOneSlice;
+    const mustShare = this.#hasBacklog && this.#parts.callers.hasOtherThan(this, nowMs());
+    const limit = Math.min(config.maxStreamedCommands, mustShare ? commandsOfBacklog : Number.POSITIVE_INFINITY);
     try {
       // Answers that wait count too, so that commands which are refused at once cannot hold the thread either.
-      while (!this.#hasEnded && !this.#isBlocked && this.#underWay + this.#answers.length < maxStreamedCommands) {
+      while (!this.#hasEnded && !this.#isBlocked && this.#underWay + this.#answers.length < limit) {
         const command = this.#held.peek();
         if (command === undefined) break;
         const isLarge = largeCommands.has(command.method);
@@ -156,6 +174,7 @@ export class ServedCommands {
     } catch (error) {
       this.#fail(error);
     }
+    this.#hasBacklog ||= !this.#held.isEmpty && this.#underWay >= config.maxStreamedCommands;
     this.#adjustFlow();
     this.#endWhenDone();
   }

@@ -1,4 +1,4 @@
-import { flotillapb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import {
   type CallContext,
@@ -11,11 +11,9 @@ import {
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
-import type { UntypedServiceImplementation } from '@grpc/grpc-js';
 import type { ServerConfig } from '../config.ts';
 import { createPeerService } from '../transport/peer-service.ts';
-import { createRawService } from './raw-service.ts';
-import { createTransactionCalls, type MethodsByName, tinyKvTransactionMethods } from './transaction-calls.ts';
+import { storeHandlers } from './store-handlers.ts';
 
 /** The dependencies of a store's services. */
 export interface TinyKvServiceOptions {
@@ -44,43 +42,43 @@ const noCoprocessor = 'the coprocessor is not offered by this server';
 /** The services `tinykvpb.TinyKv` and `flotillapb.RaftBatches` of one store, which drain together. */
 export function createTinyKvService(options: TinyKvServiceOptions): GrpcService {
   const { store, config, runtime } = options;
-  const { TinyKv } = tinykvpb;
-  const context = callContextOf(options);
-  const raw = createRawService(store, config);
-  const peers = createPeerService(store, runtime.timers, config);
-  const definition = Object.fromEntries(
-    Object.entries(TinyKv).map(([name, method]) => [name, undecoded(method as never)]),
-  );
+  const { coprocessor, raft, snapshot, ...single } = tinykvpb.TinyKv;
   const { raftBatch } = flotillapb.RaftBatches;
+  const context = callContextOf(options);
+  const peers = createPeerService(store, runtime.timers, config);
+  const { definition, implementation } = serveStoreCalls(single, options);
   return {
-    definition: { ...definition, raftBatch: undecoded(raftBatch) },
+    definition: {
+      ...definition,
+      coprocessor: undecoded(coprocessor),
+      raft: undecoded(raft),
+      raftBatch: undecoded(raftBatch),
+      snapshot: undecoded(snapshot),
+    },
     implementation: {
+      ...implementation,
+      coprocessor: serveUnimplemented(coprocessor, context, noCoprocessor),
+      raft: serveClientStream(raft, context, (requests) => peers.receiveMessages(requests)),
       raftBatch: serveClientStream(raftBatch, context, (requests) => peers.receiveBatches(requests)),
-      rawGet: serveUnary(TinyKv.rawGet, context, (request) => raw.get(request)),
-      rawPut: serveUnary(TinyKv.rawPut, context, (request) => raw.put(request)),
-      rawDelete: serveUnary(TinyKv.rawDelete, context, (request) => raw.delete(request)),
-      rawScan: serveUnary(TinyKv.rawScan, context, (request) => raw.scan(request)),
-      raft: serveClientStream(TinyKv.raft, context, (requests) => peers.receiveMessages(requests)),
-      snapshot: serveClientStream(TinyKv.snapshot, context, (requests) => peers.receiveSnapshot(requests)),
-      ...serveTransactions(tinyKvTransactionMethods, options, context),
-      coprocessor: serveUnimplemented(TinyKv.coprocessor, context, noCoprocessor),
+      snapshot: serveClientStream(snapshot, context, (requests) => peers.receiveSnapshot(requests)),
     },
     drain: () => peers.drain(),
   };
 }
 
-/** Methods of transactions as handlers of a service, by their names. */
-export function serveTransactions(
-  methods: MethodsByName,
-  { config, transactions }: TinyKvServiceOptions,
-  context: CallContext,
-): UntypedServiceImplementation {
-  const calls = transactions === undefined ? undefined : createTransactionCalls(transactions, config);
-  const handlers = Object.entries(methods).map(([name, method]) => [
-    name,
-    calls === undefined
+/** Serves methods, given by their names in a service, from the list of the store's handlers. Only those of transactions may be missing there. */
+export function serveStoreCalls(service: object, options: TinyKvServiceOptions): GrpcService {
+  const context = callContextOf(options);
+  const handlers = storeHandlers(options.store, options.config, options.transactions);
+  const methods = Object.entries(service) as [string, MethodDefinition<never, unknown>][];
+  const serve = (method: MethodDefinition<never, unknown>) => {
+    const handle = handlers.get(method.path);
+    return handle === undefined
       ? serveUnimplemented(method, context, noTransactions)
-      : serveUnary(method, context, (request) => calls(method.path, request) as Promise<unknown>),
-  ]);
-  return Object.fromEntries(handlers);
+      : serveUnary(method, context, handle);
+  };
+  return {
+    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
+    implementation: Object.fromEntries(methods.map(([name, method]) => [name, serve(method)])),
+  };
 }

@@ -17,34 +17,12 @@ type Serve = <Request extends { readonly context: kvrpcpb.Context | undefined },
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
 
-/** Methods by their names in a service. */
-export type MethodsByName = Readonly<Record<string, MethodDefinition<unknown, unknown>>>;
-
-const { kvBatchRollback, kvCheckTxnStatus, kvCommit, kvGet, kvPrewrite, kvResolveLock, kvScan } = TinyKv;
-
-/** The transaction methods of `tinykvpb.TinyKv`. */
-export const tinyKvTransactionMethods = {
-  kvGet,
-  kvScan,
-  kvPrewrite,
-  kvCommit,
-  kvCheckTxnStatus,
-  kvBatchRollback,
-  kvResolveLock,
-} as unknown as MethodsByName;
-
-/** The further transaction methods of `flotillapb.Transactions`. */
-export const additionalTransactionMethods = Transactions as unknown as MethodsByName;
-
-/** Answers a request of the method at `path`; `undefined` for a method that is none of transactions. */
-export type TransactionCalls = (path: string, request: unknown) => Promise<unknown> | undefined;
-
 /**
- * The calls of a store's transactions, with their input checked. What the region refuses is in the answer's `regionError`.
+ * The handlers of a store's transactions by path, with their input checked. What the region refuses is in the answer's `regionError`.
  *
  * @throws {RequestError} as a rejection, with code `invalidArgument`, for input that is out of its limits.
  */
-export function createTransactionCalls(store: TransactionStore, config: ServerConfig): TransactionCalls {
+export function transactionHandlers(store: TransactionStore, config: ServerConfig): ReadonlyMap<string, Handler> {
   const handlers = new Map<string, Handler>();
   const serve: Serve = (method, keysOf, handle) => {
     // Not an async function, which would be one more to suspend and resume for each request.
@@ -65,7 +43,7 @@ export function createTransactionCalls(store: TransactionStore, config: ServerCo
   };
   serveTinyKvCalls(serve, store, config);
   serveAdditionalCalls(serve, store, config);
-  return (path, request) => handlers.get(path)?.(request as never);
+  return handlers;
 }
 
 function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {

@@ -1,5 +1,5 @@
 import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { backoffMs, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
 import { openGrpcPeerLink } from './grpc-peer-link.ts';
 import type { PeerLink, PeerLinkEvents } from './peer-link.ts';
@@ -241,10 +241,10 @@ export class TransportStream {
       this.#options.onLost?.(storeId);
     }
     this.#openedAtMs = undefined;
-    const ceiling = Math.min(config.reconnectMaxMs, config.reconnectInitialMs * 2 ** Math.min(this.#failures, 30));
+    const bounds = { backoffInitialMs: config.reconnectInitialMs, backoffMaxMs: config.reconnectMaxMs };
     this.#failures += 1;
     this.#state = 'waiting';
-    this.#reconnect = runtime.timers.after(ceiling * (0.5 + runtime.random.fraction() / 2), () => {
+    this.#reconnect = runtime.timers.after(backoffMs(this.#failures, bounds, runtime.random), () => {
       this.#state = 'idle';
     });
     onUnreachable(storeId);

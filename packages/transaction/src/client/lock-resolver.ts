@@ -1,5 +1,5 @@
 import type { CallOptions } from '@flotilla/client';
-import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
 import { neverAborted, unlessCancelled } from './patience.ts';
@@ -16,12 +16,20 @@ export type TransactionFate =
 /** Locks of one transaction. */
 export type Locks = readonly [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]];
 
+/**
+ * A transaction is its start and its primary key together. Any user can lock their own keys under the start of another's transaction, and
+ * the fate of those locks must not decide the other's.
+ */
+function transactionOf({ lockVersion, primaryLock }: kvrpcpb.LockInfo): string {
+  return `${lockVersion} ${asBuffer(primaryLock).toString('latin1')}`;
+}
+
 /** Groups locks, so that each transaction is asked about once. */
 export function byTransaction(locks: readonly kvrpcpb.LockInfo[]): Locks[] {
-  const groups = new Map<bigint, [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]]>();
+  const groups = new Map<string, [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]]>();
   for (const lock of locks) {
-    const group = groups.get(lock.lockVersion);
-    if (group === undefined) groups.set(lock.lockVersion, [lock]);
+    const group = groups.get(transactionOf(lock));
+    if (group === undefined) groups.set(transactionOf(lock), [lock]);
     else group.push(lock);
   }
   return [...groups.values()];
@@ -37,7 +45,7 @@ const { Transactions } = flotillapb;
 export class LockResolver {
   readonly #requests: RegionRequests;
   readonly #timestamps: TimestampSource;
-  readonly #known = new Map<bigint, TransactionFate>();
+  readonly #known = new Map<bigint, { readonly transaction: string; readonly fate: TransactionFate }>();
 
   constructor(requests: RegionRequests, timestamps: TimestampSource) {
     this.#requests = requests;
@@ -49,7 +57,7 @@ export class LockResolver {
    * that the lock is in the way of; 0 for a writer.
    */
   async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, options: CallOptions): Promise<TransactionFate> {
-    const known = this.#known.get(lock.lockVersion);
+    const known = this.#knownFateOf(lock);
     if (known !== undefined) return known;
     const now = await unlessCancelled(this.#timestamps.next(), options.signal);
     const question = { currentTs: now, callerStartTs: reader };
@@ -81,7 +89,7 @@ export class LockResolver {
   async resolve(locks: Locks, fate: TransactionFate, options: CallOptions): Promise<void> {
     if (fate.type === 'alive') return;
     const startVersion = locks[0].lockVersion;
-    this.#remember(startVersion, fate);
+    this.#remember(locks[0], fate);
     const commitVersion = fate.type === 'committed' ? fate.commit : 0n;
     const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {
       return kvrpcpb.ResolveLockRequest.create({
@@ -120,12 +128,12 @@ export class LockResolver {
     };
     const status = await this.#requests.single('check txn status', primaryKey, TinyKv.kvCheckTxnStatus, build, options);
     if (status.error?.txnNotFound !== undefined) return undefined;
-    if (status.commitVersion > 0n) return this.#remember(lockTs, { type: 'committed', commit: status.commitVersion });
+    if (status.commitVersion > 0n) return this.#remember(lock, { type: 'committed', commit: status.commitVersion });
     if (status.lockInfo !== undefined) return this.#askSecondaries(lock, status, question, options);
     if (status.lockTtl > 0) {
       return { type: 'alive', mayPass: status.action === kvrpcpb.Action.MinCommitTsPushed };
     }
-    return this.#remember(lockTs, { type: 'rolledBack' });
+    return this.#remember(lock, { type: 'rolledBack' });
   }
 
   /**
@@ -176,8 +184,13 @@ export class LockResolver {
     return fate;
   }
 
-  #remember(start: bigint, fate: TransactionFate): TransactionFate {
-    const known = this.#known.get(start);
+  #knownFateOf(lock: kvrpcpb.LockInfo): TransactionFate | undefined {
+    const known = this.#known.get(lock.lockVersion);
+    return known?.transaction === transactionOf(lock) ? known.fate : undefined;
+  }
+
+  #remember(lock: kvrpcpb.LockInfo, fate: TransactionFate): TransactionFate {
+    const known = this.#knownFateOf(lock);
     if (known !== undefined) return known;
     if (this.#known.size >= maxKnownFates) {
       for (const oldest of this.#known.keys()) {
@@ -185,7 +198,7 @@ export class LockResolver {
         break;
       }
     }
-    this.#known.set(start, fate);
+    this.#known.set(lock.lockVersion, { transaction: transactionOf(lock), fate });
     return fate;
   }
 }

@@ -1,4 +1,4 @@
-import { onceAborted } from '@flotilla/runtime';
+import { onceAborted, retryPauseMs } from '@flotilla/runtime';
 import type { ClientParts } from './client-parts.ts';
 import type { Patience } from './patience.ts';
 import type { RetryTicket } from './retry-queue.ts';
@@ -52,8 +52,7 @@ export class Retries {
   async #backOff(count: number): Promise<void> {
     const { config, runtime } = this.#parts;
     const { remainingMs, signal } = this.#patience;
-    const ceiling = Math.min(config.retryMaxMs, config.retryInitialMs * 2 ** Math.min(count - 1, 30));
-    const delayMs = Math.min(remainingMs, ceiling * (0.5 + runtime.random.fraction() / 2));
+    const delayMs = Math.min(remainingMs, retryPauseMs(count, config, runtime.random));
     await runtime.timers.sleep(delayMs, signal).catch(() => {});
   }
 

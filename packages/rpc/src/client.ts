@@ -1,0 +1,9 @@
+export { Connection } from './connection.ts';
+export {
+  type CallOutcome,
+  type ConnectionOptions,
+  type GrpcChannel,
+  type SingleCallOptions,
+  type StatusError,
+  wasNeverProcessed,
+} from './grpc/grpc-channel.ts';

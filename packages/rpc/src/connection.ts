@@ -1,0 +1,97 @@
+import type { MethodDefinition } from '@flotilla/protocol';
+import { untilAborted } from '@flotilla/runtime';
+import { FramedCalls } from './frame/framed-calls.ts';
+import { type CallOutcome, type ConnectionOptions, GrpcChannel, type SingleCallOptions } from './grpc/grpc-channel.ts';
+import { grpcStatus } from './grpc/grpc-status.ts';
+
+/**
+ * Single calls to one server. This class alone chooses their transport.
+ *
+ * A connection that prefers frames uses them until they fail once, and gRPC from then on. Frames cost less for each call, and a short-lived
+ * program needs more time to load gRPC than for all its calls. gRPC is what earlier versions, proxies and logins understand.
+ */
+export class Connection {
+  readonly #options: ConnectionOptions;
+  #frames: FramedCalls | undefined;
+  #grpc: GrpcChannel | undefined;
+  #isClosed = false;
+
+  constructor(options: ConnectionOptions, { prefersFrames = false }: { readonly prefersFrames?: boolean } = {}) {
+    this.#options = options;
+    const keepaliveTimeoutMs = Math.min(options.keepaliveTimeoutMs, options.connectTimeoutMs);
+    this.#frames = prefersFrames ? new FramedCalls({ ...options, keepaliveTimeoutMs }) : undefined;
+  }
+
+  get address(): string {
+    return this.#options.address;
+  }
+
+  /** Whether the next call goes over frames. */
+  get usesFrames(): boolean {
+    return this.#frames !== undefined;
+  }
+
+  /** The gRPC side, which also carries streams. The first use loads grpc-js. */
+  get grpc(): GrpcChannel {
+    this.#grpc ??= new GrpcChannel(this.#options);
+    return this.#grpc;
+  }
+
+  /**
+   * Makes a call once. Never rejects. With `connectSignal`, a call over gRPC first waits for its connection, until that signal aborts or
+   * `connectTimeoutMs` have passed. So a server that is silent from the start gives `notSent` rather than `broken`.
+   */
+  async call<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: SingleCallOptions & { readonly connectSignal?: AbortSignal },
+  ): Promise<CallOutcome<Response>> {
+    const framed = await this.#frames?.call(method, request, options);
+    if (framed?.type === 'answered') return framed;
+    if (framed?.type === 'refused') {
+      const { code, details } = framed;
+      // Such a status may name a better server in its trailers, which only gRPC carries.
+      if (code === grpcStatus.UNAVAILABLE) this.#leaveFrames();
+      return { type: 'refused', cause: Object.assign(new Error(details), { code, details }) };
+    }
+    if (options.signal?.aborted !== true) this.#leaveFrames();
+    if (framed?.type === 'broken') return framed;
+    if (this.#isClosed) return { type: 'notSent', cause: new Error('the client was closed') };
+    if (options.signal?.aborted === true) return { type: 'notSent', cause: options.signal.reason };
+    const { grpc } = this;
+    try {
+      if (options.connectSignal !== undefined && !grpc.isReady) await untilAborted(grpc.ready(), options.connectSignal);
+    } catch (cause) {
+      return { type: 'notSent', cause };
+    }
+    return grpc.call(method, request, options);
+  }
+
+  /**
+   * Gives up a gRPC connection that could not be made, so that the next call looks the name up again. The server may have come back
+   * elsewhere behind its name, and grpc-js would go on trying the old place for as long as the system lets it.
+   */
+  renew(): void {
+    if (this.#grpc === undefined || this.#grpc.isReady) return;
+    this.#grpc.end();
+    this.#grpc = undefined;
+  }
+
+  /** Takes no more calls. Those under way over gRPC end by themselves. */
+  end(): void {
+    this.#isClosed = true;
+    this.#leaveFrames();
+    this.#grpc?.end();
+  }
+
+  /** Takes no more calls, and breaks off those under way. */
+  close(): void {
+    this.end();
+    this.#grpc?.close();
+  }
+
+  #leaveFrames(): void {
+    this.#frames?.close();
+    this.#frames = undefined;
+  }
+}
