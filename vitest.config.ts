@@ -4,6 +4,7 @@ import { defineConfig, type Plugin } from 'vitest/config';
 
 const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mjs', import.meta.url));
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
+const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
 
 /** Test helpers that are borrowed from another package get that package as it is built, too: else each of its classes would exist twice. */
 const builtNeighbours: Plugin = {
@@ -26,8 +27,11 @@ export default defineConfig({
   test: {
     server: { deps: { external: [/\/dist\//] } },
     include: ['test/**/*.test.ts'],
-    exclude: process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : [],
-    setupFiles: process.platform === 'linux' ? [] : [platformSkips],
+    exclude: [
+      ...(process.env['FLOTILLA_THOROUGH'] === '0' ? ['**/*.long.test.ts'] : []),
+      ...(process.env['FLOTILLA_SOAK'] === '0' ? ['**/*.soak.test.ts'] : []),
+    ],
+    setupFiles: process.platform === 'linux' ? [propertySeed] : [propertySeed, platformSkips],
     reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }], failureReporter],
     // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,

@@ -6,7 +6,8 @@ x-node: &node
   image: flotilla
   build: { context: ../.., dockerfile: apps/deploy/Dockerfile }
   restart: on-failure
-  environment: { FLOTILLA_CERTS: /certs }
+  # With the same list on every node, a node that has lost its volume joins again, and founds no second cluster.
+  environment: { FLOTILLA_CERTS: /certs, FLOTILLA_JOIN: "node-1:7410,node-2:7410,node-3:7410" }
   depends_on:
     certificates: { condition: service_completed_successfully }
   # A node hands on what it leads before it ends.
@@ -29,11 +30,11 @@ services:
     volumes: ["node-1:/data", "certs:/certs"]
   node-2:
     <<: *node
-    command: flotilla-node --listen 0.0.0.0:7410 --advertise node-2:7410 --join node-1:7410
+    command: flotilla-node --listen 0.0.0.0:7410 --advertise node-2:7410
     volumes: ["node-2:/data", "certs:/certs"]
   node-3:
     <<: *node
-    command: flotilla-node --listen 0.0.0.0:7410 --advertise node-3:7410 --join node-1:7410
+    command: flotilla-node --listen 0.0.0.0:7410 --advertise node-3:7410
     volumes: ["node-3:/data", "certs:/certs"]
 
 volumes: { certs: {}, node-1: {}, node-2: {}, node-3: {} }

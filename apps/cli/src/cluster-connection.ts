@@ -32,6 +32,8 @@ export type ClusterOperators = Pick<
   | 'changeStore'
   | 'changeStoreState'
   | 'listMembers'
+  | 'getMembers'
+  | 'inherit'
   | 'removeMember'
 >;
 

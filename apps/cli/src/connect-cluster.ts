@@ -83,7 +83,13 @@ function lazyOperators(scheduler: string, timeoutMs: number, runtime: Runtime) {
   return {
     get: (signal?: AbortSignal): Promise<OperatorClient> => {
       const given = signal === undefined ? {} : { signal };
-      connecting ??= OperatorClient.connect({ endpoints: scheduler.split(','), runtime, config, ...given });
+      connecting ??= OperatorClient.connect({
+        endpoints: scheduler.split(','),
+        runtime,
+        config,
+        prefersFrames: true,
+        ...given,
+      });
       return connecting;
     },
     close: async (): Promise<void> => {

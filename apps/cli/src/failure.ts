@@ -24,6 +24,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['deadlineExceeded', exitCode.unavailable],
   ['regionError', exitCode.unavailable],
   ['unavailable', exitCode.unavailable],
+  ['clusterIdMismatch', exitCode.usage],
   ['notBootstrapped', exitCode.unavailable],
   ['denied', exitCode.notPermitted],
 

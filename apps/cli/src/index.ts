@@ -1,2 +1,3 @@
 export { type BackupFile, BackupWriter, openBackup } from './backup/backup-file.ts';
 export { CommandError } from './command-context.ts';
+export { beginSuccessor, leapRevisions, type SuccessorOptions } from './recover/successor.ts';

@@ -3,6 +3,7 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import type { CheckArguments } from './check/check.ts';
+import type { BackupArguments } from './command/backup.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import type { DeleteArguments } from './command/delete.ts';
 import type { ExportArguments } from './command/export.ts';
@@ -15,6 +16,7 @@ import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { exitCode } from './exit-code.ts';
 import { wholeNumber } from './option-number.ts';
 import type { PlaygroundOptions } from './playground/plan.ts';
+import type { RecoverArguments } from './recover/recover.ts';
 import { addRegionCommands, addStoreCommands, type Run } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
 import type { Terminal } from './terminal.ts';
@@ -238,18 +240,41 @@ function addBackups(program: Command, run: Run): void {
   program
     .command('backup')
     .description('write everything that the cluster holds at one moment to a file')
-    .argument('<file>', 'appears once it is whole')
-    .action((file: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./command/backup.ts')).backup, { file }),
+    .argument('<file>', 'a file, which appears once it is whole; a pipe; or - for standard output')
+    .option('--data-dir <path>', 'read the directory of a stopped node instead; repeat it for several nodes', collect)
+    .action((file: string, options: Omit<BackupArguments, 'file'>, command: Command) =>
+      run(command, async () => (await import('./command/backup.ts')).backup, { ...options, file }),
     );
   program
     .command('restore')
     .description('bring a backup into a new cluster, of any size; run again after a stop, it goes on')
-    .argument('<file>', 'a file of `flotilla backup`')
+    .argument('<file>', 'a file of `flotilla backup`, a pipe, or - for standard input')
     .option('--check', 'only read the file, and tell whether it is whole')
     .action((file: string, options: Omit<RestoreArguments, 'file'>, command: Command) =>
       run(command, async () => (await import('./command/restore.ts')).restore, { ...options, file }),
     );
+  program
+    .command('recover')
+    .description('make a working cluster from the nodes that are left after a majority was lost for good')
+    .requiredOption(
+      '--data-dir <path>',
+      'the directory of a stopped node; repeat it for each node that is left',
+      collect,
+    )
+    .option('--yes', 'do it; without this the command only says what it would do')
+    .addHelpText('after', recoverHelp)
+    .action((options: RecoverArguments, command: Command) =>
+      run(command, async () => (await import('./recover/recover.ts')).recover, options),
+    );
+}
+
+const recoverHelp = `
+Stop all nodes first. The first directory becomes a new cluster of one node,
+with the newest data of all directories. Start that node, and then the others
+with empty directories and --join.`;
+
+function collect(value: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, value];
 }
 
 function addCheck(program: Command, run: Run): void {

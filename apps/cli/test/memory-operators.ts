@@ -32,6 +32,14 @@ export class MemoryOperators implements ClusterOperators {
     return this.current;
   }
 
+  async inherit(timestampMs: number, formerClusterIds: readonly number[]): Promise<void> {
+    this.changes.push({ timestampMs, formerClusterIds });
+  }
+
+  async getMembers(): Promise<schedulerpb.GetMembersResponse> {
+    return schedulerpb.GetMembersResponse.create({});
+  }
+
   /** Finishes the operator's next step; after the last one it is done. */
   finishStep(): void {
     const { current } = this;

@@ -121,6 +121,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
     await inDirectory(() => renewMember({ ...way, path: dataDir, damage, clusterId, onWait }));
   }
   const engine = await inDirectory(openDatabase);
+  opened.push(surveyOthers(host, way));
   const member = await inDirectory(() => openMember(host, { ...way, engine, config }));
   opened.push({ close: members.follow(host) });
   if (runtime.certificates !== undefined) opened.push(followUsers(member, access, runtime));
@@ -143,6 +144,22 @@ interface MemberParts {
   /** Addresses of other processes of the cluster. */
   readonly endpoints: readonly string[];
   readonly signal: AbortSignal;
+}
+
+/** Lets the members find each other when their addresses have changed, and compares their clocks. */
+function surveyOthers(
+  host: SchedulerHost,
+  { address, endpoints, runtime }: Pick<MemberParts, 'address' | 'endpoints' | 'runtime'>,
+) {
+  const closing = new AbortController();
+  const standing = () => ({ clusterId: 0, isEmpty: false, addresses: [], isSettled: false });
+  const onGivenUp = (at: string): void => {
+    runtime.logger.error(
+      `flotilla recover has replaced this cluster with that of the node at ${at}; stop this scheduler`,
+    );
+  };
+  host.beginSurvey({ address, join: endpoints, runtime, standing, onGivenUp }, closing.signal);
+  return { close: async () => closing.abort() };
 }
 
 /** Refuses damage that no other member can heal, before anything is changed. */

@@ -1,6 +1,7 @@
 import { defaultScrubBytesPerSecond } from '@flotilla/engine';
 import {
   dialAddress,
+  dialAddresses,
   isWildcard,
   listenAddress,
   logFormat,
@@ -26,7 +27,7 @@ export const storageNodeSchema = z.object({
   ...protectionSchema,
   ...siteSchema,
   scheduler: dialAddress.optional(),
-  join: dialAddress.optional(),
+  join: dialAddresses.optional(),
   schedulerListen: listenAddress,
   maxPeerCount: wholeNumber(1, 15),
   coordination: z.enum(['on', 'off'], { error: 'expected on or off' }),
@@ -66,8 +67,8 @@ export const storageNodeSchema = z.object({
  * - `advertise`: where other stores and clients reach `listen`, if elsewhere.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
  * - `allowHosts`, `allowOrigins`: further names under which HTTP requests are accepted, and sites whose pages may make them; lists with commas.
- * - `join`: any address of a cluster, a node's or a scheduler's. The node becomes one of the cluster's, and while the scheduler has fewer
- *   than three members, it runs one.
+ * - `join`: addresses of a cluster, nodes' or schedulers', with commas between them. The node becomes one of the cluster's, and while the
+ *   scheduler has fewer than three members, it runs one. Empty nodes that all have the same list, themselves included, found the cluster.
  * - `scheduler`: the cluster's scheduler, where that runs in processes of its own. With neither, the node begins a cluster, with the
  *   first member of its scheduler inside, also served at `schedulerListen`, for `maxPeerCount` replicas of each region.
  * - `coordination`: whether the cluster has a coordination machine, in a region of its own. The same on all its nodes, from the
@@ -75,7 +76,7 @@ export const storageNodeSchema = z.object({
  * - `etcdSnapshot`: a snapshot of etcd, or the database of one that is stopped, with whose keys, leases and accounts a new cluster
  *   begins. Read by the first node at its first start, and never again.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
- * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past.
+ * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past; ten seconds at least.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
  *   `snapshotGcIntervalMs`, `hibernateAfterMs`, `…HeartbeatIntervalMs`, `scrubBytesPerSecond`, `consistencyCheck…`: as in the
  *   raftstore's configuration.
@@ -183,7 +184,10 @@ function contradictions(config: StorageNodeConfig): OptionViolation[] {
     refuse('advertise', `is needed when listen is ${config.listen}: other stores cannot dial that`);
   }
   if (config.scheduler !== undefined && config.join !== undefined) {
-    refuse('join', 'is for a cluster whose nodes run its scheduler; scheduler names another');
+    refuse(
+      'join',
+      'is for a cluster whose nodes run its scheduler; scheduler names another (--scheduler or FLOTILLA_SCHEDULER)',
+    );
   }
   if (config.scheduler !== undefined) {
     // The default says nothing, so that a printed configuration is one that can be read.

@@ -36,7 +36,12 @@ export interface Marker extends DirectoryIdentity {
   /** Whether the raft logs are still in the LevelDB database of format 2. */
   readonly hasFormerLog?: boolean | undefined;
   readonly renewal?: StoreRenewal | undefined;
+  /** Set once the directory must never serve again. */
+  readonly retirement?: Retirement | undefined;
 }
+
+/** `givenUp`: `flotilla recover` has replaced the store's cluster. `secondCluster`: the store has founded a cluster at an address of another. */
+export type Retirement = 'givenUp' | 'secondCluster';
 
 /**
  * Reads the marker of a directory; `undefined` if there is none. `isFromCopy` tells that only its copy is whole.

@@ -49,8 +49,19 @@ export class MemberDirectory {
 
   async #ask(): Promise<KnownMembers> {
     this.#client ??= await this.#connect();
-    const { leader, members } = await this.#client.getMembers(this.#closing.signal);
-    this.#latest = { clusterId: this.#client.clusterId, leader, members };
+    const {
+      formerClusterIds = [],
+      leader,
+      members,
+      timestampLeadMs,
+    } = await this.#client.getMembers(this.#closing.signal);
+    this.#latest = {
+      clusterId: this.#client.clusterId,
+      leader,
+      members,
+      ancestry: { formerClusterIds },
+      timestampLeadMs,
+    };
     this.#latestAtMs = this.#runtime.clock.monotonicMs();
     return this.#latest;
   }

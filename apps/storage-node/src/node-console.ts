@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { type Console, type ConsoleCluster, createConsole, StoreHistory } from '@flotilla/console';
 import type { schedulerpb } from '@flotilla/protocol';
 import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
-import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
+import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createLocalStore, defaultServerConfig } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -62,6 +62,7 @@ export class NodeConsole {
         const config = { connectTimeoutMs: 1_000, requestTimeoutMs: 2_000, electionTimeoutMs: 3_000, maxAttempts: 2 };
         return OperatorClient.connect({ endpoints: currentEndpoints(link), runtime, signal, config });
       },
+      findLostMajority: (signal) => findLostMajority(currentEndpoints(link), runtime, signal),
       localStore: createLocalStore(store, defaultServerConfig, transactions),
       history,
     };

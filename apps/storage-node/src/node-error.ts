@@ -48,6 +48,7 @@ const meaningOfCode: Readonly<Record<string, NodeErrorCode>> = {
   damaged: 'snapshotRefused',
   notEmpty: 'damagedData',
   clusterMismatch: 'otherCluster',
+  clusterIdMismatch: 'otherCluster',
   diskFailure: 'directoryNotWritable',
   storeOutdated: 'outdatedDirectory',
   storeTombstone: 'storeRemoved',

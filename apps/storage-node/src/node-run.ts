@@ -16,6 +16,7 @@ import {
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
+import { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
@@ -29,7 +30,7 @@ import { RenewalSteps } from './healing/renewal-steps.ts';
 import { resumeSettingAside } from './healing/set-aside.ts';
 import { markerPath } from './marker.ts';
 import { NodeConsole, overhear } from './node-console.ts';
-import { toNodeError } from './node-error.ts';
+import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
@@ -70,6 +71,8 @@ interface StartContext extends RunOptions {
   readonly cleanup: CleanupStack;
   readonly registry: Registry;
   readonly watch: DamageWatch;
+  /** Ends the start, or the run that it has become. */
+  readonly halt: (error: NodeError) => void;
   /** The users' permissions, as far as the node has learned them. */
   readonly access: AccessList;
 }
@@ -86,17 +89,24 @@ export async function startRun(options: RunOptions): Promise<NodeRun> {
   const watch = new DamageWatch(healing, runtime);
   cleanup.push('the watch for damage', () => watch.close());
   probe.phase = 'starting';
+  const halting = new AbortController();
+  const halt = (error: NodeError): void => {
+    halting.abort(error);
+    watch.end(error);
+  };
   try {
     return await start({
       ...options,
+      signal: AbortSignal.any([options.signal, halting.signal]),
       cleanup,
+      halt,
       watch,
       registry: Registry.merge([processMetrics]),
       access: new AccessList(),
     });
   } catch (error) {
     await cleanup.run();
-    throw error;
+    throw halting.signal.reason ?? error;
   }
 }
 
@@ -104,7 +114,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   const { config, runtime, cleanup, healing, registry, probe, watch } = context;
   const { clock, logger } = runtime;
   const observe = registerCallMetrics(registry);
-  const { members, steps } = await openDirectory(context);
+  const { guard, members, steps } = await openDirectory(context);
   const early =
     healing.damage.store === undefined
       ? await openDatabases(steps.directory, cleanup, runtime, context.signal)
@@ -130,7 +140,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   );
   cleanup.push('the HTTP server', () => http.close());
   await steps.renewMember(address);
-  const link = await linkScheduler({ ...context, directory: steps.directory, members, host, address });
+  const link = await linkScheduler({ ...context, directory: steps.directory, guard, members, host, address });
   await steps.renewStore(address, link);
   const { directory } = steps;
   const databases = early ?? (await openDatabases(directory, cleanup, runtime, context.signal));
@@ -162,9 +172,12 @@ async function start(context: StartContext): Promise<NodeRun> {
   return runOf({ ...context, host }, serving, link, { grpc: listen, http: formatListenAddress(http.address) });
 }
 
-async function openDirectory(context: StartContext): Promise<{ members: RememberedMembers; steps: RenewalSteps }> {
+async function openDirectory(
+  context: StartContext,
+): Promise<{ guard: ClusterGuard; members: RememberedMembers; steps: RenewalSteps }> {
   const { config, healing, registry, runtime } = context;
   const directory = await resumeSettingAside(await openDataDirectory(config.dataDir));
+  const guard = new ClusterGuard(directory, runtime, context.cleanup, context.halt);
   if (directory.isMarkerFromCopy) {
     const file = markerPath(directory.path);
     runtime.logger.warn('the marker is damaged or missing, and will be written again from its copy', { file });
@@ -175,7 +188,7 @@ async function openDirectory(context: StartContext): Promise<{ members: Remember
     return part === 'store' ? steps.directory.marker.renewal : members.record.renewal;
   });
   await steps.begin();
-  return { members, steps };
+  return { guard, members, steps };
 }
 
 function runOf(

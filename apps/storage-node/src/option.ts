@@ -27,7 +27,7 @@ const nodeRows: readonly Row[] = [
   ['shutdownTimeoutMs', '<ms>', 'the longest a shutdown spends on handing leadership away'],
 ];
 const clusterRows: readonly Row[] = [
-  ['join', '<host:port>', 'any address of the cluster to join'],
+  ['join', '<host:port,...>', 'addresses of the cluster; empty nodes that all list each other and themselves found it'],
   ['scheduler', '<host:port>', "the cluster's scheduler, where that is no node; with neither, a cluster begins"],
   ['schedulerListen', '<host:port>', 'where the scheduler inside the node listens'],
   ['maxPeerCount', '<replicas>', 'replicas of each region in a new cluster of the scheduler inside'],

@@ -1,7 +1,14 @@
 import { existsSync } from 'node:fs';
 import type { Engine } from '@flotilla/engine';
+import { addressList } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
-import { type Invitation, MemberSchedulerClient, openMemberDatabase, SchedulerMember } from '@flotilla/scheduler';
+import {
+  type Invitation,
+  MemberSchedulerClient,
+  type NodeSurvey,
+  openMemberDatabase,
+  SchedulerMember,
+} from '@flotilla/scheduler';
 import {
   memberAddresses,
   type SchedulerClient,
@@ -18,6 +25,7 @@ import {
   startGrpcServer,
 } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
+import type { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
@@ -46,8 +54,7 @@ export function currentEndpoints({ address, client, isInside }: SchedulerLink): 
 
 /** The addresses of other processes through which a starting node can find its scheduler. */
 export function knownEndpoints(config: StorageNodeConfig, members: RememberedMembers): readonly string[] {
-  const given = config.scheduler ?? config.join;
-  return [...(given === undefined ? [] : [given]), ...members.record.addresses];
+  return [...addressList(config.scheduler ?? config.join), ...members.record.addresses];
 }
 
 /** Options for connecting a node to its scheduler. */
@@ -56,6 +63,7 @@ export interface SchedulerLinkOptions {
   readonly directory: DataDirectory;
   readonly members: RememberedMembers;
   readonly watch: DamageWatch;
+  readonly guard: ClusterGuard;
   readonly runtime: Runtime;
   readonly cleanup: CleanupStack;
   readonly signal: AbortSignal;
@@ -73,20 +81,51 @@ export interface SchedulerLinkOptions {
  *
  * @throws {NodeError}; rejects with the signal's reason when it aborts first.
  */
-export async function linkScheduler(options: SchedulerLinkOptions): Promise<SchedulerLink> {
-  const { cleanup, config, directory, host, members } = options;
-  const link = await chooseLink(knownEndpoints(config, members), options);
+export async function linkScheduler(parts: SchedulerLinkOptions): Promise<SchedulerLink> {
+  const { address, cleanup, config, directory, guard, host, members, runtime, signal } = parts;
+  const isMember = config.scheduler === undefined && (await hasMember(parts));
+  const closing = new AbortController();
+  cleanup.push('the survey of other nodes', async () => closing.abort());
+  host.onStranger = (clusterId) => guard.stranger(clusterId, host.member);
+  let link: SchedulerLink | undefined;
+  const standing = () => {
+    const clusterId = link?.client.clusterId ?? directory.identity.clusterId ?? 0;
+    return {
+      clusterId,
+      isEmpty: clusterId === 0 && !isMember,
+      addresses: members.record.addresses,
+      isSettled: link !== undefined,
+    };
+  };
+  const survey = host.beginSurvey(
+    { address, join: addressList(config.join), runtime, standing, onGivenUp: (at) => guard.givenUp(at) },
+    closing.signal,
+  );
+  // Before anything is served: the cluster may have been given up, or its members may have moved.
+  if (!standing().isEmpty) await survey.round();
+  signal.throwIfAborted();
+  link = await chooseLink(isMember, { ...parts, survey });
   checkCluster(directory, link.client.clusterId);
   cleanup.push("saving the addresses of the scheduler's members", members.follow(host, config.scheduler));
   return link;
 }
 
-async function chooseLink(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
-  const { config, directory, members } = options;
+/** The options of a node that has begun to meet the others. */
+interface SurveyedOptions extends SchedulerLinkOptions {
+  readonly survey: NodeSurvey;
+}
+
+async function chooseLink(isMember: boolean, options: SurveyedOptions): Promise<SchedulerLink> {
+  const { config, directory, members, signal, survey } = options;
+  let endpoints = knownEndpoints(config, members);
   if (config.scheduler !== undefined) return reachScheduler(endpoints, options);
   const { clusterId } = directory.identity;
-  const isFirstNode = endpoints.length === 0 && clusterId === undefined;
-  if (isFirstNode || (await hasMember(options))) return runMember(endpoints, options);
+  if (isMember || (endpoints.length === 0 && clusterId === undefined)) return runMember(endpoints, options);
+  if (clusterId === undefined && members.record.addresses.length === 0) {
+    const way = await survey.chooseWay(signal);
+    if (way === 'found') return runMember(endpoints, options);
+    endpoints = [...way, ...endpoints];
+  }
   const { isIndispensable, memberId } = members.record;
   // With --join a person may have moved a sole member into a process of its own.
   if (isIndispensable ? config.join === undefined : memberId !== undefined && config.renewal !== 'off') {
@@ -114,14 +153,14 @@ async function hasMember({ directory, members, runtime }: SchedulerLinkOptions):
 }
 
 /** Asks the cluster whether it needs one more member of its scheduler, and goes without one otherwise. */
-async function joinScheduler(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
+async function joinScheduler(endpoints: readonly string[], options: SurveyedOptions): Promise<SchedulerLink> {
   const { address, directory, runtime, signal } = options;
   runtime.logger.info('joining a cluster', { through: endpoints });
   const link = await reachScheduler(endpoints, options);
   checkCluster(directory, link.client.clusterId);
   const invitation = await SchedulerHost.requestPlace(
     { name: 'node', address, ifNeeded: true },
-    { endpoints, runtime, signal },
+    { endpoints: [...options.survey.memberAddresses, ...endpoints], runtime, signal },
   );
   if (invitation !== undefined) {
     await link.client.close();
@@ -140,7 +179,7 @@ async function joinScheduler(endpoints: readonly string[], options: SchedulerLin
 /** `endpoints` are addresses of the cluster beside those that the member knows. */
 async function runMember(
   endpoints: readonly string[],
-  options: SchedulerLinkOptions,
+  options: SurveyedOptions,
   invitation?: Invitation,
 ): Promise<SchedulerLink> {
   const { address, cleanup, config, runtime, signal } = options;
@@ -210,7 +249,10 @@ async function waitForLeader(client: SchedulerClient, { logger }: Runtime, signa
       return;
     } catch (error) {
       signal.throwIfAborted();
-      logger.warn('waiting for the other members of the scheduler', { reason: (error as Error).message });
+      logger.warn('waiting for the other members of the scheduler', {
+        reason: (error as Error).message,
+        hint: 'if most of them are lost for good, see flotilla recover --help',
+      });
     }
   }
 }
@@ -226,7 +268,24 @@ function leadCallersOn(client: SchedulerClient, { address, cleanup, host, runtim
 const reachTimeoutMs = 5_000;
 
 /** A node may well be started before its scheduler: it waits, and says so. */
-async function reachScheduler(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
+async function reachScheduler(endpoints: readonly string[], options: SurveyedOptions): Promise<SchedulerLink> {
+  const { signal, survey } = options;
+  for (;;) {
+    // A member at a new address may introduce itself while the old ones are tried.
+    const met = new AbortController();
+    const stopListening = survey.onMet(() => met.abort());
+    try {
+      const known = [...new Set([...survey.memberAddresses, ...endpoints])];
+      return await connectTo(known, { ...options, signal: AbortSignal.any([signal, met.signal]) });
+    } catch (error) {
+      if (!met.signal.aborted || signal.aborted) throw error;
+    } finally {
+      stopListening();
+    }
+  }
+}
+
+async function connectTo(endpoints: readonly string[], options: SchedulerLinkOptions): Promise<SchedulerLink> {
   const { runtime, cleanup, signal } = options;
   const address = endpoints[0] ?? '';
   runtime.logger.info('connecting to the scheduler', { scheduler: address });

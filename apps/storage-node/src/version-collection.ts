@@ -5,6 +5,8 @@ import type { Runtime } from '@flotilla/runtime';
 import type { TransactionClient } from '@flotilla/transaction';
 
 const firstKey = Buffer.from(transactionalKeyPrefix);
+/** Versions are kept at least this long. By then a client has told the cluster of a transaction that still runs: see `holdAfterMs`. */
+const leastLifetimeMs = 10_000;
 
 /**
  * Garbage-collects old versions of transactional keys, twice per version lifetime. Only the node that leads the first region of
@@ -20,7 +22,7 @@ export function startVersionCollection(
   let underWay: Promise<void> | undefined;
   const collect = async (): Promise<void> => {
     try {
-      const { skippedRegions } = await client.collect(lifetimeMs, closing.signal);
+      const { skippedRegions } = await client.collect(Math.max(lifetimeMs, leastLifetimeMs), closing.signal);
       if (skippedRegions > 0) logger.info('old transactions keep versions from being collected', { skippedRegions });
     } catch (error) {
       if (!closing.signal.aborted) logger.warn('old versions could not be collected; trying again later', { error });

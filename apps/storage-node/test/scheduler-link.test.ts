@@ -5,6 +5,7 @@ import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { RememberedMembers, SchedulerHost } from '@flotilla/server';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
+import { ClusterGuard } from '../src/cluster-guard.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { openDataDirectory } from '../src/data-directory.ts';
 import { DamageWatch } from '../src/healing/damage-watch.ts';
@@ -34,6 +35,7 @@ async function link(config: Partial<StorageNodeConfig>, dataDir = root): Promise
   return linkScheduler({
     config: { ...testStorageNodeConfig, ...config },
     directory,
+    guard: new ClusterGuard(directory, runtime, cleanup, (error) => giveUp.abort(error)),
     members: await RememberedMembers.open(directory.membersPath, runtime),
     watch: new DamageWatch(new HealingState(runtime.clock), runtime),
     runtime,

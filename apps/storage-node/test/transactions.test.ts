@@ -80,7 +80,7 @@ test('clients over gRPC and in the node’s process see the same transactions, a
   expect(pairs).toEqual(['alice=raw']);
 });
 
-test('old versions are forgotten, and snapshots of then say so', async () => {
+test('old versions are forgotten, snapshots of then say so, and a live transaction survives the shortest lifetime', async () => {
   const dataDir = join(directory, 'node');
   const config = { ...testStorageNodeConfig, dataDir, versionLifetimeMs: 1_000 };
   const node = await startStorageNode(config, runtime, { version: 'test' });
@@ -91,13 +91,17 @@ test('old versions are forgotten, and snapshots of then say so', async () => {
   );
   const put = (value: string) => client.transaction(async (tx) => tx.put('key', value));
   await put('old');
-  const old = await client.snapshot();
   await put('new');
-  for (let value: string | undefined = 'old'; value === 'old'; await runtime.timers.sleep(50)) {
-    value = await old.get('key').catch((error: { readonly code: string }) => error.code);
-    if (value !== 'old') expect(value).toBe('snapshotExpired');
-  }
-  expect(await entries(client)).toEqual({ key: 'new' });
+  const live = await client.begin();
+  const beganMs = Date.now();
+  expect(await live.get('other')).toBeUndefined();
+  const read = async (agoMs: number) =>
+    (await client.snapshot({ agoMs })).get('key').catch((error: { readonly code: string }) => error.code);
+  while ((await read(Date.now() - beganMs + 1_000)) !== 'snapshotExpired') await runtime.timers.sleep(100);
+  await runtime.timers.sleep(3_000);
+  live.put('other', (await live.get('key')) ?? '');
+  await live.commit();
+  expect(await entries(client)).toEqual({ key: 'new', other: 'new' });
 });
 
 test.skipIf(!existsSync(released))('a data directory of the released build takes transactions', async () => {

@@ -1,7 +1,7 @@
 import { flotillapb, type MethodDefinition, metapb, type raft_serverpb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { damageError, refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
@@ -19,7 +19,7 @@ export interface ClusterCut {
   /** Bytes of all keys and values, roughly. */
   readonly approximateBytes: number;
   /**
-   * Reads all pairs of the cut, once, in no order. The stores keep in memory what is overwritten until it has been
+   * Reads all pairs of the cut, once, in no order. The stores keep what is overwritten until it has been
    * read.
    *
    * @throws {ClientError} with code `unavailable` when a store has gone, and its part with it.
@@ -69,7 +69,12 @@ export async function takeClusterCut(parts: ClusterCutOptions, options: CallOpti
   let reason = 'nothing was tried';
   try {
     for (let attempt = 0; deadline.ended === undefined; attempt += 1) {
-      const outcome = await taker.attempt(Math.min(maxHoldMs, firstHoldMs * 2 ** attempt));
+      const outcome = await taker.attempt(Math.min(maxHoldMs, firstHoldMs * 2 ** attempt)).catch((error: unknown) => {
+        // The deadline aborts a call of the scheduler, which must not pass for the caller's interrupt.
+        if (deadline.ended !== undefined && isSchedulerError(error, 'cancelled'))
+          return 'the scheduler does not answer';
+        throw error;
+      });
       if (typeof outcome !== 'string') return outcome;
       reason = outcome;
       await runtime.timers.sleep(Math.min(maxPauseMs, 50 * 2 ** attempt), deadline.signal).catch(() => {});

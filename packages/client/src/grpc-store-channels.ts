@@ -22,6 +22,8 @@ interface Streams {
 
 interface Channel {
   readonly connection: Connection;
+  /** The cluster that the connection names. */
+  readonly clusterId: number;
   /** Made at their first use, since they load gRPC. */
   streams: Streams | undefined;
 }
@@ -183,7 +185,7 @@ export class GrpcStoreChannels implements StoreChannels {
     }
     if (store.address === '') throw new Error(`store ${storeId} cannot be found: another store answers at its address`);
     this.#doubted.delete(storeId);
-    if (known !== undefined && known.connection.address === store.address) return known;
+    if (known?.connection.address === store.address && known.clusterId === this.#scheduler.clusterId) return known;
     return this.#open(storeId, store.address);
   }
 
@@ -205,7 +207,7 @@ export class GrpcStoreChannels implements StoreChannels {
       { address, clusterId, ...patience, channelOptions, runtime: this.#runtime },
       { prefersFrames: this.#prefersFrames && former === undefined },
     );
-    const channel = { connection, streams: undefined };
+    const channel = { connection, clusterId, streams: undefined };
     this.#channels.set(storeId, channel);
     return channel;
   }

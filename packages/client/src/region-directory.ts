@@ -14,10 +14,13 @@ export class RegionDirectory {
   readonly #config: RawClientConfig;
   readonly #logger: Runtime['logger'];
   readonly #closing = new AbortController();
+  /** The cluster whose regions are cached. */
+  #clusterId: number;
   #lookup: Promise<void> | undefined;
 
   constructor(scheduler: SchedulerClient, config: RawClientConfig, runtime: Runtime) {
     this.#scheduler = scheduler;
+    this.#clusterId = scheduler.clusterId;
     this.#config = config;
     this.#logger = runtime.logger;
     this.cache = new RegionCache(config.maxCachedRegions, (region) => reloader.request(region));
@@ -39,6 +42,7 @@ export class RegionDirectory {
    */
   async locate(key: Uint8Array, signal: AbortSignal): Promise<CachedRegion | undefined> {
     while (true) {
+      this.#forgetFormerCluster();
       const cached = this.cache.find(key);
       if (cached !== undefined) return cached;
       if (this.#lookup === undefined) {
@@ -62,6 +66,13 @@ export class RegionDirectory {
     this.cache.clear();
   }
 
+  /** The regions of a cluster that was restored or recovered begin again with low versions, which the cache would take for stale. */
+  #forgetFormerCluster(): void {
+    if (this.#scheduler.clusterId === this.#clusterId) return;
+    this.#clusterId = this.#scheduler.clusterId;
+    this.cache.clear();
+  }
+
   async #lookUp(key: Uint8Array): Promise<void> {
     for (const { region, leader } of await this.#scan(key)) this.cache.insert(region, leader);
   }
@@ -69,6 +80,7 @@ export class RegionDirectory {
   async #scan(key: Uint8Array): Promise<readonly RegionWithLeader[]> {
     const { regionsPerLookup } = this.#config;
     const found = await this.#scheduler.scanRegions(key, new Uint8Array(), regionsPerLookup, this.#closing.signal);
+    this.#forgetFormerCluster();
     this.#logger.debug('asked the scheduler for regions', { found: found.length });
     return found;
   }

@@ -7,3 +7,4 @@ export type { CoordinationMachineConfig } from './machine/machine-config.ts';
 export { type MachineRecordPair, recordsOfDump } from './machine/machine-restore.ts';
 export { machineRange } from './machine/record-key.ts';
 export { isReadOnlyTransaction } from './machine/request-check.ts';
+export { RevisionLeap } from './machine/revision-leap.ts';

@@ -14,6 +14,8 @@ export interface ValueKeeper {
   keep(key: Uint8Array, value: Uint8Array | undefined): void;
   /** Tells that a value is about to change which could not be read, so that the keeper's moment is lost. */
   lose?(error: EngineError): void;
+  /** Makes room in memory, if that is due. The write waits for it. Never rejects. */
+  relieve?(): Promise<void> | undefined;
 }
 
 /** The values that some ranges of a database had at one moment, where LevelDB has other ones now. */
@@ -35,6 +37,11 @@ export class KeptValues {
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
     this.values.set(key, value);
     this.bytes += entryBytes + key.length + (value?.length ?? 0);
+  }
+
+  clear(): void {
+    this.values.clear();
+    this.bytes = 0;
   }
 
   contains(key: Uint8Array): boolean {

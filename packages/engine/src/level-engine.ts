@@ -31,6 +31,8 @@ export class LevelEngine extends ViewEngine {
   readonly #queue: LevelWriteQueue;
   readonly #keepers = new Set<ValueKeeper>();
   #space: SpaceReclaimer | undefined;
+  /** The removal of the spills of views that are closed. */
+  #removals: Promise<unknown> | undefined;
   #isClosing = false;
 
   constructor(level: Level, files: LevelFiles, flow?: DebtMeter) {
@@ -86,6 +88,7 @@ export class LevelEngine extends ViewEngine {
   override async close(): Promise<void> {
     this.#isClosing = true;
     await this.#queue.drained();
+    if (this.#removals !== undefined) await this.#removals;
     if (this.#space !== undefined) await this.#space.close();
     try {
       await this.level.close();
@@ -119,6 +122,8 @@ export class LevelEngine extends ViewEngine {
 
   protected override closeView(view: LevelView): void {
     this.releaseKeeper(view);
+    const removal = view.close();
+    if (removal !== undefined) this.#removals = Promise.all([this.#removals, removal]);
   }
 
   /** Gives the keepers the values that the batches are about to change. */
@@ -143,6 +148,8 @@ export class LevelEngine extends ViewEngine {
         else keeper.keep(key, value);
       }
     }
+    const reliefs = [...this.#keepers].flatMap((keeper) => keeper.relieve?.() ?? []);
+    if (reliefs.length > 0) await Promise.all(reliefs);
   }
 
   #checkOpen(): void {

@@ -4,7 +4,9 @@ import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { checkKey, type EngineError } from './engine-error.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
+import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
+import { ValueSpill } from './value-spill.ts';
 
 /** The most pairs that are read from LevelDB at once, and the bytes after which it stops earlier. */
 export interface SliceLimit {
@@ -35,6 +37,8 @@ export interface CurrentReader {
 const scanSlicePairs = 1024;
 /** Bytes after which a slice ends early. LevelDB's default of 16 KiB makes a scan of 1 KiB values twelve times slower. */
 const sliceBytes = 1024 * 1024;
+/** An iteration keeps so much in memory, and the rest on the disk. */
+const maxIterationBytes = 4 * 1024 * 1024;
 
 /**
  * The database as it was at one moment, without a snapshot of LevelDB: what LevelDB has now, corrected by the values that were
@@ -46,6 +50,10 @@ export class LevelView implements EngineReader, ValueKeeper {
   readonly #kept: KeptValues;
   /** Why the view no longer knows what some key was. */
   #loss: EngineError | undefined;
+  /** Whether the view is read once and forwards, which alone looks into the spill. */
+  #maySpill = false;
+  #spill: ValueSpill | undefined;
+  #spilling: Promise<void> | undefined;
 
   /** `ranges` are all that will be read; `pending` is what was still to be written to them. */
   constructor(current: CurrentReader, ranges: readonly KeyRange[], pending: readonly PendingOperation[]) {
@@ -64,7 +72,27 @@ export class LevelView implements EngineReader, ValueKeeper {
   }
 
   needs(key: Uint8Array): boolean {
-    return this.#kept.needs(key);
+    try {
+      return this.#loss === undefined && this.#kept.needs(key) && this.#spill?.has(key) !== true;
+    } catch (error) {
+      this.lose(toEngineError(error, 'reading what was kept for a snapshot', this.path));
+      return false;
+    }
+  }
+
+  relieve(): Promise<void> | undefined {
+    const { path } = this;
+    if (!this.#maySpill || path === undefined || this.#kept.bytes < maxIterationBytes) return undefined;
+    this.#spilling = this.#moveToSpill(path).catch((error: unknown) => {
+      this.lose(toEngineError(error, 'keeping values for a snapshot', path));
+    });
+    return this.#spilling;
+  }
+
+  /** Removes what the view has on the disk; `undefined` if it has nothing. Never rejects, since the next start removes what is left. */
+  close(): Promise<void> | undefined {
+    this.#maySpill = false;
+    return this.#spilling?.then(() => this.#spill?.remove()).catch(() => {});
   }
 
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
@@ -118,6 +146,7 @@ export class LevelView implements EngineReader, ValueKeeper {
 
   /** Like {@link iterate}, for a view that is read once: what was passed need not be kept any more. */
   async *iterateOnce(options: IterateOptions, batchSize?: number): AsyncIterable<KeyValue[]> {
+    this.#maySpill = options.reverse !== true;
     for await (const pairs of this.iterate(options, batchSize)) {
       this.#kept.ranges = [rangeBehind(options, pairs.at(-1) as KeyValue)];
       yield pairs;
@@ -133,7 +162,9 @@ export class LevelView implements EngineReader, ValueKeeper {
       const last = pairs.at(-1);
       const next = isLast || last === undefined ? undefined : { ...rest, ...rangeBehind(rest, last) };
       const corrected = this.#correct(pairs, rest, next);
-      if (corrected.length > 0) yield corrected;
+      if (this.#spill !== undefined)
+        yield* withSpilled(corrected, this.#spill, { start: rest.start, end: next?.start ?? rest.end });
+      else if (corrected.length > 0) yield corrected;
       if (next === undefined) return;
       rest = next;
     }
@@ -155,6 +186,13 @@ export class LevelView implements EngineReader, ValueKeeper {
     return merge(pairs, kept, reverse ? -1 : 1);
   }
 
+  /** No value is kept meanwhile, because writes wait. A reader finds each value in memory until it is in the spill. */
+  async #moveToSpill(path: string): Promise<void> {
+    this.#spill ??= await ValueSpill.create(path);
+    await this.#spill.add(this.#kept.values.entries());
+    this.#kept.clear();
+  }
+
   #checkLoss(): void {
     if (this.#loss !== undefined) throw this.#loss;
   }
@@ -171,6 +209,29 @@ export class LevelView implements EngineReader, ValueKeeper {
       (!hasEnd(range.end) || (hasEnd(end) && compareBytes(end, range.end) <= 0));
     assert(this.#kept.ranges.some(contains), 'a range outside those of its snapshot');
   }
+}
+
+/** The pairs of a range, corrected by what the spill has there. That may be far more than the pairs, after many deletes. */
+async function* withSpilled(
+  pairs: readonly KeyValue[],
+  spill: ValueSpill,
+  { end, start }: KeyRange,
+): AsyncIterable<KeyValue[]> {
+  let rest = [...pairs];
+  for (let from = start; ; ) {
+    const spilled = await spill.read({ start: from, end });
+    const [last] = spilled.at(-1) ?? [];
+    if (last === undefined) break;
+    const merged = merge(
+      rest.filter(({ key }) => compareBytes(key, last) <= 0),
+      spilled,
+      1,
+    );
+    rest = rest.filter(({ key }) => compareBytes(key, last) > 0);
+    from = successorOf(last);
+    if (merged.length > 0) yield merged;
+  }
+  if (rest.length > 0) yield rest;
 }
 
 /** The rest of a range behind `last`. */

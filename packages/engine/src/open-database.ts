@@ -1,3 +1,5 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
 import { DatabaseHost } from './database-host.ts';
 import { lockDirectory, type Unlock } from './directory-lock.ts';
@@ -15,6 +17,7 @@ import {
 import { LevelEngine } from './level-engine.ts';
 import { openReclaimFiles } from './reclaim/reclaim-files.ts';
 import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
+import { spillFolder } from './value-spill.ts';
 
 /** The databases that this thread has open. */
 const databases = new Map<string, Promise<OpenDatabase>>();
@@ -125,6 +128,7 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
   let unlock: Unlock | undefined;
   try {
     unlock = await lockDirectory(path);
+    await rm(join(path, spillFolder), { recursive: true, force: true });
     const checked = await openCheckedLevel(path, options);
     const engine = new LevelEngine(checked.level, checked.files, checked.flow);
     engine.trackDeletes(await openReclaimFiles(path, checked.levels));

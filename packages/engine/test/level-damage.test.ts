@@ -29,6 +29,7 @@ import {
   flipNear,
   heldRuntime,
   hideWrites,
+  holdFirstPass,
   keyCount,
   keyOf,
   openForTest,
@@ -197,6 +198,7 @@ describe('a damaged block', () => {
   });
 
   test('in a table that the opening left out is found by the first read that depends on it', async () => {
+    holdFirstPass();
     const path = await compactedCopy();
     // The byte before a key's sequence number says that the entry is a put; flipped, it says delete.
     flipNear(path, oldKey, -8);
@@ -208,6 +210,7 @@ describe('a damaged block', () => {
   });
 
   test('in a replaced table that the opening left out is found before anything is called verified', async () => {
+    holdFirstPass();
     const path = await compactedCopy();
     const damaged = flipNear(await scratch(template), oldKey, 5);
     mkdirSync(join(path, 'verify'), { recursive: true });
@@ -218,6 +221,7 @@ describe('a damaged block', () => {
   });
 
   test('is looked for in all tables at the opening when the process before ended with unverified ones', async () => {
+    holdFirstPass();
     const path = await compactedCopy();
     flipNear(path, oldKey, -9, 6);
     const engine = await openClassicLevelEngine({ path, verifyBytesAtOpen: 0 });

@@ -26,7 +26,7 @@ describe.skipIf(!isEtcdInstalled())('a node beside a real etcd, both asked by th
 
   test('gives the same answers to random calls, leases and watches included', async () => {
     const seeds = Array.from(
-      { length: process.env['FLOTILLA_THOROUGH'] === '0' ? 20 : 60 },
+      { length: process.env['FLOTILLA_SOAK'] === '1' ? 60 : 20 },
       (_, sequence) => 5_000 + sequence,
     );
     await compareRandomly(theirs, ours, seeds);

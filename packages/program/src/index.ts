@@ -5,7 +5,9 @@ export { type ExitCode, exitCode } from './exit-code.ts';
 export { cureOf } from './file-failure.ts';
 export { type OptionRow, type ProgramOption, programOption } from './option.ts';
 export {
+  addressList,
   dialAddress,
+  dialAddresses,
   isWildcard,
   listenAddress,
   logFormat,

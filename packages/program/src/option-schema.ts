@@ -12,6 +12,18 @@ export const dialAddress = z.string().refine(isDialable, {
   error: 'expected host:port with a port from 1 to 65535',
 });
 
+/** One `dialAddress`, or several with commas between them. */
+export const dialAddresses = z
+  .string()
+  .refine((text) => text.split(',').every((address) => isDialable(address.trim())), {
+    error: 'expected host:port with a port from 1 to 65535, or several with commas between them',
+  });
+
+/** The addresses of a `dialAddresses` option, each once. */
+export function addressList(text: string | undefined): string[] {
+  return [...new Set(text?.split(',').map((address) => address.trim()))];
+}
+
 /** The levels of a log, in rising order of gravity. */
 export const logLevel = oneOf(['trace', 'debug', 'info', 'warn', 'error', 'fatal']);
 

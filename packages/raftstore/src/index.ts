@@ -28,6 +28,7 @@ export type {
 export type { SubscribeOutcome } from './machine/region-machines.ts';
 export type { StoreMetricsSnapshot } from './metrics.ts';
 export { checkSnapshotFiles, type SnapshotFault } from './offline/check-snapshots.ts';
+export { type GatheredRange, gatherData, planGathering, type Survivor } from './offline/gather-survivors.ts';
 export { type ReplayedRegion, type ReplayOptions, replayLogs } from './offline/replay-logs.ts';
 export { beginClusterWithData, restartLogs } from './offline/restart-store.ts';
 export {

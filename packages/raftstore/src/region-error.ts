@@ -1,4 +1,3 @@
-import type { DamageError } from '@flotilla/engine';
 import { errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult } from './command-result.ts';
 
@@ -102,7 +101,7 @@ export function invalidRequest(field: string, reason: string): errorpb.Error {
 }
 
 /** A read has met damage in the region's data. That is final unless another replica can take the region over. Nothing took effect. */
-export function dataDamaged({ message }: DamageError, region: metapb.Region): errorpb.Error {
+export function dataDamaged({ message }: Error, region: metapb.Region): errorpb.Error {
   if (region.peers.length > 1) return serverIsBusy(`its replica is waiting for repair: ${message}`);
   return errorpb.Error.create({ message, dataDamaged: errorpb.DataDamaged.create() });
 }

@@ -111,9 +111,11 @@ export class RunningStore implements RaftStore {
   /** The answer of a store that damage has stopped. Callers of a sole replica would otherwise wait for a recovery that never comes. */
   #damageRefusal(regionId = 0): errorpb.Error | undefined {
     const health = this.health.value;
-    const cause = health.status === 'failed' ? health.error.cause : undefined;
     const region = this.#wiring.raftWorker.peers.get(regionId)?.region;
-    return cause instanceof DamageError && region !== undefined ? dataDamaged(cause, region) : undefined;
+    if (health.status !== 'failed' || health.error.code !== 'corrupted' || region === undefined) return undefined;
+    // A compaction that meets the damage first makes LevelDB refuse the next write, with an error of its own.
+    const { error } = health;
+    return dataDamaged(error.cause instanceof DamageError ? error.cause : error, region);
   }
 
   #route(request: raft_cmdpb.RaftCmdRequest, reply: Reply): void {

@@ -64,6 +64,7 @@ export {
 } from './remote/grpc-client-config.ts';
 export { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from './remote/grpc-scheduler-client.ts';
 export type { HeartbeatCounts } from './remote/heartbeat-stream.ts';
+export { clusterIdsAt, describeLostMajority, findLostMajority, type LostMajority } from './remote/lost-majority.ts';
 export {
   type ExplainedThing,
   type MemberFields,

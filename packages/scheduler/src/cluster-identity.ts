@@ -6,6 +6,11 @@ import type { StateReader } from './state-storage.ts';
 /** Bits of a cluster id that are drawn at random; those above are the seconds of its birth, 52 bits in all until 2038. */
 const randomBits = 21;
 
+/** The Unix time in milliseconds at which a cluster was founded, to the second. */
+export function foundedAtMs(clusterId: number): number {
+  return Math.floor(clusterId / 2 ** randomBits) * 1000;
+}
+
 /**
  * The id of the cluster in this database; a new one, made durable, when the database is empty.
  *

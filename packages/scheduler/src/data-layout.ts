@@ -23,8 +23,9 @@ import type { StateStorage } from './state-storage.ts';
  * | `k` | the key ranges of namespaces, as a JSON array |
  * | `m` + member id | schedulerpb.Member; only where the scheduler has members |
  * | `w` + region id | what a person ordered for the region and has not ended, as a JSON object |
+ * | `p` | the clusters that this one was restored or recovered from, as a JSON object |
  *
- * Builds that do not know the last six go on without them. What a member keeps for itself alone stands before all of these, in keys
+ * Builds that do not know the last seven go on without them. What a member keeps for itself alone stands before all of these, in keys
  * that begin with the byte 1.
  */
 export const layoutKeys = {
@@ -38,6 +39,7 @@ export const layoutKeys = {
   settings: letter('o'),
   schedulers: letter('e'),
   namespaces: letter('k'),
+  ancestry: letter('p'),
   member: (memberId: number): Uint8Array => Buffer.concat([letter('m'), encodeNumber(memberId)]),
   order: (regionId: number): Uint8Array => Buffer.concat([letter('w'), encodeNumber(regionId)]),
   storeAttributes: (storeId: number): Uint8Array => Buffer.concat([letter('a'), encodeNumber(storeId)]),

@@ -1,3 +1,4 @@
+export { type Ancestry, joinAncestries, noAncestry, timestampAfterLoss } from './ancestry.ts';
 export { spreadHot, type TrafficKind } from './balance/hot-region.ts';
 export type { RegionScatterer } from './balance/scatterer.ts';
 export type { Scheduler } from './balance/scheduler.ts';
@@ -11,6 +12,7 @@ export {
 } from './balance/scheduler-definition.ts';
 export { type Notes, unread } from './checker/notes.ts';
 export { checkRegion, type RegionCheckerName, regionCheckers, runChecker } from './checker/region-checkers.ts';
+export { foundedAtMs } from './cluster-identity.ts';
 export {
   defaultSchedulerConfig,
   resolveSchedulerConfig,
@@ -33,6 +35,7 @@ export {
   withMemberDatabaseLocked,
 } from './member/member-database.ts';
 export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
+export { NodeSurvey, type NodeSurveyOptions, type OwnStanding, type SurveyAnswer } from './member/node-survey.ts';
 export {
   type Invitation,
   type MemberNetwork,
@@ -65,6 +68,7 @@ export {
 } from './settings/placement-settings.ts';
 export type { NamespaceRange, StoreAttributes } from './settings/store-attributes.ts';
 export type { StoreLiveness, StoreView } from './store-registry.ts';
+export type { MemberPlaces } from './store-removal.ts';
 export { type TimestampOracle, timestampsPerMs } from './timestamp-oracle.ts';
 export type {
   ClusterView,

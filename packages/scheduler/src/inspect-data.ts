@@ -1,11 +1,14 @@
 import type { Engine } from '@flotilla/engine';
-import { metapb } from '@flotilla/protocol';
+import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { layoutKeys } from './data-layout.ts';
+import { memberAddresses } from '@flotilla/scheduler-client';
+import type { Ancestry } from './ancestry.ts';
+import { decodeNumber, layoutKeys } from './data-layout.ts';
 import { MemberLog } from './member/member-log.ts';
 import { MemberTable } from './member/member-table.ts';
 import { SchedulerMember } from './member/scheduler-member.ts';
 import { SchedulerCore } from './scheduler-core.ts';
+import { formatSetting, settingTable } from './settings/placement-settings.ts';
 import type { StateStorage } from './state-storage.ts';
 
 /** What the database of a scheduler that is not running says of its cluster. */
@@ -19,6 +22,15 @@ export interface SchedulerDataSummary {
   /** The replicas that each region should have; `undefined` before the cluster has begun. */
   readonly maxPeerCount?: number | undefined;
   readonly gcSafePointMs: number;
+  /** No timestamp that this database knows of has reached it. */
+  readonly timestampMarkMs?: number | undefined;
+  readonly ancestry?: Ancestry | undefined;
+  /** The settings that differ from their defaults, by name and as text. */
+  readonly settings?: readonly flotillapb.Label[] | undefined;
+  /** The schedulers by name, each `running` or `paused`. */
+  readonly schedulers?: readonly flotillapb.Label[] | undefined;
+  /** Where the members and the stores that have not been removed were reached last. */
+  readonly addresses?: readonly string[] | undefined;
 }
 
 /**
@@ -39,7 +51,24 @@ export async function inspectSchedulerData(engine: Engine, runtime: Runtime): Pr
     if (!isBootstrapped) return { ...summary, clusterId };
     const stores = core.getAllStores().filter(({ store }) => store.state !== metapb.StoreState.Tombstone);
     const maxPeerCount = core.control.settings.maxReplicas;
-    return { ...summary, clusterId, storeCount: stores.length, maxPeerCount, gcSafePointMs: core.getGcSafePoint() };
+    const mark = await engine.get(layoutKeys.timestampMark);
+    return {
+      ...summary,
+      clusterId,
+      storeCount: stores.length,
+      maxPeerCount,
+      gcSafePointMs: core.getGcSafePoint(),
+      timestampMarkMs: mark && decodeNumber(mark, 'the timestamp mark'),
+      ancestry: core.ancestry,
+      settings: settingTable.flatMap(({ default: initial, name }) => {
+        const value = formatSetting(core.control.settings[name]);
+        return value === formatSetting(initial) ? [] : [{ key: name, value }];
+      }),
+      schedulers: core.placement.coordinator
+        .schedulers()
+        .map(({ isPaused, name }) => ({ key: name, value: isPaused ? 'paused' : 'running' })),
+      addresses: [...memberAddresses(members.all()), ...stores.map(({ store }) => store.address)],
+    };
   } finally {
     await core.close();
   }

@@ -14,11 +14,12 @@ import {
   splitAnswer,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
+import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
 import type { SchedulerDefinition } from './balance/scheduler-definition.ts';
 import { openClusterIdentity } from './cluster-identity.ts';
 import { resolveSchedulerConfig, type SchedulerConfig } from './config.ts';
 import { type Consideration, considerRegion } from './coordinator/explanation.ts';
-import { decodeNumber, decodeStored, encodeNumber, layoutKeys, layoutVersionOf } from './data-layout.ts';
+import { decodeNumber, decodeStored, encodeJson, encodeNumber, layoutKeys, layoutVersionOf } from './data-layout.ts';
 import { DurableWriter } from './durable-writer.ts';
 import { IdAllocator } from './id-allocator.ts';
 import { KeptOrders } from './operator/kept-orders.ts';
@@ -34,6 +35,7 @@ import { configuredSettings } from './settings/configured-settings.ts';
 import { PlacementStore } from './settings/placement-store.ts';
 import type { StateReader, StateStorage } from './state-storage.ts';
 import { checkStore, StoreRegistry, type StoreView } from './store-registry.ts';
+import { type MemberPlaces, obstacleToRemoval } from './store-removal.ts';
 import { TimestampOracle } from './timestamp-oracle.ts';
 import type { RegionView } from './view/region-view.ts';
 
@@ -41,6 +43,7 @@ const { REPLACE, RUNNING } = schedulerpb.OperatorStatus;
 
 /** How often leaving stores are looked at that may be empty. */
 const buryEveryMs = 10_000;
+const noKey = new Uint8Array(0);
 
 /** Options of `SchedulerCore.open`. The core has exclusive use of the engine; the caller closes the engine after the core. */
 export interface SchedulerCoreOptions {
@@ -53,6 +56,8 @@ export interface SchedulerCoreOptions {
   readonly schedulers?: readonly SchedulerDefinition[];
   /** Figures that are stated rather than measured, for cases and simulations. */
   readonly stated?: StatedCluster;
+  /** Where the scheduler has members. */
+  readonly members?: MemberPlaces | undefined;
 }
 
 /** The outcome of a region heartbeat. */
@@ -110,6 +115,8 @@ export class SchedulerCore {
   readonly #config: SchedulerConfig;
   readonly #runtime: Runtime;
   readonly #orders = new Subject<schedulerpb.RegionHeartbeatResponse>();
+  readonly #members: MemberPlaces | undefined;
+  #ancestry = noAncestry;
   #burial: TimerHandle | undefined;
   #cluster: metapb.Cluster | undefined;
   #gcSafePoint = 0;
@@ -127,6 +134,7 @@ export class SchedulerCore {
     this.#writer = parts.writer;
     this.#keptOrders = new KeptOrders(parts.writer);
     this.#config = config;
+    this.#members = options.members;
     this.#runtime = options.runtime;
     const { runtime, stated } = options;
     this.#kept = new PlacementStore(parts.writer, runtime.logger, configuredSettings(config), options.schedulers);
@@ -245,6 +253,29 @@ export class SchedulerCore {
   }
 
   /**
+   * Removes a store as an operator asks for it: only if each region on the store, and the scheduler, can do without it. Resolves with the store
+   * as it is then, which may be gone already.
+   *
+   * @throws {SchedulerError} with code `impossible` and what is in the way.
+   */
+  async retireStore(storeId: number): Promise<metapb.Store | undefined> {
+    await this.#changes.run(async () => {
+      const { maxPeerCount } = this.#requireCluster();
+      if (this.#stores.get(storeId)?.store.state === metapb.StoreState.Tombstone) return;
+      await this.#stores.remove(storeId, maxPeerCount, (store) =>
+        obstacleToRemoval(store, {
+          stores: this.#stores.all(),
+          regions: this.#regions.scan(noKey, noKey, Number.MAX_SAFE_INTEGER).map(({ region }) => region),
+          members: this.#members,
+          lostAfterMs: this.#config.storeDisconnectedAfterMs,
+        }),
+      );
+    });
+    await this.buryEmptyStores();
+    return this.#stores.get(storeId)?.store;
+  }
+
+  /**
    * Takes a leaving store back into service.
    *
    * @throws {SchedulerError} with code `impossible` when the store is unknown or gone.
@@ -268,13 +299,22 @@ export class SchedulerCore {
     });
   }
 
-  /** Ends every leaving store that holds no replica any more; returns their ids. */
+  /** The leaving stores that hold no replica any more, and have none on its way. */
+  emptiedStores(): metapb.Store[] {
+    const leaving = this.#stores.all().filter(({ store }) => store.state === metapb.StoreState.Offline);
+    const isEmpty = ({ id }: metapb.Store): boolean => {
+      const { operators, stores } = this.placement.view();
+      return stores.get(id)?.regionCount === 0 && operators.influenceOn(id).arriving === 0;
+    };
+    return leaving.map(({ store }) => store).filter(isEmpty);
+  }
+
+  /** Ends every emptied store whose node runs no member of the scheduler; returns their ids. A node stops when its store has ended. */
   buryEmptyStores(): Promise<number[]> {
     return this.#changes.run(async () => {
-      const leaving = this.#stores.all().filter(({ store }) => store.state === metapb.StoreState.Offline);
       const buried: number[] = [];
-      for (const { store } of leaving) {
-        if (this.placement.view().stores.get(store.id)?.regionCount !== 0) continue;
+      for (const store of this.emptiedStores()) {
+        if (this.#members?.runsAt(store.address) === true) continue;
         await this.#stores.bury(store.id);
         buried.push(store.id);
         this.#runtime.logger.info('a store has left the cluster', { storeId: store.id });
@@ -513,6 +553,20 @@ export class SchedulerCore {
     });
   }
 
+  get ancestry(): Ancestry {
+    return this.#ancestry;
+  }
+
+  /** Takes the place of former clusters, none of whose timestamps was later than `timestampMs`. */
+  inherit(timestampMs: number, more: Ancestry): Promise<void> {
+    return this.#changes.run(async () => {
+      await this.timestamps.raise(timestampMs);
+      const ancestry = joinAncestries(this.#ancestry, more);
+      await this.#writer.write((batch) => batch.put(layoutKeys.ancestry, encodeJson(ancestry)));
+      this.#ancestry = ancestry;
+    });
+  }
+
   /** Resolves once everything taken in so far is on disk. The engine may be closed then. */
   async close(): Promise<void> {
     this.placement.coordinator.stop();
@@ -527,6 +581,7 @@ export class SchedulerCore {
       engine.get(layoutKeys.gcSafePoint),
     ]);
     if (safePoint !== undefined) this.#gcSafePoint = decodeNumber(safePoint, 'the GC safe point');
+    this.#ancestry = decodeAncestry(await engine.get(layoutKeys.ancestry));
     await this.#kept.load(engine);
     if (cluster !== undefined) this.#adopt(decodeStored(metapb.Cluster, cluster, 'the cluster'));
     for (const { isPaused, ...definition } of this.#kept.schedulers) {

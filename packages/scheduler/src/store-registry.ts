@@ -117,16 +117,22 @@ export class StoreRegistry {
    * not overlap.
    *
    * @throws {SchedulerError} with code `impossible` when the store is unknown or gone, or when fewer than `maxReplicas`
-   * stores would stay: its replicas could go nowhere, and it would be leaving for ever.
+   * stores would stay: its replicas could go nowhere, and it would be leaving for ever. Also with what `obstacleTo` names.
    */
-  async remove(storeId: number, maxReplicas: number): Promise<metapb.Store> {
+  async remove(
+    storeId: number,
+    maxReplicas: number,
+    obstacleTo?: (store: metapb.Store) => string | undefined,
+  ): Promise<metapb.Store> {
     const store = this.#requirePresent(storeId);
     if (store.state === Offline) return store;
     const staying = [...this.#stores.values()].filter(({ store: { state, id } }) => state === Up && id !== storeId);
     if (staying.length < maxReplicas) {
-      const message = `store ${storeId} cannot leave: ${staying.length} would stay, and regions need ${maxReplicas} replicas`;
+      const message = `store ${storeId} cannot leave: ${staying.length} would stay, and regions need ${maxReplicas} replicas; add a node or lower maxReplicas first`;
       throw new SchedulerError('impossible', message);
     }
+    const obstacle = obstacleTo?.(store);
+    if (obstacle !== undefined) throw new SchedulerError('impossible', `store ${storeId} cannot leave: ${obstacle}`);
     return this.#changeState(store, Offline);
   }
 

@@ -11,9 +11,13 @@ export const timestampsPerMs = 2 ** 18;
 /** A wall clock this far behind the last timestamp is worth a line in the log. */
 const worthTellingMs = 1000;
 
+/** The speed of timestamps that are far ahead of the wall clock. Durations last a ninth longer, and the clock gains a tenth. */
+const speedWhileAhead = 0.9;
+
 /**
- * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. The physical part follows
- * the wall clock while that runs forward, and otherwise stays, the logical part counting on.
+ * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. The physical part follows the wall clock
+ * while that runs forward. It stands still while the clock is behind by at most the window, as it is after each start. Further ahead it goes
+ * on by the monotonic clock, because locks expire and versions are collected by it.
  *
  * Invariant: the physical part of every timestamp given out is below the durable mark, from which the next start goes on.
  */
@@ -27,6 +31,8 @@ export class TimestampOracle {
   #mark: number;
   #advance: Promise<void> | undefined;
   #isBehind = false;
+  /** The monotonic time up to which passing time has been added to the physical part. */
+  #countedMs: number;
 
   private constructor(writer: DurableWriter, clock: Clock, logger: Logger, windowMs: number, mark: number) {
     this.#writer = writer;
@@ -35,6 +41,7 @@ export class TimestampOracle {
     this.#windowMs = windowMs;
     this.#physical = mark;
     this.#mark = mark;
+    this.#countedMs = clock.monotonicMs();
   }
 
   /** @throws {SchedulerDataError} with code `schedulerDataCorrupted`. */
@@ -73,10 +80,23 @@ export class TimestampOracle {
     }
   }
 
+  /** Makes all further timestamps later than `physicalMs`, durably. @throws as `allocate` does. */
+  async raise(physicalMs: number): Promise<void> {
+    if (physicalMs >= this.#physical) {
+      this.#physical = physicalMs + 1;
+      this.#logical = 0;
+      this.#countedMs = this.#clock.monotonicMs();
+      // The lead is meant, and no reason for a warning.
+      this.#isBehind = true;
+    }
+    await this.allocate();
+  }
+
   /** Moves on so that `count` timestamps fit into the physical part's millisecond. */
   #followClock(count: number): void {
-    const now = this.#clock.wallMs();
-    this.#tellOnceWhenBehind(now);
+    const wallMs = this.#clock.wallMs();
+    this.#tellOnceWhenBehind(wallMs);
+    const now = Math.max(wallMs, this.#ownTime(wallMs));
     if (now > this.#physical) {
       this.#physical = now;
       this.#logical = 0;
@@ -84,6 +104,15 @@ export class TimestampOracle {
       this.#physical += 1;
       this.#logical = 0;
     }
+  }
+
+  /** The physical part that the time since the last call leads to; 0 where the wall clock is near enough to be waited for. */
+  #ownTime(wallMs: number): number {
+    const nowMs = this.#clock.monotonicMs();
+    const passedMs = Math.floor((nowMs - this.#countedMs) * speedWhileAhead);
+    const isFarAhead = this.#physical - (wallMs - (nowMs - this.#countedMs)) > this.#windowMs;
+    this.#countedMs = isFarAhead ? this.#countedMs + passedMs / speedWhileAhead : nowMs;
+    return isFarAhead ? this.#physical + passedMs : 0;
   }
 
   async #advanceMark(): Promise<void> {
@@ -98,7 +127,10 @@ export class TimestampOracle {
       this.#isBehind = false;
     } else if (!this.#isBehind) {
       this.#isBehind = true;
-      this.#logger.warn('the wall clock is behind the last timestamp; timestamps run ahead of it', { behindMs });
+      this.#logger.warn(
+        'the wall clock is behind the last timestamp, as after a restore or a change of the clock; timestamps run ahead of it',
+        { behindMs },
+      );
     }
   }
 }

@@ -2,6 +2,8 @@ import { MemoryDisk } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { checkReplicas } from '../src/checker/replica-checker.ts';
+import { checkRegion } from '../src/index.ts';
 import { openCore, peer, region, report, store } from './fixtures.ts';
 
 const { Up, Offline, Tombstone } = metapb.StoreState;
@@ -40,4 +42,54 @@ test('a store whose replicas would find no place cannot leave', async () => {
   for (const id of [2, 3]) await core.putStore(store(id));
   await expect(core.removeStore(3)).rejects.toThrow('2 would stay, and regions need 3 replicas');
   await expect(core.removeStore(9)).rejects.toThrow('there is no store 9');
+});
+
+/** Three stores with a replica each, of which those of `silent` have stopped reporting. */
+async function threeStores(silent: readonly number[]) {
+  const world = new SimulatedWorld(1);
+  const { core } = await openCore(world.createRuntime('scheduler'));
+  await core.bootstrap(store(1), region());
+  for (const id of [2, 3]) await core.putStore(store(id));
+  core.regionHeartbeat(report(region({ peers: [1, 2, 3].map((id) => peer(100 + id, id)), confVer: 5 })));
+  await core.control.changeSettings({ maxReplicas: 1 });
+  await world.advance(500);
+  for (const storeId of [1, 2, 3].filter((id) => !silent.includes(id)))
+    core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId }));
+  return core;
+}
+
+test('a removal is refused where a region would be left without a majority', async () => {
+  const core = await threeStores([3]);
+  await expect(core.retireStore(2)).rejects.toThrow('region 100 would have no majority without store 3');
+  expect(core.getStore(2)?.store.state).toBe(Up);
+  expect((await core.retireStore(3))?.state).toBe(Offline);
+});
+
+test('a removal in a region that has lost its majority names the way out', async () => {
+  await expect((await threeStores([2, 3])).retireStore(3)).rejects.toThrow(/no majority.*flotilla recover/);
+});
+
+test.each([
+  [10_000, true],
+  [400, false],
+])('a disk that is 95 %% full with %d MiB free takes a missing replica: %s', async (freeMiB, isTaken) => {
+  const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
+  await core.bootstrap(store(1), region());
+  await core.putStore(store(2));
+  const available = freeMiB * 2 ** 20;
+  for (const storeId of [1, 2])
+    core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId, available, capacity: 20 * available }));
+  core.regionHeartbeat(report(region()));
+  const view = core.placement.view();
+  expect(checkRegion(core.getRegionById(100)!, view) !== undefined).toBe(isTaken);
+});
+
+test('a learner that lags on a silent, leaving store is removed, and holds up no other removal', async () => {
+  const core = await threeStores([3]);
+  const learner = { ...peer(103, 3), role: metapb.PeerRole.Learner };
+  for (const id of [1, 3]) await core.removeStore(id);
+  const heartbeat = report(region({ peers: [peer(101, 1), learner], confVer: 9 }));
+  core.regionHeartbeat({ ...heartbeat, pendingPeers: [learner] });
+  const plan = checkReplicas(core.getRegionById(100)!, core.placement.view(), () => {});
+  expect(plan?.steps).toMatchObject([{ type: 'removePeer', peer: { storeId: 3 } }]);
 });

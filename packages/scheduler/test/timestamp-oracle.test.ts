@@ -87,3 +87,28 @@ test.each([0, -1, 2 ** 18 + 1, 1.5, Number.NaN])('a count of %d is refused', asy
   const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
   await expect(core.timestamps.allocate(count)).rejects.toMatchObject({ code: 'invalidArgument' });
 });
+
+test('durations pass while the wall clock is a day behind, also after a restart, and the clock gains', async () => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('scheduler');
+  const disk = new MemoryDisk();
+  await (await openCore(runtime, disk)).core.timestamps.allocate();
+  runtime.clock.jumpWall(-86_400_000);
+  disk.crash();
+  const { timestamps } = (await openCore(runtime, disk)).core;
+  const before = await timestamps.allocate();
+  await world.advance(10_000);
+  expect((await timestamps.allocate()).physical - before.physical).toBe(9_000);
+});
+
+test('what a cluster inherits outlasts a crash', async () => {
+  const runtime = new SimulatedWorld(1).createRuntime('scheduler');
+  const disk = new MemoryDisk();
+  const leapMs = runtime.clock.wallMs() + 3_600_000;
+  const ancestry = { formerClusterIds: [7, 8], givenUpClusterIds: [8] };
+  await (await openCore(runtime, disk)).core.inherit(leapMs, ancestry);
+  disk.crash();
+  const { core } = await openCore(runtime, disk);
+  expect((await core.timestamps.allocate()).physical).toBeGreaterThan(leapMs);
+  expect(core.ancestry).toEqual(ancestry);
+});

@@ -3,11 +3,12 @@ import { setMaxListeners } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { pairEvents, parseHistory } from '@flotilla/test-harness';
 import { ChaosRun } from './chaos-run.ts';
 import { reportRun } from './judge/report.ts';
 import { writeSummary } from './judge/summary-file.ts';
+import { lifeUsage, parseLifeOptions, runLife } from './life/life-run.ts';
 import { type ChaosOptions, parseOptions, usage } from './options.ts';
 import { parseSlowStoreOptions, slowStoreUsage } from './slow-store/slow-store-options.ts';
 import { runSlowStore } from './slow-store/slow-store-run.ts';
@@ -26,7 +27,8 @@ const say = (line: string): void => {
 };
 
 const [first, ...others] = process.argv.slice(2);
-if (first === 'slow-store') await slowStore(others);
+if (first === 'slow-store') await subcommand(parseSlowStoreOptions(others), slowStoreUsage, runSlowStore);
+else if (first === 'life') await subcommand(parseLifeOptions(others), lifeUsage, runLife);
 else await chaos(process.argv.slice(2));
 
 async function chaos(args: readonly string[]): Promise<void> {
@@ -39,10 +41,14 @@ async function chaos(args: readonly string[]): Promise<void> {
   else await start(parsed.options);
 }
 
-async function slowStore(args: readonly string[]): Promise<void> {
-  const options = parseSlowStoreOptions(args);
+/** Runs a subcommand, which has options of its own. */
+async function subcommand<Options extends object>(
+  options: Options | 'help' | { readonly complaint: string },
+  help: string,
+  run: (options: Options, runtime: Runtime, say: (line: string) => void) => Promise<boolean>,
+): Promise<void> {
   if (options === 'help') {
-    process.stdout.write(slowStoreUsage);
+    process.stdout.write(help);
     return;
   }
   if ('complaint' in options) {
@@ -52,7 +58,7 @@ async function slowStore(args: readonly string[]): Promise<void> {
   const runtime = createSystemRuntime({ logger: silentLogger });
   // Its end takes the cluster along.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
-  process.exitCode = (await runSlowStore(options, runtime, say)) ? 0 : 1;
+  process.exitCode = (await run(options, runtime, say)) ? 0 : 1;
 }
 
 function refuse(complaints: readonly string[]): void {

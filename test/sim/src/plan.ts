@@ -62,6 +62,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   recovery: [],
   /** Replicas are damaged, and have to be found and rebuilt. The profile draws a plan of its own. */
   healing: [],
+  /** An operator adds, removes, moves, recovers and restores nodes. The profile draws a plan of its own. */
+  life: [],
   reads: ['leaseReads', 'hibernation', 'clockJumps', 'clockDrift', 'pauses', 'partitions', 'transfers', 'rivals'],
 };
 

@@ -1,6 +1,7 @@
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
+import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
@@ -26,6 +27,9 @@ const recoveryProfile = 'recovery';
 /** The profile whose seeds damage replicas. */
 const healingProfile = 'healing';
 
+/** The profile whose seeds play an operator's actions. */
+const lifeProfile = 'life';
+
 /** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
 function addsTurnover(seed: number, profile: string): boolean {
   return profile === 'swarm' && seed % 10 === 0;
@@ -34,6 +38,7 @@ function addsTurnover(seed: number, profile: string): boolean {
 /** The plan of a seed in one line, for people. */
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
+  if (profile === lifeProfile) return `an operator's actions, beginning with "${firstActionOf(seed)}"`;
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
@@ -44,6 +49,7 @@ export function describeSeed(seed: number, profile: string): string {
 export async function playSeed(seed: number, profile: string, keepsHistory = false): Promise<SimulationOutcome> {
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === turnoverProfile) return simulateTurnover(seed);
+  if (profile === lifeProfile) return simulateLife(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === membersProfile) return simulateMembers(seed);

@@ -3,14 +3,13 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 // The built modules are twice as fast as transformed sources. The profiles share one thread, since a new one is slow for its first seeds.
+import { lifeActions } from '../dist/life/index.js';
 import { playSeed } from '../dist/play-seed.js';
 import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
 
-/** `npm test -- --thorough` plays more. */
-const isThorough = process.env['FLOTILLA_THOROUGH'] === '1';
 const seedsOf = (profile: string): number =>
-  (({ swarm: 20, recovery: setbacks.length })[profile] ?? 2) * (isThorough ? 2 : 1);
+  ({ swarm: 20, recovery: setbacks.length, life: lifeActions.length })[profile] ?? 2;
 
 describe('whole clusters under faults hold', () => {
   for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {

@@ -1,17 +1,18 @@
 // `npm test`: installs when needed, builds, and runs every check that must hold. Ends with `N passed, M failed`, which
-// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` plays twice
-// as many seeds of the simulation, gives some tests more data, runs the files named `*.long.test.ts` too,
-// and does harm to a cluster of processes for two minutes, with one verdict more for each check of it. Where the machine
-// allows, it also cuts the power of some file systems.
-import { existsSync, readFileSync, rmSync, statfsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` runs the
+// files named `*.long.test.ts` too, and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
+// Where the machine allows, it also cuts the power of some file systems. `npm test -- --soak` does all that, runs the files named
+// `*.soak.test.ts`, and gives some tests more data.
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { clearTestReports, readTestReports } from './test-reports.mjs';
 
-const isThorough = process.argv.includes('--thorough');
-// Tests read it, and nx tells by it the results that it keeps apart.
+const isSoak = process.argv.includes('--soak');
+const isThorough = isSoak || process.argv.includes('--thorough');
+// Tests read these, and nx tells by them the results that it keeps apart.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
+process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
 const steps = [];
 /** The end of a run gives the message of so many failures, and only the names of the others. */
 const explainedFailures = 5;
@@ -46,15 +47,6 @@ async function tests(target, ...rest) {
   return !succeeded && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
 }
 
-/** The scheduler gives no replica to a store whose disk is more than 80 % full, and tests keep their stores in the temporary directory. */
-function diskNotices() {
-  const { bavail, blocks } = statfsSync(tmpdir());
-  if (bavail >= 0.2 * blocks) return [];
-  return [
-    `less than a fifth of the disk of ${tmpdir()} is free, so clusters of tests get no replicas; set TMPDIR to another disk`,
-  ];
-}
-
 /** Git for Windows checks the files of the top level out with CRLF. The formatter accepts only LF, so it is then left out. */
 function lint() {
   const hasCrLf = readFileSync(join(root, 'package.json'), 'utf8').includes('\r\n');
@@ -86,7 +78,6 @@ function chaos() {
 }
 
 setUp();
-for (const notice of diskNotices()) process.stdout.write(`${notice}\n`);
 await step('build', async () => single(await nx('build')));
 await step('types', async () => single(await nx('typecheck', isBuilt)));
 await step('lint', lint);
@@ -105,7 +96,7 @@ if (isThorough) await step('power cuts', () => harm('power-cut', join('power-cut
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);
-if (failures.length > 0) process.stdout.write(`\n${['== what failed', ...diskNotices()].join('\n')}\n`);
+if (failures.length > 0) process.stdout.write('\n== what failed\n');
 for (const [place, failure] of failures.entries())
   process.stdout.write(`${place < explainedFailures ? failure : failure.split('\n')[0]}\n`);
 

@@ -1,7 +1,7 @@
 import type { Rule } from './tree.ts';
 
 const drawers = ['utils', 'util', 'common', 'helpers', 'helper', 'misc', 'types'];
-const ending = /((\.long)?\.test)?\.(ts|mjs|js)$/;
+const ending = /((\.long|\.soak)?\.test)?\.(ts|mjs|js)$/;
 
 /** Names: files are kebab-case and named after the noun inside, never by a catch-all such as `utils`. */
 export const namesRule: Rule = {

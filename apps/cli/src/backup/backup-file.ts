@@ -9,6 +9,7 @@ import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import type { FileWrite } from '../whole-file.ts';
+import { ByteSource, chunksOf } from './byte-source.ts';
 
 const { BackupBlock } = flotillapb;
 const firstLine = Buffer.from('FLOTILLA BACKUP\n');
@@ -57,8 +58,8 @@ export class BackupWriter {
 /** A file that was found to be a backup. */
 export interface BackupFile {
   readonly header: flotillapb.BackupHeader;
-  /** The size of the whole file. */
-  readonly bytes: number;
+  /** The size of the whole file; `undefined` for a pipe, whose pages can be read only once. */
+  readonly bytes: number | undefined;
   /**
    * Its pages, in the order in which they were written, and after each how many bytes have been read. Ends only if the file is whole
    * and as it was written.
@@ -78,38 +79,53 @@ export async function openBackup(path: string): Promise<BackupFile> {
     throw new CommandError(`cannot read ${path}: ${describeFailure(cause).message}`, exitCode.usage, { cause });
   }
   try {
-    const { size } = await file.stat();
-    const first = await blocksOf(path, file).next();
-    const header = first.done === true ? undefined : first.value.block.header;
-    if (header === undefined) throw damaged(path, firstLine.length, 'it has no header');
-    if (header.format > backupFormat) {
-      const text = `${path} is of a later version: its format is ${header.format}, this version reads ${backupFormat}`;
-      throw new CommandError(text, exitCode.badData);
-    }
-    return { header, bytes: size, pages: () => pagesOf(path, file), close: () => file.close() };
+    const found = await file.stat();
+    if (found.isDirectory()) throw new CommandError(`cannot read ${path}: it is a directory`, exitCode.usage);
+    const streamed = await streamBackup(path, chunksOf(file, !found.isFile()));
+    const close = (): Promise<void> => file.close();
+    if (!found.isFile()) return { ...streamed, close };
+    const pages = () => pagesOf(blocksOf(path, new ByteSource(chunksOf(file, false))));
+    return { header: streamed.header, bytes: found.size, pages, close };
   } catch (error) {
     await file.close();
     throw error;
   }
 }
 
-async function* pagesOf(path: string, file: FileHandle) {
-  for await (const { block, offset } of blocksOf(path, file)) {
+/** Reads the header of a backup that comes as a stream. `name` is for messages. @throws {CommandError} when it is none. */
+export async function streamBackup(name: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupFile> {
+  const blocks = blocksOf(name, new ByteSource(chunks));
+  const first = await blocks.next();
+  const header = first.done === true ? undefined : first.value.block.header;
+  if (header === undefined) throw damaged(name, firstLine.length, 'it has no header');
+  if (header.format > backupFormat) {
+    const text = `${name} is of a later version: its format is ${header.format}, this version reads ${backupFormat}`;
+    throw new CommandError(text, exitCode.badData);
+  }
+  return { header, bytes: undefined, pages: () => pagesOf(blocks), close: async () => {} };
+}
+
+async function* pagesOf(blocks: ReturnType<typeof blocksOf>) {
+  for await (const { block, offset } of blocks) {
     if (block.page !== undefined) yield { page: block.page, offset };
   }
 }
 
 /** The blocks up to the last one, each with where it ends. */
-async function* blocksOf(path: string, file: FileHandle) {
+async function* blocksOf(path: string, source: ByteSource) {
   const hash = createHash('sha256');
-  const start = await readAt(file, 0, firstLine.length);
-  if (!start.equals(firstLine)) throw new CommandError(`${path} is not a backup of Flotilla`, exitCode.badData);
+  const start = await source.read(firstLine.length);
+  if (!start.equals(firstLine)) {
+    const isGzip = start[0] === 0x1f && start[1] === 0x8b;
+    const advice = isGzip ? { hint: 'the file is compressed: gunzip < FILE | flotilla restore -' } : {};
+    throw new CommandError(`${path} is not a backup of Flotilla`, exitCode.badData, advice);
+  }
   hash.update(start);
   let checksum = 0;
   for (let offset = firstLine.length; ; ) {
-    const frame = await readAt(file, offset, frameBytes);
+    const frame = await source.read(frameBytes);
     const length = frame.length < frameBytes ? 0 : frame.readUInt32BE();
-    const payload = length > maxBlockBytes ? frame : await readAt(file, offset + frameBytes, length);
+    const payload = length > maxBlockBytes ? frame : await source.read(length);
     if (length > maxBlockBytes) throw damaged(path, offset, 'a block has an impossible length');
     if (frame.length < frameBytes || payload.length < length) {
       const text = `${path} is not whole: it ends at byte ${offset + frame.length + payload.length}, in the middle`;
@@ -141,18 +157,6 @@ function damaged(path: string, offset: number, what: string): CommandError {
   return new CommandError(`${path} is damaged: ${what}, at byte ${offset}`, exitCode.badData, {
     hint: 'nothing can be restored from it; take another backup',
   });
-}
-
-/** Up to `length` bytes, fewer only at the end of the file. */
-async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
-  const buffer = Buffer.allocUnsafe(length);
-  let filled = 0;
-  while (filled < length) {
-    const { bytesRead } = await file.read(buffer, filled, length - filled, position + filled);
-    if (bytesRead === 0) break;
-    filled += bytesRead;
-  }
-  return buffer.subarray(0, filled);
 }
 
 /** The checksum of a block's length and content, chained from the checksum of the previous block. */

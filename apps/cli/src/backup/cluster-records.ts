@@ -16,7 +16,12 @@ export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
 /** Where the keys of the coordination machine begin. */
 const machineStart = Uint8Array.of(0x6d);
 /** Tells that a restore is under way, and of which backup. No client's keys begin with its letter. */
-const markKey = Buffer.from('b restore');
+export const restoreMarkKey: Buffer = Buffer.from('b restore');
+/** Whether a record of the default column family is that mark. */
+export function isRestoreMark(key: Uint8Array): boolean {
+  return restoreMarkKey.equals(key);
+}
+
 /** Where transactions note up to when versions were collected, be there any or not. */
 const safePointKey = Uint8Array.of(0x74, 0x00, 0xff);
 /** How long one write may be tried: a restore outlasts elections, splits and stores that restart. */
@@ -48,15 +53,15 @@ export class ClusterRecords {
 
   /** The id of the backup whose restore is under way. */
   async mark(signal: AbortSignal): Promise<Uint8Array | undefined> {
-    return this.#client.get(markKey, { signal });
+    return this.#client.get(restoreMarkKey, { signal });
   }
 
   async setMark(backupId: Uint8Array, signal: AbortSignal): Promise<void> {
-    await this.#client.put(markKey, backupId, { signal });
+    await this.#client.put(restoreMarkKey, backupId, { signal });
   }
 
   async removeMark(signal?: AbortSignal): Promise<void> {
-    await this.#client.delete(markKey, { signal });
+    await this.#client.delete(restoreMarkKey, { signal });
   }
 
   /** Whether the cluster has neither keys nor transactions. */
@@ -102,7 +107,7 @@ export class ClusterRecords {
 
 /** Whether a record may be in a cluster that nothing was written to. The state machine checks its own records. */
 function isOfNewCluster(key: Uint8Array): boolean {
-  return isMachineRecord(key) || [markKey, safePointKey].some((own) => Buffer.compare(own, key) === 0);
+  return isMachineRecord(key) || [restoreMarkKey, safePointKey].some((own) => Buffer.compare(own, key) === 0);
 }
 
 /** Whether a record belongs to the coordination machine, which alone writes it. */

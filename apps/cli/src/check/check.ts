@@ -1,12 +1,14 @@
 import { EngineError } from '@flotilla/engine';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { acceptLoss, checkOwner } from './accept-loss.ts';
+import { isStandardOutput } from '../whole-file.ts';
+import { acceptLoss } from './accept-loss.ts';
 import { identifyDirectory } from './data-directory.ts';
 import { Examination } from './examine.ts';
 import { exportWhole } from './export-whole.ts';
 import { PrivateCopy } from './private-copy.ts';
 import { prognosisOf } from './remedy.ts';
+import { checkOwner } from './replace-directory.ts';
 import { type CheckReport, reportJson, reportLines } from './report.ts';
 
 /** Arguments of `check`. */
@@ -19,9 +21,12 @@ export interface CheckArguments {
 
 /** `check --data-dir DIR`: verifies a directory that is not in use, and on request saves what is whole or gives up what is not. */
 export const check: Command<CheckArguments> = async (context, args) => {
+  if (args.export !== undefined && isStandardOutput(args.export)) {
+    throw new CommandError('--export needs a file, because the report goes to standard output', exitCode.usage);
+  }
   const directory = await identifyDirectory(args.dataDir);
   const mayChange = args.acceptLoss === true;
-  if (mayChange) await checkOwner(directory);
+  if (mayChange) await checkOwner(directory, '--accept-loss');
   let copy: PrivateCopy | undefined;
   try {
     copy = await PrivateCopy.create(directory, context.runtime.clock, mayChange);
@@ -57,10 +62,10 @@ async function conclude(context: CommandContext, examination: Examination, args:
 }
 
 /** Names the failures that are neither damage nor a fault of this program. */
-function explain(cause: unknown, path: string): unknown {
+export function explain(cause: unknown, path: string): unknown {
   const { code, message, syscall } = cause as NodeJS.ErrnoException;
   if (code === 'engineLocked') {
-    const hint = 'stop the process that uses it; a running node verifies its files by itself';
+    const hint = 'stop the process that uses it first';
     return new CommandError(`${path} is in use`, exitCode.notDone, { cause, hint });
   }
   if (code === 'formatVersionMismatch') return new CommandError(message, exitCode.usage, { cause });

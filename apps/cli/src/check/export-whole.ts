@@ -2,13 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { type ColumnFamily, columnFamilies, dataRange, type KeyValue, userKey } from '@flotilla/engine';
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { RegionTree } from '@flotilla/region';
-import { BackupWriter, backupFormat } from '../backup/backup-file.ts';
+import type { SchedulerDataSummary } from '@flotilla/scheduler';
+import { backupFormat } from '../backup/backup-file.ts';
+import { type Written, writeBackup } from '../backup/backup-output.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { writeWholeFile } from '../whole-file.ts';
 import { withProgress } from './check-progress.ts';
 import type { Examination } from './examine.ts';
 import type { Doubt } from './finding.ts';
+import { readMembersFile } from './members-file.ts';
 import { readPairs } from './read-pairs.ts';
 import { salvage, timeAfterCommits } from './salvage.ts';
 
@@ -26,42 +28,59 @@ const noKey = new Uint8Array(0);
 
 /** Writes all that is whole in a directory to a backup. @throws {CommandError} when the directory has no data that can be read. */
 export async function exportWhole(context: CommandContext, examination: Examination, file: string): Promise<Export> {
-  const { copy, directory, hasData, ident, scheduler } = examination;
+  const { directory, hasData, scheduler } = examination;
   if (!hasData) {
     const code = examination.has('kv') ? exitCode.badData : exitCode.usage;
     throw new CommandError(`nothing was exported: ${directory.path} has no kv database that can be read`, code);
   }
   const { doubts, regions } = await salvage(context, examination, 'committed');
   const isOwned = ownershipTest(examination, regions);
-  const timestampMs = await timeAfterCommits(context, examination);
+  return { file, ...(await exportCopy(context, examination, { file, isOwned, scheduler })), doubts };
+}
+
+/** Writes the data of a directory's private copy as a backup, with what `scheduler` knows of their cluster. */
+export async function exportCopy(
+  context: CommandContext,
+  examination: Examination,
+  {
+    file,
+    isOwned,
+    scheduler,
+  }: {
+    readonly file: string;
+    readonly isOwned: (key: Uint8Array) => boolean;
+    readonly scheduler: SchedulerDataSummary | undefined;
+  },
+): Promise<Written> {
+  const { copy, directory, ident } = examination;
+  const aheadMs = Math.floor(context.runtime.clock.wallMs()) + (await readMembersFile(directory)).timestampLeadMs;
+  const timestampMs = Math.max(await timeAfterCommits(context, examination), scheduler?.timestampMarkMs ?? 0, aheadMs);
   const kv = await copy.open('kv');
+  // The one replica of `open()` is no wish of an operator.
+  const wishes = directory.kind === 'embedded' ? undefined : scheduler;
+  const header = flotillapb.BackupHeader.create({
+    format: backupFormat,
+    id: randomBytes(16),
+    clusterId: ident?.clusterId ?? 0,
+    formerClusterIds: scheduler?.ancestry?.formerClusterIds ?? [],
+    timeMs: Math.floor(context.runtime.clock.wallMs()),
+    timestampMs,
+    // Without the scheduler's word, any old version may have been collected.
+    safePointMs: scheduler?.clusterId === undefined ? timestampMs : scheduler.gcSafePointMs,
+    settings: wishes?.settings ?? [],
+    schedulers: wishes?.schedulers ?? [],
+  });
   const written = { pairs: 0, bytes: 0 };
-  await writeWholeFile(file, async (write) => {
-    const writer = new BackupWriter(async (chunk) => {
-      await write(chunk);
-      written.bytes += chunk.length;
-    });
-    await writer.begin({
-      format: backupFormat,
-      id: randomBytes(16),
-      clusterId: ident?.clusterId ?? 0,
-      timeMs: Math.floor(context.runtime.clock.wallMs()),
-      timestampMs,
-      // Without the scheduler's word, any old version may have been collected.
-      safePointMs: scheduler?.clusterId === undefined ? timestampMs : scheduler.gcSafePointMs,
-    });
-    await withProgress(context, 'exporting', async (onProgress) => {
+  await withProgress(context, 'exporting', (onProgress) => {
+    const pages = async function* () {
       for (const cf of [...columnFamilies].sort()) {
         const stored = readPairs(kv, dataRange(cf, noKey, noKey), context.interrupt, onProgress);
-        for await (const pairs of inPages(stored, cf, isOwned)) {
-          await writer.add(flotillapb.CutPage.create({ cf, pairs }));
-          written.pairs += pairs.length;
-        }
+        for await (const pairs of inPages(stored, cf, isOwned)) yield flotillapb.CutPage.create({ cf, pairs });
       }
-    });
-    await writer.end();
+    };
+    return writeBackup(context, file, header, pages(), written);
   });
-  return { file, ...written, doubts };
+  return written;
 }
 
 /** Data outside a store's regions are left over from replicas that have moved away, unless the records of regions were lost. */

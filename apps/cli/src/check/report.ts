@@ -1,6 +1,5 @@
 import { describeKeyRange } from '@flotilla/engine';
-import { sizeText } from '../command/backup.ts';
-import { grouped } from '../load/progress.ts';
+import { grouped, sizeText } from '../load/progress.ts';
 import type { Acceptance } from './accept-loss.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { Export } from './export-whole.ts';

@@ -1,7 +1,7 @@
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
-import { gapsBetween, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
+import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import { transactionalKeyLength } from '@flotilla/region';
 import { physicalOf, versionOf } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
@@ -13,6 +13,7 @@ import { readPairs } from './read-pairs.ts';
 /** The data in the private copy, once the raft log has been applied to them. */
 export interface Salvage {
   readonly regions: readonly metapb.Region[];
+  readonly replayed: readonly ReplayedRegion[];
   readonly doubts: readonly Doubt[];
 }
 
@@ -26,7 +27,17 @@ export async function salvage(
   const doubts = findings.flatMap(({ file, keys }): Doubt[] =>
     keys === 'none' ? [] : [{ keys, reason: `${file} is damaged` }],
   );
-  if (!hasLog) return { regions: replicas.map(({ region }) => region), doubts };
+  if (!hasLog) {
+    const doubt = 'its raft log is damaged';
+    const replayed = replicas.map(({ region }) => ({
+      region,
+      doubt,
+      originId: region.id,
+      shapes: [region],
+      isMerging: false,
+    }));
+    return { regions: replicas.map(({ region }) => region), replayed, doubts };
+  }
   if (!doRecordsFit) doubts.push({ keys: 'any', reason: 'the records of the regions do not fit the raft log' });
   const replayed = await withProgress(context, 'applying the raft log', async () =>
     replayLogs({
@@ -48,11 +59,16 @@ export async function salvage(
   }
   const regions = replayed.map(({ region }) => region);
   for (const gap of gapsBetween(regions)) doubtAbout(gap, 'this store has no record of a replica with these keys');
-  return { regions, doubts };
+  return { regions, replayed, doubts };
 }
 
 /** Unix milliseconds after every commit in the copy, and not before now. A scheduler that was lost may have been ahead of the clock. */
-export async function timeAfterCommits(context: CommandContext, { copy }: Examination): Promise<number> {
+export async function timeAfterCommits(context: CommandContext, examination: Examination): Promise<number> {
+  return Math.max((await latestCommitMs(context, examination)) + 1, Math.floor(context.runtime.clock.wallMs()));
+}
+
+/** The physical part of the latest commit in the copy; 0 if there is none. */
+export async function latestCommitMs(context: CommandContext, { copy }: Examination): Promise<number> {
   const kv = await copy.open('kv');
   const commits = dataRange('write', new Uint8Array(0), new Uint8Array(0));
   let latestMs = 0;
@@ -66,7 +82,7 @@ export async function timeAfterCommits(context: CommandContext, { copy }: Examin
       }
     }
   });
-  return Math.max(latestMs + 1, Math.floor(context.runtime.clock.wallMs()));
+  return latestMs;
 }
 
 const timestampBytes = 8;

@@ -1,77 +1,100 @@
 import { randomBytes } from 'node:crypto';
 import { type ClusterCut, UnavailableError } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
-import { BackupWriter, backupFormat } from '../backup/backup-file.ts';
+import { backupFormat } from '../backup/backup-file.ts';
+import { checkBackupOutput, type Written, writeBackup } from '../backup/backup-output.ts';
+import { isRestoreMark } from '../backup/cluster-records.ts';
+import { halfRestoredError } from '../backup/half-restored.ts';
+import { readSettings } from '../backup/scheduler-settings.ts';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { grouped, shortDuration } from '../load/progress.ts';
+import { grouped, shortDuration, sizeText } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
-import { type FileWrite, writeWholeFile } from '../whole-file.ts';
+import { isStandardOutput, isStream } from '../whole-file.ts';
+import { explainingLostMajority } from './lost-majority.ts';
 
 /** Arguments of `backup`. */
 export interface BackupArguments {
+  /** A file, a pipe, or `-` for standard output. */
   readonly file: string;
-}
-
-/** The progress of a backup. */
-interface Written {
-  pairs: number;
-  bytes: number;
+  /** The directories of stopped nodes, instead of a running cluster. */
+  readonly dataDir?: readonly string[] | undefined;
 }
 
 /** Cuts that are begun when a store goes away with its part of one. */
 const maxCuts = 3;
 
 /** `backup FILE`: writes everything that the cluster holds at one moment to a file, which appears under its name once it is whole. */
-export const backup: Command<BackupArguments> = async (context, { file }) => {
+export const backup: Command<BackupArguments> = async (context, { dataDir, file }) => {
   const { interrupt, options, runtime, terminal } = context;
   const beganMs = runtime.clock.monotonicMs();
-  const { bytes, pairs } = await withConnection(context, async (connection) => {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await writeWholeFile(file, (write) => backUp(context, connection, write));
-      } catch (error) {
-        if (interrupt.aborted) {
-          throw new CommandError('stopped; no backup was written', exitCode.interrupted, { cause: error });
-        }
-        if (!(error instanceof UnavailableError) || attempt === maxCuts) throw error;
-        terminal.writeError(`${error.message}; beginning again\n`);
-      }
-    }
+  checkBackupOutput(context, file);
+  const writing =
+    dataDir === undefined
+      ? explainingLostMajority(context, () => backUpCluster(context, file))
+      : (await import('../recover/backup-directories.ts')).backUpDirectories(context, dataDir, file);
+  const { bytes, pairs } = await writing.catch((cause: unknown) => {
+    throw interrupt.aborted
+      ? new CommandError('stopped; no backup was written', exitCode.interrupted, { cause })
+      : cause;
   });
   const seconds = (runtime.clock.monotonicMs() - beganMs) / 1_000;
-  if (options.json) await terminal.write(`${JSON.stringify({ file, pairs, bytes, seconds })}\n`);
-  else terminal.writeError(`${sizeText(bytes)} in ${grouped(pairs)} records, in ${shortDuration(seconds)}: ${file}\n`);
+  const json = `${JSON.stringify({ file, pairs, bytes, seconds })}\n`;
+  const text = `${sizeText(bytes)} in ${grouped(pairs)} records, in ${shortDuration(seconds)}: ${file}\n`;
+  if (options.json && !isStandardOutput(file)) await terminal.write(json);
+  else terminal.writeError(options.json ? json : text);
   return exitCode.ok;
 };
 
+async function backUpCluster(context: CommandContext, file: string): Promise<Written> {
+  const isFinal = await isStream(file);
+  return withConnection(context, async (connection) => {
+    for (let attempt = 1; ; attempt += 1) {
+      const written: Written = { pairs: 0, bytes: 0 };
+      try {
+        await backUp(context, connection, file, written);
+        return written;
+      } catch (error) {
+        const mayRepeat = error instanceof UnavailableError && !(isFinal && written.bytes > 0);
+        if (!mayRepeat || context.interrupt.aborted || attempt === maxCuts) throw error;
+        context.terminal.writeError(`${error.message}; beginning again\n`);
+      }
+    }
+  });
+}
+
 async function backUp(
-  { interrupt, runtime, terminal }: CommandContext,
+  context: CommandContext,
   connection: ClusterConnection,
-  write: FileWrite,
-): Promise<Written> {
-  const written: Written = { pairs: 0, bytes: 0 };
+  file: string,
+  written: Written,
+): Promise<void> {
+  const { interrupt, runtime, terminal } = context;
   const cut = await connection.takeCut(interrupt);
   const display = new ProgressDisplay(terminal, runtime.timers, () =>
     sampleOf(written, cut, runtime.clock.monotonicMs()),
   );
   try {
-    const writer = new BackupWriter(async (chunk) => {
-      await write(chunk);
-      written.bytes += chunk.length;
-    });
-    await writer.begin(await headerOf(connection, runtime.clock.wallMs(), interrupt));
-    for await (const { columnFamily: cf, pairs } of cut.pages()) {
-      interrupt.throwIfAborted();
-      await writer.add(flotillapb.CutPage.create({ cf, pairs }));
-      written.pairs += pairs.length;
-    }
-    await writer.end();
-    return written;
+    if ((await (await connection.records()).mark(interrupt)) !== undefined) throw halfRestoredError();
+    await writeBackup(
+      context,
+      file,
+      await headerOf(connection, runtime.clock.wallMs(), interrupt),
+      pagesOf(cut),
+      written,
+    );
   } finally {
     display.close();
     await cut.close();
+  }
+}
+
+/** The cut has the mark of a restore that has ended just after the cut was taken. */
+async function* pagesOf(cut: ClusterCut): AsyncGenerator<flotillapb.CutPage> {
+  for await (const { columnFamily: cf, pairs } of cut.pages()) {
+    if (cf === 'default' && pairs.some(({ key }) => isRestoreMark(key))) throw halfRestoredError();
+    yield flotillapb.CutPage.create({ cf, pairs });
   }
 }
 
@@ -82,18 +105,20 @@ async function headerOf(
   signal: AbortSignal,
 ): Promise<flotillapb.BackupHeader> {
   const { safePointMs, timestampMs } = await (await connection.records()).time(signal);
+  const operators = await connection.operators(signal);
+  const { formerClusterIds = [] } = await operators.getMembers(signal);
   const { clusterId } = connection;
-  return { format: backupFormat, id: randomBytes(16), clusterId, timeMs, timestampMs, safePointMs };
+  const identity = { format: backupFormat, id: randomBytes(16), clusterId, formerClusterIds };
+  return flotillapb.BackupHeader.create({
+    ...identity,
+    timeMs,
+    timestampMs,
+    safePointMs,
+    ...(await readSettings(operators, signal)),
+  });
 }
 
 function sampleOf({ bytes, pairs }: Written, { approximateBytes }: ClusterCut, atMs: number) {
   const totalBytes = approximateBytes === 0 ? undefined : Math.max(approximateBytes, bytes);
   return { records: pairs, skipped: 0, waiting: 0, bytes, totalBytes, atMs };
-}
-
-/** Formats a byte count for display. */
-export function sizeText(bytes: number): string {
-  const units = ['bytes', 'KiB', 'MiB', 'GiB'];
-  const unit = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${unit === 0 ? bytes : (bytes / 1024 ** unit).toFixed(1)} ${units[unit]}`;
 }

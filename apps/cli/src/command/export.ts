@@ -5,7 +5,7 @@ import { type Command, type CommandContext, withConnection } from '../command-co
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
-import { type FileWrite, writeWholeFile } from '../whole-file.ts';
+import { type FileWrite, isStandardOutput, writeWholeFile } from '../whole-file.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** The formats that `export` writes. */
@@ -27,7 +27,7 @@ export interface ExportArguments {
 export const exportPairs: Command<ExportArguments> = async (context, args) => {
   const { terminal } = context;
   const format = args.format ?? formatOf(args.file);
-  if (args.file === '-') {
+  if (isStandardOutput(args.file)) {
     await exportTo((chunk) => terminal.write(chunk), context, format, args.prefix);
     return exitCode.ok;
   }

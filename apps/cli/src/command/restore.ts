@@ -1,14 +1,18 @@
+import { RevisionLeap } from '@flotilla/coordination/machine';
 import type { flotillapb, raft_serverpb } from '@flotilla/protocol';
-import { type BackupFile, openBackup } from '../backup/backup-file.ts';
-import { type ClusterRecords, isMachineRecord } from '../backup/cluster-records.ts';
+import { type BackupFile, openBackup, streamBackup } from '../backup/backup-file.ts';
+import { type ClusterRecords, isMachineRecord, isRestoreMark } from '../backup/cluster-records.ts';
+import { applySettings } from '../backup/scheduler-settings.ts';
+import { Succession } from '../backup/succession.ts';
+import type { ClusterConnection } from '../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { grouped, shortDuration } from '../load/progress.ts';
+import { grouped, shortDuration, sizeText } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
-import { sizeText } from './backup.ts';
 
 /** Arguments of `restore`. */
 export interface RestoreArguments {
+  /** A file, a pipe, or `-` for standard input. */
   readonly file: string;
   /** Reads the file and connects to nothing. */
   readonly check?: boolean | undefined;
@@ -22,26 +26,29 @@ const pagesAtOnce = 4;
 const machineBytes = 512 * 1024;
 
 /**
- * `restore FILE`: brings a backup into a new cluster. Nothing is written before the whole file was found to be as it was written. Run
- * again after a stop, it goes on.
+ * `restore FILE`: brings a backup into a new cluster. Nothing is written before the whole file was found to be as it was written. A pipe
+ * can be read only once, so its pages are written as they come. Run again after a stop, it goes on.
  */
 export const restore: Command<RestoreArguments> = async (context, { check, file: path }) => {
   const { interrupt, options, runtime, terminal } = context;
   const beganMs = runtime.clock.monotonicMs();
-  const file = await openBackup(path);
+  const isInput = path === '-' || path === '/dev/stdin';
+  if (isInput && terminal.isInputTty) throw new CommandError('a backup is not read from a terminal', exitCode.usage);
+  const file = await (isInput ? streamBackup('standard input', terminal.input) : openBackup(path));
   try {
-    const found = await readThrough(context, file);
-    const takenAt = new Date(file.header.timeMs).toISOString();
-    const what = `${grouped(found.pairs)} records, ${sizeText(file.bytes)}, of ${takenAt}`;
+    const isReadTwice = file.bytes !== undefined;
+    const found = new Contents();
+    if (check === true || isReadTwice) await readPages(context, file, async (page, offset) => found.see(page, offset));
     if (check !== true) {
-      await withConnection(context, async (connection) =>
-        restoreInto(context, await connection.records(), file, found),
-      );
+      await withConnection(context, (connection) => restoreInto(context, connection, file, found, isReadTwice));
     }
+    const takenAt = new Date(file.header.timeMs).toISOString();
+    const bytes = file.bytes ?? found.bytes;
+    const what = `${grouped(found.pairs)} records, ${sizeText(bytes)}, of ${takenAt}`;
     const seconds = (runtime.clock.monotonicMs() - beganMs) / 1_000;
     const done = check === true ? 'the backup is whole' : 'restored';
     if (options.json) {
-      await terminal.write(`${JSON.stringify({ done, pairs: found.pairs, bytes: file.bytes, takenAt, seconds })}\n`);
+      await terminal.write(`${JSON.stringify({ done, pairs: found.pairs, bytes, takenAt, seconds })}\n`);
     } else terminal.writeError(`${done}: ${what}, in ${shortDuration(seconds)}\n`);
     return exitCode.ok;
   } catch (error) {
@@ -53,61 +60,75 @@ export const restore: Command<RestoreArguments> = async (context, { check, file:
   }
 };
 
-/** A summary of a backup, available once the whole file has been verified. */
-interface Contents {
-  readonly pairs: number;
-  readonly hasMachine: boolean;
-}
+/** What the pages of a backup have shown so far. */
+class Contents {
+  readonly leap = new RevisionLeap();
+  pairs = 0;
+  bytes = 0;
+  hasMachine = false;
 
-async function readThrough(context: CommandContext, file: BackupFile): Promise<Contents> {
-  let pairs = 0;
-  let hasMachine = false;
-  await withProgress(context, file, async (onRead) => {
-    for await (const { offset, page } of file.pages()) {
-      context.interrupt.throwIfAborted();
-      pairs += page.pairs.length;
-      hasMachine ||= page.cf === 'default' && page.pairs.some(({ key }) => isMachineRecord(key));
-      onRead(page.pairs.length, offset);
+  /** @throws {CommandError} for a backup that an earlier version has made of a half-restored cluster. */
+  see({ cf, pairs }: flotillapb.CutPage, offset: number): void {
+    this.pairs += pairs.length;
+    this.bytes = offset;
+    for (const pair of cf === 'default' ? pairs : []) {
+      if (isRestoreMark(pair.key)) {
+        throw new CommandError('the backup is not whole: it was taken while a restore was under way', exitCode.badData);
+      }
+      if (!isMachineRecord(pair.key)) continue;
+      this.hasMachine = true;
+      this.leap.see(pair);
     }
-  });
-  return { pairs, hasMachine };
+  }
 }
 
 async function restoreInto(
   context: CommandContext,
-  records: ClusterRecords,
+  connection: ClusterConnection,
   file: BackupFile,
-  { hasMachine }: Contents,
+  found: Contents,
+  isSeen: boolean,
 ): Promise<void> {
-  const { interrupt: signal } = context;
-  const { id: backupId, safePointMs, timestampMs } = file.header;
-  await checkTime(records, timestampMs, signal);
+  const { interrupt: signal, runtime, terminal } = context;
+  const { header } = file;
+  const { id: backupId } = header;
+  const [records, operators] = [await connection.records(), await connection.operators(signal)];
   const isBegun = await begin(context, records, backupId);
+  const succession = new Succession({ header, operators, records, clock: runtime.clock, signal });
   const machine = await records.restoreMachine({ backupId }, signal);
-  if (machine === 'notNew' || (machine === 'absent' && hasMachine)) {
-    if (!isBegun) await records.removeMark(signal);
+  const checkMachine = (): void => {
+    if (machine !== 'notNew' && !(machine === 'absent' && found.hasMachine)) return;
     const lack = 'the backup has locks, services or configuration, and the cluster runs without coordination';
     throw new CommandError(machine === 'notNew' ? notNew : lack, exitCode.notDone, { hint: newClusterHint });
+  };
+  try {
+    checkMachine();
+    await succession.begin();
+  } catch (error) {
+    if (!isBegun && machine !== 'taken') await records.removeMark(signal);
+    throw error;
   }
-  // Complete: the last attempt was stopped after its last step but one.
-  if (machine !== 'complete') {
-    await records.raiseSafePoint(safePointMs, signal);
-    await withProgress(context, file, (onRead) => writePages(records, file, onRead, signal));
-    if (machine === 'taken') await records.restoreMachine({ backupId, isLast: true }, signal);
+  const changed = await applySettings(operators, header, signal);
+  if (changed.length > 0) terminal.writeError(`the scheduler has the settings of the backup: ${changed.join(', ')}\n`);
+  await records.raiseSafePoint(header.safePointMs, signal);
+  await readPages(context, file, async (page, offset) => {
+    if (!isSeen) found.see(page, offset);
+    checkMachine();
+    // Complete: the last attempt was stopped just before its end.
+    if (machine !== 'complete') await writePage(records, header, page, signal);
+  });
+  if (machine === 'taken') {
+    await records.restoreMachine(
+      { backupId, isLast: true, records: [found.leap.record(succession.timestampMs)] },
+      signal,
+    );
   }
+  await succession.complete();
   await records.removeMark(signal);
 }
 
 const notNew = 'the cluster holds data already, and a backup is restored into a new one';
 const newClusterHint = 'start nodes and a scheduler with empty directories';
-
-/** Transactions of the new cluster have to come after those of the backup. */
-async function checkTime(records: ClusterRecords, backupMs: number, signal: AbortSignal): Promise<void> {
-  const behindMs = backupMs - (await records.time(signal)).timestampMs;
-  if (behindMs < 0) return;
-  const text = `the scheduler's clock is ${shortDuration(behindMs / 1_000)} behind the backup`;
-  throw new CommandError(text, exitCode.notDone, { hint: 'set the clock of its machine, and restart the scheduler' });
-}
 
 /** Notes that the restore is under way, in an empty cluster; whether it was already. */
 async function begin({ interrupt, terminal }: CommandContext, records: ClusterRecords, backupId: Uint8Array) {
@@ -125,27 +146,32 @@ async function begin({ interrupt, terminal }: CommandContext, records: ClusterRe
   return false;
 }
 
-async function writePages(
-  records: ClusterRecords,
+/** Hands the pages to `take`, a few at a time, and shows how much of the file is done. */
+async function readPages(
+  { interrupt, runtime, terminal }: CommandContext,
   file: BackupFile,
-  onRead: (pairs: number, offset: number) => void,
-  signal: AbortSignal,
+  take: (page: flotillapb.CutPage, offset: number) => Promise<void>,
 ): Promise<void> {
+  const done = { records: 0, bytes: 0 };
+  const sample = () => ({ ...done, skipped: 0, waiting: 0, totalBytes: file.bytes, atMs: runtime.clock.monotonicMs() });
+  const display = new ProgressDisplay(terminal, runtime.timers, sample);
   const underWay = new Set<Promise<void>>();
   try {
     for await (const { offset, page } of file.pages()) {
-      signal.throwIfAborted();
-      const writing = writePage(records, file.header, page, signal).then(() => {
-        underWay.delete(writing);
-        onRead(page.pairs.length, offset);
+      interrupt.throwIfAborted();
+      const taking = take(page, offset).then(() => {
+        underWay.delete(taking);
+        done.records += page.pairs.length;
+        done.bytes = Math.max(done.bytes, offset);
       });
-      underWay.add(writing);
+      underWay.add(taking);
       // Whoever waits for it hears of its failure.
-      writing.catch(() => {});
+      taking.catch(() => {});
       if (underWay.size >= pagesAtOnce) await Promise.race(underWay);
     }
   } finally {
     await Promise.allSettled(underWay);
+    display.close();
   }
   await Promise.all(underWay);
 }
@@ -175,24 +201,4 @@ function* inPieces(pairs: Records): Generator<Records> {
     bytes = 0;
   }
   if (first < pairs.length) yield pairs.slice(first);
-}
-
-/** Shows how much of the file is done. */
-async function withProgress(
-  { runtime, terminal }: CommandContext,
-  { bytes: totalBytes }: BackupFile,
-  work: (onRead: (pairs: number, offset: number) => void) => Promise<void>,
-): Promise<void> {
-  let records = 0;
-  let bytes = 0;
-  const sample = () => ({ records, skipped: 0, waiting: 0, bytes, totalBytes, atMs: runtime.clock.monotonicMs() });
-  const display = new ProgressDisplay(terminal, runtime.timers, sample);
-  try {
-    await work((pairs, offset) => {
-      records += pairs;
-      bytes = Math.max(bytes, offset);
-    });
-  } finally {
-    display.close();
-  }
 }

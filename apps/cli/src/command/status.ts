@@ -1,25 +1,60 @@
 import type { StoreReport } from '@flotilla/client';
-import type { flotillapb, metapb } from '@flotilla/protocol';
+import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { RegionWithLeader } from '@flotilla/scheduler-client';
 
-import { type Command, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
+import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
+import { problemsOf } from './status-problems.ts';
 import { renderStatus } from './status-table.ts';
 import { storeMetricsJson } from './store-load.ts';
 
 /** `status`: stores, regions, leaders, terms and log indexes, as tables or with `--json` as one object. */
 export const status: Command<Record<string, never>> = async (context) => {
-  const overview = await withConnection(context, async (connection) => {
-    const reports = await connection.storeReports(context.interrupt);
-    const regions = await connection.regions(context.interrupt);
-    return overviewOf(connection.clusterId, reports, regions);
+  const { interrupt, options, terminal } = context;
+  const read = () =>
+    withConnection(context, async (connection) => {
+      const reports = (await connection.storeReports(interrupt)).filter(
+        ({ store }) => store.state !== metapb.StoreState.Tombstone,
+      );
+      const overview = overviewOf(connection.clusterId, reports, await connection.regions(interrupt));
+      const settings = await (await connection.operators(interrupt)).listSettings(interrupt);
+      return {
+        overview,
+        problems: problemsOf(overview, Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0)),
+      };
+    });
+  const { overview, problems } = await explainingLostMajority(context, read).catch(async (error: unknown) => {
+    if (error instanceof LostMajorityError) await reportMembers(context, error);
+    throw error;
   });
-  const { terminal } = context;
-  if (context.options.json) await terminal.write(`${JSON.stringify(jsonOf(overview))}\n`);
-  else for (const page of renderStatus(overview, terminal)) await terminal.write(page);
+  if (options.json) await terminal.write(`${JSON.stringify({ ...jsonOf(overview), problems })}\n`);
+  else {
+    for (const page of renderStatus(overview, terminal)) await terminal.write(page);
+    for (const problem of problems)
+      await terminal.write(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
+  }
   return exitCode.ok;
 };
+
+/** Shows what the nodes that answer know without a leader. */
+async function reportMembers(
+  { options, terminal }: CommandContext,
+  { lost, message }: LostMajorityError,
+): Promise<void> {
+  const members = [...lost.answering, ...lost.silent].map((address) => ({
+    address,
+    answers: lost.answering.includes(address),
+  }));
+  if (options.json)
+    return terminal.write(`${JSON.stringify({ clusterId: lost.clusterId, members, problems: [message] })}\n`);
+  const table = new TextTable(terminal, ['member of the scheduler', 'state']);
+  for (const { address, answers } of members)
+    table.push(address, answers ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' });
+  await terminal.write(`cluster ${lost.clusterId}\n${table.toString()}`);
+}
 
 /** Puts together what scheduler and stores say. The leader is the peer that claims it in the highest term. */
 export function overviewOf(
@@ -69,7 +104,7 @@ function leaderOf(reports: readonly (flotillapb.RegionStatus | undefined)[]): me
   return newest?.leader;
 }
 
-function jsonOf(overview: ClusterOverview): unknown {
+function jsonOf(overview: ClusterOverview): object {
   return {
     clusterId: overview.clusterId,
     stores: overview.stores.map(({ report, regions, leaders }) => ({

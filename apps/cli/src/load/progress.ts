@@ -73,3 +73,10 @@ function bar(fraction: number, width: number): string {
   const filled = Math.round(Math.min(1, fraction) * width);
   return `${'━'.repeat(filled)}${'─'.repeat(width - filled)}`;
 }
+
+/** Formats a byte count for display. */
+export function sizeText(bytes: number): string {
+  const units = ['bytes', 'KiB', 'MiB', 'GiB'];
+  const unit = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${unit === 0 ? bytes : (bytes / 1024 ** unit).toFixed(1)} ${units[unit]}`;
+}

@@ -8,7 +8,7 @@ const spaceSettings = [
 
 /**
  * Tells the scheduler to consider disk use only from 98 % on. The stores of a playground share one disk with everything
- * else on the machine, and by default no store gets a replica once 80 % of its disk is used. Settings that the user has changed stay.
+ * else on the machine, and by default balancing gives no store a replica once 80 % of its disk is used. Settings that the user has changed stay.
  */
 export async function disregardDiskUse(runtime: Runtime, scheduler: string, signal: AbortSignal): Promise<void> {
   const operators = await OperatorClient.connect({ endpoints: [scheduler], runtime, signal });

@@ -58,6 +58,8 @@ async function waitForRemoval(context: CommandContext, operators: ClusterOperato
 }
 
 function leavingText({ replicasLeft }: Progress): string {
+  if (replicasLeft === 0)
+    return 'is leaving: it has no replicas left, and goes once its node has no member of the scheduler';
   return `is leaving: ${replicasLeft} ${replicasLeft === 1 ? 'replica' : 'replicas'} left to move`;
 }
 

@@ -45,7 +45,7 @@ function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Te
       stats === undefined ? 'never' : `${grouped(Math.round(silentMs / 1000))} s ago`,
       grouped(info.leaderCount),
       // A scheduler of an earlier version tells only what the store says.
-      grouped(info.regionCount || (stats?.regionCount ?? 0)),
+      grouped(info.regionCount || (reportedRegions(info) ?? 0)),
       sizeText(info.regionBytes),
       `${info.leaderScore.toFixed(0)}/${info.regionScore.toFixed(0)}`,
       sizeText(stats?.capacity ?? 0),
@@ -63,6 +63,11 @@ function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotill
   return [leaders && `leaders: ${leaders}`, replicas && `replicas: ${replicas}`].filter(Boolean).join('; ');
 }
 
+/** The last report of a removed store is out of date. */
+function reportedRegions({ stats, store }: flotillapb.WholeStoreInfo): number | undefined {
+  return store?.state === metapb.StoreState.Tombstone ? 0 : stats?.regionCount;
+}
+
 function storeJson(info: flotillapb.WholeStoreInfo): unknown {
   const { store, stats, liveness, silentMs } = info;
   return {
@@ -71,7 +76,7 @@ function storeJson(info: flotillapb.WholeStoreInfo): unknown {
     state: stateName(store),
     liveness,
     silentMs: stats === undefined ? null : silentMs,
-    regions: stats?.regionCount ?? null,
+    regions: reportedRegions(info) ?? null,
     capacity: stats?.capacity ?? null,
     available: stats?.available ?? null,
     used: stats?.usedSize ?? null,

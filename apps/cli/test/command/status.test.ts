@@ -54,11 +54,19 @@ test('shows what each store says of each peer', async () => {
   expect(lines).toContainEqual(row('', '', '12', '2', 'leader', '7', '12,344', '12,345', '6–12,346'));
 });
 
+test('leaves out a store that was removed', async () => {
+  const store = { ...stores[0]!, id: 9, state: metapb.StoreState.Tombstone };
+  bench.cluster.reports = [answered(0, 11, 6), answered(1, 11, 6), { type: 'silent', store, reason: 'removed' }];
+  expect(await bench.run('status', '--json')).toBe(0);
+  expect(JSON.parse(bench.terminal.output).stores).toMatchObject([{ id: 1 }, { id: 2 }]);
+});
+
 test('shows a store that does not answer, and what the scheduler knows of its peers', async () => {
   bench.cluster.reports = [{ type: 'silent', store: stores[0]!, reason: 'not here' }, answered(1, 0, 6)];
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output)).toEqual({
     clusterId: 7,
+    problems: [expect.stringMatching(/^1 region has no majority.*flotilla recover/)],
     stores: [
       { id: 1, address: '127.0.0.1:7410', answers: false, reason: 'not here', regions: 1, leaders: 1 },
       { id: 2, address: '127.0.0.1:7420', answers: true, regions: 1, leaders: 0 },

@@ -8,7 +8,7 @@ import {
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { OperatorClient, SchedulerClient } from '@flotilla/scheduler-client';
+import type { LostMajority, OperatorClient, SchedulerClient } from '@flotilla/scheduler-client';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -20,6 +20,8 @@ export interface ConsoleCluster {
   readonly schedulerAddress: string;
   /** Connects to the scheduler's administration service. */
   readonly connectOperators: (signal: AbortSignal) => Promise<OperatorClient>;
+  /** Asks the members of the scheduler one by one whether they are there. */
+  readonly findLostMajority?: ((signal: AbortSignal) => Promise<LostMajority | undefined>) | undefined;
   readonly localStore: LocalStore;
   readonly history: StoreHistory;
 }

@@ -1,4 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
+import { describeLostMajority, type LostMajority } from '@flotilla/scheduler-client';
 import type { Finding, Health, StoreGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import { damageFindings } from './damage-findings.ts';
@@ -8,6 +9,8 @@ import type { RegionTally } from './region-tally.ts';
 export interface ClusterCondition {
   /** Why the scheduler did not answer; `undefined` when it did. */
   readonly schedulerRefusal: string | undefined;
+  /** Set where the reason is that at most half of its members answer. */
+  readonly lostMajority?: LostMajority | undefined;
   readonly schedulerAddress: string;
   readonly stores: readonly StoreGlance[];
   readonly tally: RegionTally | undefined;
@@ -52,13 +55,15 @@ function regionFindings({ tally }: ClusterCondition): Finding[] {
     {
       severity: 'trouble',
       what: `${counted(tally.withoutMajority, 'region')} cannot be read or written`,
-      todo: 'Most of their replicas do not answer. Bring the stores back that are named below; nothing is lost as long as their disks are there.',
+      todo: 'Most of their replicas do not answer. Bring the stores back that are named below; nothing is lost as long as their disks are there. If the disks are gone for good, make a new cluster from what is left:',
+      command: 'flotilla recover --help',
     },
   ];
 }
 
-function schedulerFindings({ schedulerRefusal, schedulerAddress }: ClusterCondition): Finding[] {
+function schedulerFindings({ lostMajority, schedulerRefusal, schedulerAddress }: ClusterCondition): Finding[] {
   if (schedulerRefusal === undefined) return [];
+  if (lostMajority !== undefined) return [{ severity: 'trouble', ...describeLostMajority(lostMajority) }];
   return [
     {
       severity: 'warning',
@@ -116,7 +121,7 @@ function replicaFindings({ tally, wantedReplicas, stores }: ClusterCondition): F
           ? 'There is only one store, so the data have no second copy'
           : `Regions are to have ${wantedReplicas} replicas, and there are ${present} stores`,
       todo: `Add ${counted(wantedReplicas - present, 'store')}, and the loss of one costs nothing:`,
-      command: 'npx flotilla-node --scheduler HOST:PORT',
+      command: 'npx flotilla-node --join HOST:PORT',
     });
   } else if (tally.short > 0) {
     findings.push({

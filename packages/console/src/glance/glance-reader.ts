@@ -47,6 +47,10 @@ export class GlanceReader {
     const wantedReplicas = this.#lastRegions?.maxReplicas ?? 0;
     const health = judgeHealth({
       schedulerRefusal,
+      lostMajority:
+        schedulerRefusal === undefined
+          ? undefined
+          : await this.#access.cluster.findLostMajority?.(this.#access.closing),
       schedulerAddress: this.#access.cluster.schedulerAddress,
       stores,
       tally: regions === undefined ? undefined : this.#sums.tally(regions, lost, wantedReplicas),

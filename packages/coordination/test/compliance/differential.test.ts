@@ -30,7 +30,7 @@ describe.skipIf(!isEtcdInstalled())('the machine beside a real etcd', () => {
     'gives the same answers to random calls, part %i',
     async (part) => {
       const seeds = Array.from(
-        { length: process.env['FLOTILLA_THOROUGH'] === '0' ? 25 : 100 },
+        { length: process.env['FLOTILLA_SOAK'] === '1' ? 100 : 25 },
         (_, sequence) => part * 1000 + sequence,
       );
       await compareRandomly(theirs, ours, seeds);

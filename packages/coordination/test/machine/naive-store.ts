@@ -54,6 +54,8 @@ export class NaiveStore {
   readonly events: NaiveEvent[] = [];
   compacted = 0;
   #draft: Map<string, Entry> | undefined;
+  /** The keys that were put into the draft. Nested transactions can put a key and delete it again, which etcd counts as a change. */
+  readonly #put = new Set<string>();
 
   constructor(universe: readonly string[]) {
     this.#universe = [...universe].sort();
@@ -141,7 +143,8 @@ export class NaiveStore {
     const result = run();
     const after = this.#draft;
     this.#draft = undefined;
-    const changed = this.#universe.filter((key) => before.get(key) !== after.get(key));
+    const changed = this.#universe.filter((key) => this.#put.has(key) || before.get(key) !== after.get(key));
+    this.#put.clear();
     if (changed.length === 0) return result;
     this.#pictures.push(after);
     for (const key of changed) {
@@ -152,7 +155,8 @@ export class NaiveStore {
 
   /** The revision that the draft would have, or the store's. */
   #nowRevision(): number {
-    const isChanged = this.#universe.some((key) => this.#draft?.get(key) !== this.latest.get(key));
+    const isChanged =
+      this.#put.size > 0 || this.#universe.some((key) => this.#draft?.get(key) !== this.latest.get(key));
     return isChanged && this.#draft !== undefined ? this.revision + 1 : this.revision;
   }
 
@@ -272,6 +276,7 @@ export class NaiveStore {
       const mod = this.revision + 1;
       const lease = requestPut.ignoreLease ? (old?.lease ?? 0n) : requestPut.lease;
       const value = requestPut.ignoreValue ? (old?.value ?? '') : text(requestPut.value);
+      this.#put.add(key);
       draft.set(key, { create: old?.create ?? mod, mod, version: (old?.version ?? 0) + 1, value, lease });
       const prevKv = requestPut.prevKv && old !== undefined ? render(key, old, false) : undefined;
       return response({ responsePut: { header: this.#header(), prevKv } });

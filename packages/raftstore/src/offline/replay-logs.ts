@@ -21,8 +21,9 @@ export interface ReplayOptions {
   /**
    * `durable` repeats only the puts and deletes that a start would not apply again, which brings back those that damage took from the kv
    * database. `committed` goes on as a start would, but keeps no apply states: the databases are good only for their data afterwards.
+   * `end` also applies the entries that the store does not know to be committed, since a lost leader may have acknowledged them.
    */
-  readonly upTo: 'durable' | 'committed';
+  readonly upTo: 'durable' | 'committed' | 'end';
   /** Whether the apply states may be older than the data. Calls of state machines are left out then, since they would count twice. */
   readonly areStatesDoubtful: boolean;
   readonly signal?: AbortSignal | undefined;
@@ -33,6 +34,12 @@ export interface ReplayedRegion {
   readonly region: metapb.Region;
   /** Why the region's data may lack writes, as a clause; `undefined` if they lack none that this store knew of. */
   readonly doubt: string | undefined;
+  /** The region whose log has brought this one about: itself, unless a split in that log has made it. */
+  readonly originId: number;
+  /** The region as of the last entry that is known to be committed, and after each change behind that entry. */
+  readonly shapes: readonly metapb.Region[];
+  /** Whether the region is about to become part of its neighbour. */
+  readonly isMerging: boolean;
 }
 
 const batchBytes = 1024 * 1024;
@@ -44,6 +51,7 @@ export async function replayLogs(options: ReplayOptions): Promise<ReplayedRegion
   const machines = new RegionMachines({ kinds: options.machines, kvEngine, runtime, execute });
   const replicas = new Map(options.replicas.map((replica) => [replica.region.id, replica]));
   const replayed: ReplayedRegion[] = [];
+  const origins = new Map<number, Pick<ReplayedRegion, 'originId' | 'shapes'>>();
   try {
     // The iteration also passes the regions that splits add.
     for (const replica of replicas.values()) {
@@ -51,10 +59,12 @@ export async function replayLogs(options: ReplayOptions): Promise<ReplayedRegion
       const doubt = await replay.run().catch((error: Error) => `its log cannot be applied: ${error.message}`);
       signal?.throwIfAborted();
       await replay.flush();
-      replayed.push({ region: replay.region, doubt });
+      const origin = origins.get(replica.region.id) ?? { originId: replica.region.id, shapes: replay.shapes };
+      replayed.push({ region: replay.region, doubt, isMerging: replay.isMerging, ...origin });
       for (const region of replay.newRegions) {
-        if (!replicas.has(region.id))
-          replicas.set(region.id, { region, applyState: initialApplyState(), isApplying: false });
+        if (replicas.has(region.id)) continue;
+        replicas.set(region.id, { region, applyState: initialApplyState(), isApplying: false });
+        origins.set(region.id, origin);
       }
     }
   } finally {
@@ -65,6 +75,7 @@ export async function replayLogs(options: ReplayOptions): Promise<ReplayedRegion
 
 class RegionReplay {
   readonly newRegions: metapb.Region[] = [];
+  shapes: metapb.Region[];
   readonly #replica: StoredReplica;
   readonly #machines: RegionMachines;
   readonly #options: ReplayOptions;
@@ -72,6 +83,7 @@ class RegionReplay {
   #batch: WriteBatch;
 
   constructor(replica: StoredReplica, machines: RegionMachines, options: ReplayOptions) {
+    this.shapes = [replica.region];
     this.#replica = replica;
     this.#machines = machines;
     this.#options = options;
@@ -80,6 +92,10 @@ class RegionReplay {
 
   get region(): metapb.Region {
     return this.#applier?.region ?? this.#replica.region;
+  }
+
+  get isMerging(): boolean {
+    return (this.#applier ?? this.#replica).merge !== undefined;
   }
 
   /** Resolves with the region's doubt. */
@@ -100,7 +116,8 @@ class RegionReplay {
       signal?.throwIfAborted();
       const isDurable = index <= applyState.durableIndex;
       // A sole replica commits all of its log when it starts.
-      if (!isDurable && (upTo === 'durable' || (index > commit && this.region.peers.length > 1))) break;
+      const isCommitted = index <= commit || this.region.peers.length === 1;
+      if (!isDurable && (upTo === 'durable' || (upTo === 'committed' && !isCommitted))) break;
       const entry = fromWireEntry(eraftpb.Entry.decode(logStore.entrySync(id, index)));
       const request = commandOf(entry);
       if (request !== undefined && epochOfRequest(request).version > epochOf(this.region).version) {
@@ -108,6 +125,8 @@ class RegionReplay {
       }
       if (isDurable) this.#repeat(request);
       else doubt = (await this.#apply(entry, request)) ?? doubt;
+      if (this.region !== this.shapes.at(-1))
+        this.shapes = isCommitted && this.shapes.length === 1 ? [this.region] : [...this.shapes, this.region];
       if (this.#batch.byteLength >= batchBytes) await this.flush();
     }
     return doubt;

@@ -29,6 +29,11 @@ export interface GrpcSchedulerClientOptions {
    * load than such a program needs for all its calls.
    */
   readonly prefersFrames?: boolean | undefined;
+  /**
+   * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the
+   * cluster that is restored or recovered from its own; its `clusterId` changes then.
+   */
+  readonly isOfNode?: boolean | undefined;
 }
 
 /** A request without its header, which the client adds. */
@@ -42,30 +47,23 @@ const regionsPerPage = 1024;
  * with growing pauses, while no scheduler can be reached. A bootstrap is not repeated before its outcome is looked up.
  */
 export class GrpcSchedulerClient implements SchedulerClient {
-  readonly clusterId: number;
   readonly #connection: SchedulerConnection;
   readonly #heartbeats: HeartbeatStream;
   readonly #timestamps: TimestampStream;
   readonly #responses = new Subject<schedulerpb.RegionHeartbeatResponse>();
   readonly #runtime: Runtime;
 
-  private constructor(
-    connection: SchedulerConnection,
-    runtime: Runtime,
-    config: ResolvedClientConfig,
-    clusterId: number,
-  ) {
-    this.clusterId = clusterId;
+  private constructor(connection: SchedulerConnection, runtime: Runtime, config: ResolvedClientConfig) {
     this.#connection = connection;
     this.#runtime = runtime;
-    this.#timestamps = new TimestampStream(connection, runtime, config, clusterId);
+    this.#timestamps = new TimestampStream(connection, runtime, config);
     this.#heartbeats = new HeartbeatStream(connection, runtime, config, (answer) => this.#responses.next(answer));
   }
 
   /**
    * Reaches a scheduler and learns which cluster it serves; goes on trying for `connectTimeoutMs`.
    *
-   * @throws {SchedulerError} with code `unavailable`, `cancelled`, or `invalidArgument` for an endpoint that is none.
+   * @throws {SchedulerError} with code `unavailable`, `cancelled`, `clusterIdMismatch`, or `invalidArgument` for an endpoint that is none.
    * @throws {GrpcSchedulerClientConfigError} when the configuration cannot be used.
    */
   static async connect(options: GrpcSchedulerClientOptions): Promise<GrpcSchedulerClient> {
@@ -73,8 +71,8 @@ export class GrpcSchedulerClient implements SchedulerClient {
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
     try {
-      const clusterId = await learnClusterId(connection, runtime, config, signal);
-      return new GrpcSchedulerClient(connection, runtime, config, clusterId);
+      await learnClusterId(connection, runtime, config, signal, options.isOfNode !== true);
+      return new GrpcSchedulerClient(connection, runtime, config);
     } catch (error) {
       connection.close();
       throw error;
@@ -92,7 +90,11 @@ export class GrpcSchedulerClient implements SchedulerClient {
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const connection = new SchedulerConnection(endpoints, runtime, config);
     connection.followMembers(clusterId);
-    return new GrpcSchedulerClient(connection, runtime, config, clusterId);
+    return new GrpcSchedulerClient(connection, runtime, config);
+  }
+
+  get clusterId(): number {
+    return this.#connection.clusterId;
   }
 
   get endpoints(): readonly string[] {

@@ -9,27 +9,38 @@ import type { SchedulerConnection } from './scheduler-connection.ts';
  * Asks which cluster the scheduler serves, again and again for `connectTimeoutMs` while none can be reached. From then on the
  * connection follows the members of that cluster.
  *
- * @throws {SchedulerError} with code `unavailable`, `denied` when certificates are in the way, `cancelled` or `unknown`.
+ * An application's connection first makes sure that its addresses belong to one cluster, and later follows that cluster's successor. A node's
+ * does neither: strangers may have taken addresses that it remembers, and its store belongs to one cluster for good.
+ *
+ * @throws {SchedulerError} with code `unavailable`, `denied` when certificates are in the way, `clusterIdMismatch`, `cancelled` or `unknown`.
  */
 export async function learnClusterId(
   connection: SchedulerConnection,
   runtime: Runtime,
   config: ResolvedClientConfig,
   signal: AbortSignal | undefined,
+  isOfApplication = false,
 ): Promise<number> {
+  const given = connection.endpoints;
   const startMs = runtime.clock.monotonicMs();
   const request = schedulerpb.GetMembersRequest.create();
   for (let failures = 1; ; failures += 1) {
     try {
-      const { header, leader, members } = await connection.call(schedulerpb.Scheduler.getMembers, request, {
+      const {
+        formerClusterIds = [],
+        header,
+        leader,
+        members,
+      } = await connection.call(schedulerpb.Scheduler.getMembers, request, {
         signal,
         clusterId: undefined,
       });
       if (header === undefined || header.clusterId === 0) {
         throw new SchedulerError('unknown', `${connection.endpoint} does not say which cluster it serves`);
       }
+      if (isOfApplication) await refuseOtherClusters(connection, given, header.clusterId, runtime);
       connection.learn({ members, leader });
-      connection.followMembers(header.clusterId);
+      connection.followMembers(header.clusterId, isOfApplication ? formerClusterIds : undefined);
       return header.clusterId;
     } catch (error) {
       const isLate = runtime.clock.monotonicMs() - startMs >= config.connectTimeoutMs;
@@ -40,4 +51,31 @@ export async function learnClusterId(
       await connection.pause(failures, signal);
     }
   }
+}
+
+/** How long a start waits for addresses that neither answer nor refuse. */
+const otherAddressesMs = 500;
+
+async function refuseOtherClusters(
+  connection: SchedulerConnection,
+  given: readonly string[],
+  clusterId: number,
+  { timers }: Runtime,
+): Promise<void> {
+  const first = connection.endpoint;
+  const patience = new AbortController();
+  const timer = timers.after(otherAddressesMs, () => patience.abort());
+  const asked = given
+    .filter((address) => address !== first)
+    .map(async (address) => {
+      return {
+        address,
+        otherId: (await connection.askMembers(address, patience.signal))?.header?.clusterId ?? clusterId,
+      };
+    });
+  const other = (await Promise.all(asked)).find(({ otherId }) => otherId !== clusterId);
+  timer.cancel();
+  if (other === undefined) return;
+  const which = `${first} belongs to cluster ${clusterId}, and ${other.address} to cluster ${other.otherId}`;
+  throw new SchedulerError('clusterIdMismatch', `the addresses belong to different clusters: ${which}`);
 }

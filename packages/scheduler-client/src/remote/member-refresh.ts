@@ -7,6 +7,8 @@ export interface MemberRefreshOptions {
   readonly endpoints: SchedulerEndpoints;
   /** Asks one address for the members. Resolves with `undefined` unless a process of the right cluster answers. */
   readonly ask: (address: string) => Promise<MemberList | undefined>;
+  /** Called after a round in which no process of the cluster has answered. */
+  readonly onSilence?: (() => void) | undefined;
   readonly intervalMs: number;
   /** Ends the refreshing. */
   readonly signal: AbortSignal;
@@ -33,7 +35,7 @@ export async function followMembers(options: MemberRefreshOptions): Promise<void
 }
 
 /** Asks the known addresses in turn until the leader answers, and moves calls away from an address that does not answer. */
-async function refreshMembers({ ask, endpoints, signal }: MemberRefreshOptions): Promise<void> {
+async function refreshMembers({ ask, endpoints, onSilence, signal }: MemberRefreshOptions): Promise<void> {
   const asked = new Set<string>();
   const silent = new Set<string>();
   let address: string | undefined = endpoints.current;
@@ -49,4 +51,5 @@ async function refreshMembers({ ask, endpoints, signal }: MemberRefreshOptions):
     const leader: string | undefined = list?.leader && memberAddress(list.leader);
     address = [leader, ...endpoints.candidates].find((next) => next !== undefined && !asked.has(next));
   }
+  if (silent.size === asked.size && !signal.aborted) onSilence?.();
 }

@@ -13,6 +13,8 @@ export interface OperatorClientOptions {
   readonly runtime: Runtime;
   readonly config?: Partial<GrpcSchedulerClientConfig>;
   readonly signal?: AbortSignal;
+  /** Whether calls travel as frames where the scheduler takes them, which spares a short program the loading of gRPC. */
+  readonly prefersFrames?: boolean | undefined;
 }
 
 /** An order for a region; fields that its type does not need may be left out. */
@@ -45,9 +47,9 @@ export class OperatorClient {
 
   /** @throws {SchedulerError} with code `unavailable`, `cancelled`, or `invalidArgument` for an endpoint that is none. */
   static async connect(options: OperatorClientOptions): Promise<OperatorClient> {
-    const { endpoints, runtime, signal } = options;
+    const { endpoints, prefersFrames, runtime, signal } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    const connection = new SchedulerConnection(endpoints, runtime, config);
+    const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
     try {
       return new OperatorClient(connection, await learnClusterId(connection, runtime, config, signal));
     } catch (error) {
@@ -167,6 +169,11 @@ export class OperatorClient {
   ): Promise<flotillapb.ChangeSettingsResponse> {
     const request = flotillapb.ChangeSettingsRequest.create({ header: this.#header, settings, isDryRun });
     return this.#ask(flotillapb.Scheduling.changeSettings, request, signal);
+  }
+
+  /** Makes the cluster the successor of former ones: its timestamps are later than `timestampMs`, and their clients go on with it. */
+  async inherit(timestampMs: number, formerClusterIds: readonly number[], signal?: AbortSignal): Promise<void> {
+    await this.#ask(flotillapb.Scheduling.inherit, { header: this.#header, timestampMs, formerClusterIds }, signal);
   }
 
   /** Changes a store's labels, weights or namespace. */

@@ -50,6 +50,8 @@ export class SchedulerConnection {
   readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
   #underWay = 0;
+  /** The cluster that is followed, and behind it those that it has taken the place of. */
+  #clusterIds: readonly number[] = [];
 
   /**
    * `prefersFrames` is that of each member's `Connection`.
@@ -97,20 +99,52 @@ export class SchedulerConnection {
     if (list.members.length > 1 && leader !== undefined) this.#endpoints.use(leader);
   }
 
-  /** Refreshes the list of a cluster's members from now on, until the connection is closed. */
-  followMembers(clusterId: number): void {
-    const { getMembers } = schedulerpb.Scheduler;
-    const request = schedulerpb.GetMembersRequest.create();
+  /** The cluster whose members are followed; 0 before `followMembers`. */
+  get clusterId(): number {
+    return this.#clusterIds[0] ?? 0;
+  }
+
+  /**
+   * Refreshes the list of a cluster's members from now on, until the connection is closed. With `formerClusterIds`, which are the cluster's own,
+   * the connection goes over to a cluster that was restored or recovered from one of all these, once its own no longer answers anywhere.
+   */
+  followMembers(clusterId: number, formerClusterIds?: readonly number[]): void {
+    this.#clusterIds = [clusterId, ...(formerClusterIds ?? [])];
+    let successor: (schedulerpb.GetMembersResponse & { readonly address: string }) | undefined;
     void followMembers({
       endpoints: this.#endpoints,
-      ask: (address) =>
-        this.#send(getMembers, 'GetMembers', request, { address, isRefresh: true }).then(
-          (answer) => (answer.header?.clusterId === clusterId ? answer : undefined),
-          () => undefined,
-        ),
+      ask: async (address) => {
+        const answer = await this.askMembers(address);
+        const isOwn = answer?.header?.clusterId === this.clusterId;
+        const isSuccessor = answer?.formerClusterIds?.some((id) => this.#clusterIds.includes(id)) === true;
+        if (isOwn) successor = undefined;
+        else if (answer !== undefined && isSuccessor && formerClusterIds !== undefined)
+          successor = { ...answer, address };
+        return isOwn ? answer : undefined;
+      },
+      onSilence: () => {
+        const clusterId = successor?.header?.clusterId ?? 0;
+        if (successor === undefined || this.#clusterIds.includes(clusterId)) return;
+        this.#runtime.logger.warn('the cluster was restored or recovered; the client goes on with the new one', {
+          clusterId,
+        });
+        this.#clusterIds = [clusterId, ...this.#clusterIds, ...(successor.formerClusterIds ?? [])];
+        this.#endpoints.use(successor.address);
+        this.learn(successor);
+      },
       intervalMs: this.#config.memberRefreshMs ?? defaultMemberRefreshMs,
       signal: this.#closing.signal,
     });
+  }
+
+  /** Asks one address for its cluster and its members, without any effect on other calls; `undefined` if it does not tell. */
+  askMembers(address: string, signal?: AbortSignal): Promise<schedulerpb.GetMembersResponse | undefined> {
+    const request = schedulerpb.GetMembersRequest.create();
+    return this.#send(schedulerpb.Scheduler.getMembers, 'GetMembers', request, {
+      address,
+      signal,
+      isRefresh: true,
+    }).catch(() => undefined);
   }
 
   /** Whether a call that has failed so often since `startMs` is worth another attempt: several members may be electing a leader. */

@@ -10,7 +10,7 @@ import { fromServiceError, refuseHeaderError } from './wire-error.ts';
 /** The part of a connection that opens timestamp streams. */
 export type TimestampConnection = Pick<
   SchedulerConnection,
-  'openStream' | 'connect' | 'rotate' | 'isClosed' | 'endpoint'
+  'openStream' | 'connect' | 'rotate' | 'isClosed' | 'endpoint' | 'clusterId'
 >;
 
 type Stream = ClientDuplexStream<schedulerpb.TsoRequest, schedulerpb.TsoResponse>;
@@ -36,7 +36,6 @@ export class TimestampStream {
   readonly #connection: TimestampConnection;
   readonly #runtime: Runtime;
   readonly #config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>;
-  readonly #clusterId: number;
   #waiting: Waiting[] = [];
   #stream: Stream | undefined;
   /** Where the stream leads. */
@@ -49,12 +48,10 @@ export class TimestampStream {
     connection: TimestampConnection,
     runtime: Runtime,
     config: Pick<GrpcSchedulerClientConfig, 'requestTimeoutMs'>,
-    clusterId: number,
   ) {
     this.#connection = connection;
     this.#runtime = runtime;
     this.#config = config;
-    this.#clusterId = clusterId;
   }
 
   /**
@@ -98,7 +95,7 @@ export class TimestampStream {
   }
 
   #ask(calls: Connection, count: number, signal?: AbortSignal) {
-    const request = { header: { clusterId: this.#clusterId }, count };
+    const request = { header: { clusterId: this.#connection.clusterId }, count };
     const options = { signal, timeoutMs: this.#config.requestTimeoutMs };
     return calls.call(schedulerpb.Scheduler.allocTimestamps, request, options);
   }
@@ -146,7 +143,7 @@ export class TimestampStream {
           reject(error);
         },
       });
-      stream.write({ header: { clusterId: this.#clusterId }, count });
+      stream.write({ header: { clusterId: this.#connection.clusterId }, count });
     });
   }
 
@@ -175,7 +172,7 @@ export class TimestampStream {
   }
 
   #timestampIn({ header, timestamp }: schedulerpb.TsoResponse): schedulerpb.Timestamp {
-    refuseHeaderError(header, this.#clusterId, call);
+    refuseHeaderError(header, this.#connection.clusterId, call);
     if (timestamp === undefined) throw new SchedulerError('unknown', `${call}: no timestamp came`);
     return timestamp;
   }

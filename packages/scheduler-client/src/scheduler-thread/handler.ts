@@ -40,7 +40,7 @@ export class SchedulerThreadHandler {
       try {
         this.#use(
           clusterId === undefined
-            ? await GrpcSchedulerClient.connect(options)
+            ? await GrpcSchedulerClient.connect({ ...options, isOfNode: true })
             : GrpcSchedulerClient.resume(options, clusterId),
         );
       } catch (error) {

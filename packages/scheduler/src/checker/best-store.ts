@@ -12,22 +12,55 @@ export interface PlaceRequest {
   readonly staying: readonly StoreFigures[];
   /** Its isolation score has to be higher than this. */
   readonly above?: number;
+  /** Whether the region lacks the replica. A nearly full store then takes it where no other can. */
+  readonly isMissing?: boolean;
 }
 
 /** A store with just the free space that is wanted may fall short of it by rounding. */
 const rounding = 1e-9;
+/** A nearly full store keeps this much free, which is more than the reserve at which a node refuses writes. */
+const keptFreeMiB = 512;
 
 /**
  * The store that should get one more replica: of those that could ever, the best isolated ones; of these the least loaded one
  * that can now. Undefined when none of the best can now, as it is better to wait than to move the replica twice.
  */
 export function bestStoreFor(request: PlaceRequest, view: ClusterView, notes: Notes): StoreFigures | undefined {
+  let candidates = bestIsolated(request, view, notes, (store) => !isNearlyFull(store, view));
+  if (candidates.length === 0 && request.isMissing === true) {
+    // A snapshot is on the disk twice while it is applied, and others may be arriving.
+    const hasRoom = ({ availableMiB, id }: StoreFigures): boolean =>
+      availableMiB >=
+      keptFreeMiB + (2 * (1 + view.operators.influenceOn(id).arriving) * request.region.approximateSize) / 2 ** 20;
+    candidates = bestIsolated(request, view, () => {}, hasRoom);
+  }
+  let best: StoreFigures | undefined;
+  for (const store of candidates) {
+    const bar = barTo('takePeer', store, view);
+    if (bar !== undefined) notes(() => `store ${store.id} would be the place, but ${bar.reason} for now`);
+    else if (best === undefined || regionScore(store, view) < regionScore(best, view)) best = store;
+  }
+  return best;
+}
+
+function isNearlyFull({ availableMiB, capacityMiB }: StoreFigures, { settings }: ClusterView): boolean {
+  return capacityMiB > 0 && availableMiB / capacityMiB + settings.lowSpaceRatio < 1 - rounding;
+}
+
+function bestIsolated(
+  request: PlaceRequest,
+  view: ClusterView,
+  notes: Notes,
+  hasRoom: (store: StoreFigures) => boolean,
+): StoreFigures[] {
   const { region, staying, above = Number.NEGATIVE_INFINITY } = request;
   const namespace = view.namespaceOf(region.region);
   let bestIsolation = above;
   let candidates: StoreFigures[] = [];
   for (const store of view.stores.values()) {
-    const objection = lastingObjection(store, region.region, namespace, staying, view);
+    const objection =
+      lastingObjection(store, region.region, namespace, staying, view) ??
+      (hasRoom(store) ? undefined : 'is nearly full');
     if (objection !== undefined) {
       notes(() => `store ${store.id} ${objection}`);
       continue;
@@ -38,13 +71,7 @@ export function bestStoreFor(request: PlaceRequest, view: ClusterView, notes: No
       candidates = [store];
     } else if (isolation === bestIsolation && isolation > above) candidates.push(store);
   }
-  let best: StoreFigures | undefined;
-  for (const store of candidates) {
-    const bar = barTo('takePeer', store, view);
-    if (bar !== undefined) notes(() => `store ${store.id} would be the place, but ${bar.reason} for now`);
-    else if (best === undefined || regionScore(store, view) < regionScore(best, view)) best = store;
-  }
-  return best;
+  return candidates;
 }
 
 function lastingObjection(
@@ -59,8 +86,6 @@ function lastingObjection(
   if (store.namespace !== namespace) return `belongs to namespace ${store.namespace}`;
   const bar = barTo('takePeer', store, view);
   if (bar?.isLasting === true) return bar.reason;
-  const { capacityMiB, availableMiB } = store;
-  if (capacityMiB > 0 && availableMiB / capacityMiB + settings.lowSpaceRatio < 1 - rounding) return 'is nearly full';
   const wanted = settings.isolationLevel.toLowerCase();
   const level = settings.locationLabels.findIndex((label) => label.toLowerCase() === wanted);
   const levels = settings.locationLabels.slice(0, level + 1);

@@ -51,7 +51,13 @@ const replaceDown: Rule = (region, view, notes) => {
 
 const replaceLeaving: Rule = (region, view, notes) => {
   const { peers } = region.region;
-  if (!view.settings.replaceOfflineReplica || peers.some(isLearner)) return undefined;
+  if (!view.settings.replaceOfflineReplica) return undefined;
+  const stranded = peers.find((peer) => isStranded(peer, region, view));
+  if (stranded !== undefined) {
+    const reason = `store ${stranded.storeId} is leaving, and has only a learner`;
+    return planRemoval(region, stranded, { source, reason, kind: 'replica', priority: 'high' }, view);
+  }
+  if (peers.some(isLearner)) return undefined;
   for (const peer of peers) {
     const store = view.stores.get(peer.storeId) as StoreFigures;
     if (store.state === Up) continue;
@@ -66,7 +72,7 @@ const makeUp: Rule = (region, view, notes) => {
   const { maxReplicas, makeUpReplica } = view.settings;
   if (!makeUpReplica || peers.length >= maxReplicas) return undefined;
   notes(() => `it has ${peers.length} of ${maxReplicas} replicas`);
-  const store = bestStoreFor({ region, staying: storesOf(peers, view) }, view, notes);
+  const store = bestStoreFor({ region, staying: storesOf(peers, view), isMissing: true }, view, notes);
   if (store === undefined) return undefined;
   const reason = `it has ${peers.length} of ${maxReplicas} replicas`;
   return planAddition(region, store.id, { source, kind: 'replica', reason });
@@ -107,11 +113,21 @@ function replace(
   notes(() => `${reason}, which has one of its replicas`);
   const voters = region.region.peers.filter((each) => !isLearner(each));
   if (voters.length > view.settings.maxReplicas) return planRemoval(region, peer, motive, view);
-  const store = bestStoreFor({ region, staying: storesOf(region.region.peers, view, peer) }, view, notes);
+  const store = bestStoreFor(
+    { region, staying: storesOf(region.region.peers, view, peer), isMissing: true },
+    view,
+    notes,
+  );
   if (store !== undefined) return planMoves(region, [{ from: peer.storeId, to: store.id }], motive, view);
   // A lost learner beside enough voters needs no successor. Left there, it would keep the region from merging and its store from going.
   const isSpare = isLearner(peer) && voters.length === view.settings.maxReplicas;
   return isSpare ? planRemoval(region, peer, motive, view) : undefined;
+}
+
+/** Whether a peer is a learner that lags on a leaving store which has fallen silent. The other replicas would wait for it in vain. */
+function isStranded(peer: metapb.Peer, { pendingPeers }: RegionView, view: ClusterView): boolean {
+  const { isDisconnected, state } = view.stores.get(peer.storeId) as StoreFigures;
+  return isLearner(peer) && state !== Up && isDisconnected && pendingPeers.some(({ id }) => id === peer.id);
 }
 
 /** The voter that stands worst: the lowest isolation from the others, and of equals the fullest store. */

@@ -1,9 +1,10 @@
 import type { Engine } from '@flotilla/engine';
-import { flotillapb, type schedulerpb } from '@flotilla/protocol';
+import { flotillapb, metapb, type schedulerpb } from '@flotilla/protocol';
 import type { ConfChange, ConfChangeStep, Message, ProgressStatus } from '@flotilla/raft';
 import type { TimerHandle } from '@flotilla/runtime';
 import { isSchedulerError, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
 import { BehaviorSubject, type Observable } from 'rxjs';
+import { type Ancestry, decodeAncestry } from '../ancestry.ts';
 import {
   decodeNumber,
   layoutKeys,
@@ -13,7 +14,7 @@ import {
 } from '../data-layout.ts';
 import { SchedulerCore, type SchedulerCoreOptions, type SchedulerStatus } from '../scheduler-core.ts';
 import { SerialRunner } from '../serial-runner.ts';
-import { departedMembers } from './departed-members.ts';
+import { departedMembers, obstacleToLeaving } from './departed-members.ts';
 import { LeaderStorage } from './leader-storage.ts';
 import { MemberLog } from './member-log.ts';
 import { MemberRaft, memberTiming } from './member-raft.ts';
@@ -35,7 +36,7 @@ export interface Invitation {
 }
 
 /** Options of a member. The member has exclusive use of the engine; the caller closes the engine after the member. */
-export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engine'> {
+export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engine' | 'members'> {
   readonly engine: Engine;
   /** The member's display name. */
   readonly name: string;
@@ -44,6 +45,8 @@ export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engi
   readonly network: MemberNetwork;
   /** For one that joins others. Without it, an empty database begins a cluster, with this member alone. */
   readonly invitation?: Invitation | undefined;
+  /** Where another member was met last. That comes before its recorded address, which only a majority can change. */
+  readonly metAt?: ((memberId: number) => string | undefined) | undefined;
 }
 
 /** Members that a cluster should have: one may be lost. */
@@ -51,12 +54,13 @@ export const wantedMembers = 3;
 
 /** How often the leading member looks whether another should vote. */
 const promoteEveryMs = 200;
-/** How often it looks whether one has gone for good. */
-const removeEveryMs = 3000;
+/** How often it looks whether one has to leave with its store. */
+const removeEveryMs = 500;
 /** A member is alive while it was heard from within this time. */
 const aliveMs = 3000;
 /** A member may vote once it has all but so many entries. */
 const mostMissing = 100;
+const leadStepMs = 10_000;
 
 /**
  * One of the members that replicate a scheduler. Each has the state on disk; the one that leads has a `SchedulerCore` over it,
@@ -74,6 +78,8 @@ export class SchedulerMember {
   /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
   #storage: LeaderStorage | undefined;
+  /** The address of the member that is being added. Its store must not be buried meanwhile. */
+  #joining: string | undefined;
   #clusterId = 0;
   #failure: unknown;
   #isClosed = false;
@@ -161,12 +167,26 @@ export class SchedulerMember {
 
   /** The leading member, as far as this one knows. */
   get leader(): schedulerpb.Member | undefined {
-    return this.#members.get(this.#raft.leader);
+    const leader = this.#members.get(this.#raft.leader);
+    return leader && this.#asMet(leader);
   }
 
   /** Every member by rising id. */
   get members(): readonly schedulerpb.Member[] {
-    return this.#members.all();
+    return this.#members.all().map((member) => this.#asMet(member));
+  }
+
+  /** The clusters that this one has taken the place of. */
+  get ancestry(): Ancestry {
+    return decodeAncestry(this.#options.engine.getSync(layoutKeys.ancestry));
+  }
+
+  /** How far timestamps are ahead of the wall clock, rounded up so that it seldom changes; 0 while they follow the clock. */
+  get timestampLeadMs(): number {
+    const { engine, runtime } = this.#options;
+    const mark = engine.getSync(layoutKeys.timestampMark);
+    const leadMs = (mark === undefined ? 0 : decodeNumber(mark, 'the timestamp mark')) - runtime.clock.wallMs();
+    return leadMs < leadStepMs ? 0 : Math.ceil(leadMs / leadStepMs) * leadStepMs;
   }
 
   /** The member's status. Only the leader has the scheduler's counts. */
@@ -223,7 +243,7 @@ export class SchedulerMember {
    * @throws {SchedulerError} with code `impossible` when a member is alive at the address, `unavailable` when this one does not lead.
    */
   addMember(name: string, address: string, ifNeeded: boolean): Promise<Invitation | undefined> {
-    return this.#changes.run(async () => {
+    const add = async (): Promise<Invitation | undefined> => {
       const { core, term } = this.#requireLead();
       const { progress } = this.#raft.status();
       const former = this.members.find((member) => memberAddress(member) === address);
@@ -232,9 +252,10 @@ export class SchedulerMember {
         if (former.memberId === this.#memberId || (known !== undefined && known.match > 0 && isAlive(known))) {
           throw new SchedulerError('impossible', `member ${former.memberId} of the scheduler is alive at ${address}`);
         }
-      } else if (ifNeeded && this.members.length >= wantedMembers) {
+      } else if (ifNeeded && (this.members.length >= wantedMembers || isLeavingAt(core, address))) {
         return undefined;
       }
+      this.#joining = address;
       if (former !== undefined) await this.#change([{ kind: 'remove', nodeId: former.memberId }], term);
       let memberId = await core.ids.allocate();
       while (this.#members.get(memberId) !== undefined) memberId = await core.ids.allocate();
@@ -242,7 +263,12 @@ export class SchedulerMember {
       await this.#change([{ kind: 'addLearner', nodeId: memberId }], term, encodeMember(member));
       this.#options.runtime.logger.info('a member has joined the scheduler', { memberId, address });
       return { clusterId: core.clusterId, memberId, members: this.members };
-    });
+    };
+    return this.#changes.run(() =>
+      add().finally(() => {
+        this.#joining = undefined;
+      }),
+    );
   }
 
   /**
@@ -327,7 +353,12 @@ export class SchedulerMember {
     const storage = new LeaderStorage(this.#options.engine, this.#raft, term);
     this.#storage = storage;
     try {
-      const core = await SchedulerCore.open({ ...this.#options, engine: storage });
+      const members = {
+        runsAt: (address: string) =>
+          address === this.#joining || this.members.some((member) => memberAddress(member) === address),
+        obstacleToLeaving: (addresses: readonly string[]) => obstacleToLeaving(this.describeMembers(), addresses),
+      };
+      const core = await SchedulerCore.open({ ...this.#options, engine: storage, members });
       if (this.#storage !== storage) return await closeQuietly(core);
       if (this.members.length > 1)
         runtime.logger.info('this member leads the scheduler', { memberId: this.#memberId, term });
@@ -360,13 +391,14 @@ export class SchedulerMember {
     if (this.core === undefined) this.#cores.error(cause);
   }
 
-  /** Lets members vote that have the state, where that makes it an odd number: two voters stand less than one. */
+  /** Lets members vote that have the state, where that makes it an odd number: two voters stand less than one. A sole voter that is to leave needs a second. */
   #promote(): void {
     const term = this.#raft.leadingTerm;
     if (term === undefined || this.core === undefined) return;
     const { lastIndex, membership, progress } = this.#raft.status();
-    if (membership.outgoing.length > 0) return;
-    const wanted = membership.incoming.length % 2 === 0 ? 1 : 2;
+    if (membership.outgoing.length > 0 || !progress.some(({ isLearner }) => isLearner)) return;
+    const isHandingOn = membership.incoming.length === 1 && this.#leavingMembers().includes(this.#memberId);
+    const wanted = isHandingOn || membership.incoming.length % 2 === 0 ? 1 : 2;
     const ready = progress.filter((each) => each.isLearner && isAlive(each) && each.match + mostMissing > lastIndex);
     if (ready.length < wanted) return;
     const steps = ready.slice(0, wanted).map(({ id }) => ({ kind: 'addVoter', nodeId: id }) as const);
@@ -374,12 +406,32 @@ export class SchedulerMember {
     this.#changes.run(() => this.#change(steps, term)).catch(() => {});
   }
 
+  /** The members in nodes whose stores have been emptied, and wait only for them. */
+  #leavingMembers(): number[] {
+    const addresses = this.core?.emptiedStores().map(({ address }) => address) ?? [];
+    return this.members
+      .filter((member) => addresses.includes(memberAddress(member) ?? 'none'))
+      .map(({ memberId }) => memberId);
+  }
+
   #removeDeparted(): void {
-    if (this.core?.isBootstrapped !== true) return;
-    const stores = this.core.getAllStores().map(({ store }) => store);
-    const [departed] = departedMembers(this.members, this.#raft.status().progress, stores);
+    const { core } = this;
+    if (core?.isBootstrapped !== true) return;
+    const stores = core.getAllStores().map(({ store }) => store);
+    const departed = [
+      ...this.#leavingMembers(),
+      ...departedMembers(this.members, this.#raft.status().progress, stores),
+    ];
     // What is refused now is asked for again.
-    if (departed !== undefined) this.removeMember(departed).catch(() => {});
+    for (const memberId of departed)
+      this.removeMember(memberId)
+        .then(() => core.buryEmptyStores())
+        .catch(() => {});
+  }
+
+  #asMet(member: schedulerpb.Member): schedulerpb.Member {
+    const address = member.memberId === this.#memberId ? undefined : this.#options.metAt?.(member.memberId);
+    return address === undefined ? member : memberRecord(member.memberId, member.name, address);
   }
 
   #change(steps: readonly ConfChangeStep[], term: number, context: Uint8Array = new Uint8Array(0)): Promise<void> {
@@ -389,7 +441,7 @@ export class SchedulerMember {
 
   #send(memberId: number, messages: readonly Message[]): Promise<boolean> {
     const member = this.#members.get(memberId);
-    const address = member === undefined ? undefined : memberAddress(member);
+    const address = member === undefined ? undefined : memberAddress(this.#asMet(member));
     if (address === undefined) return Promise.resolve(false);
     return this.#options.network.send(address, this.clusterId, messages);
   }
@@ -406,6 +458,13 @@ export class SchedulerMember {
     if (this.#members.get(memberId) !== undefined) return;
     throw new SchedulerError('impossible', `the scheduler has no member ${memberId}`);
   }
+}
+
+/** Whether the store at an address is leaving or gone, so that its node is about to stop. A new node there asks again once its store is known. */
+function isLeavingAt(core: SchedulerCore, address: string): boolean {
+  if (!core.isBootstrapped) return false;
+  const there = core.getAllStores().filter(({ store }) => store.address === address);
+  return there.length > 0 && there.every(({ store }) => store.state !== metapb.StoreState.Up);
 }
 
 function isAlive({ inactiveTicks, match }: ProgressStatus): boolean {

@@ -87,7 +87,7 @@ const operators: AccessOf<typeof flotillapb.Operators> = {
 };
 
 const scheduling: AccessOf<typeof flotillapb.Scheduling> = {
-  ...{ changeScheduler: order, changeSettings: order, changeStore: order },
+  ...{ changeScheduler: order, changeSettings: order, changeStore: order, inherit: order },
   ...{ listSchedulers: monitor, explain: monitor, listSettings: monitor },
 };
 
@@ -102,7 +102,13 @@ const tables: readonly (readonly [service: object, access: Readonly<Record<strin
   [flotillapb.Operators, operators],
   [flotillapb.Scheduling, scheduling],
   [flotillapb.Backups, backups],
-  accessTo(flotillapb.Members, { deliver: 'node', addMember: 'node', listMembers: monitor, removeMember: order }),
+  accessTo(flotillapb.Members, {
+    introduce: 'node',
+    deliver: 'node',
+    addMember: 'node',
+    listMembers: monitor,
+    removeMember: order,
+  }),
   accessTo(flotillapb.Admin, { storeStatus: monitor, regionHash: monitor, storeHistory: monitor }),
   accessTo(flotillapb.RaftBatches, { raftBatch: 'node' }),
   accessTo(flotillapb.RawBatch, { rawBatchWrite: writesRaw }),

@@ -1,4 +1,4 @@
-import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
+import { flotillapb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { type CallContext, type GrpcService, undecoded } from '@flotilla/rpc/server';
 import {
   barTo,
@@ -14,8 +14,6 @@ import {
 import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
 import { listRegions } from './region-listing.ts';
 import { required, schedulerCalls } from './scheduler-call.ts';
-
-const { StoreState } = metapb;
 
 /** Options of `createOperatorService`. */
 export interface OperatorServiceOptions {
@@ -79,12 +77,7 @@ async function changeStoreState(
   const { RemoveStore, RestoreStore } = flotillapb.StoreStateChange;
   if (change === RestoreStore) return core.restoreStore(storeId);
   if (change !== RemoveStore) throw new SchedulerError('invalidArgument', `change: ${change} is no change of a store`);
-  const known = core.getStore(storeId)?.store;
-  // Asked again, it is as it was wanted.
-  if (known?.state === StoreState.Tombstone) return known;
-  await core.removeStore(storeId);
-  await core.buryEmptyStores();
-  return core.getStore(storeId)?.store;
+  return core.retireStore(storeId);
 }
 
 function storeInfo(

@@ -25,6 +25,8 @@ export interface MembersRecord {
   /** Whether the member was removed from the scheduler, and files of its database may still be there. */
   readonly isDiscarding?: boolean | undefined;
   readonly renewal?: RenewalRecord | undefined;
+  /** How far timestamps were ahead of the clock, if they were. `flotilla recover` needs it when no member's database is left. */
+  readonly timestampLeadMs?: number | undefined;
 }
 
 /** How often the list of the process's own member is read, which costs no call. */
@@ -112,8 +114,10 @@ export class RememberedMembers {
       known?.members.filter(({ memberId }) => memberId !== host.member?.memberId) ?? [],
     );
     if (addresses.length === 0) return;
-    if (addresses.join() === givenAddress && this.#record.addresses.length === 0) return;
-    await this.update({ addresses });
+    const timestampLeadMs = known?.timestampLeadMs || undefined;
+    if (addresses.join() === givenAddress && this.#record.addresses.length === 0 && timestampLeadMs === undefined)
+      return;
+    await this.update({ addresses, timestampLeadMs });
   }
 }
 
@@ -124,6 +128,7 @@ function recordOf(own: SchedulerMember): MembersRecord {
     addresses: memberAddresses(own.members.filter((member) => member.memberId !== memberId)),
     clusterId,
     memberId,
+    timestampLeadMs: own.timestampLeadMs || undefined,
     isIndispensable: voters.length <= 2 && voters.some(({ member }) => member?.memberId === memberId),
   };
 }

@@ -26,10 +26,16 @@ export type ServeSchedulerCall = <Request extends SchedulerRequest, Response ext
  * Serves the methods of `core`: refuses requests that are meant for another cluster, and tells of an expected failure in
  * the answer's header.
  */
-export function schedulerCalls(core: Pick<SchedulerCore, 'clusterId'>, context: CallContext): ServeSchedulerCall {
+export function schedulerCalls(
+  core: Pick<SchedulerCore, 'clusterId'>,
+  context: CallContext,
+  onOtherCluster?: (path: string, clusterId: number) => void,
+): ServeSchedulerCall {
   return (method, codec, handle) =>
     serveUnary(method, context, async (request) => {
       try {
+        const meant = request.header?.clusterId ?? 0;
+        if (meant !== core.clusterId) onOtherCluster?.(method.path, meant);
         refuseOtherCluster(core.clusterId, request.header);
         return codec.create({ ...(await handle(request)), header: { clusterId: core.clusterId, error: undefined } });
       } catch (error) {

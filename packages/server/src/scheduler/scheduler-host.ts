@@ -1,17 +1,33 @@
 import type { schedulerpb } from '@flotilla/protocol';
 import type { CallContext, GrpcService } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { type Invitation, SchedulerMember, type SchedulerMemberOptions } from '@flotilla/scheduler';
+import {
+  type Invitation,
+  NodeSurvey,
+  type NodeSurveyOptions,
+  type OwnStanding,
+  SchedulerMember,
+  type SchedulerMemberOptions,
+} from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, memberAddresses, OperatorClient } from '@flotilla/scheduler-client';
 import { BehaviorSubject } from 'rxjs';
+import { askNode } from './ask-node.ts';
 import { GrpcMemberNetwork } from './member-network.ts';
 import { createMemberServices, type KnownMembers } from './scheduler-member-services.ts';
 
 /** Options of a hosted member. The host supplies the network. */
 export type HostedMemberOptions = Omit<SchedulerMemberOptions, 'network'>;
 
+/** Options of a process's survey of the others. The host supplies the network, and what its member knows. */
+export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'standing'> {
+  /** What the process knows without a member. */
+  readonly standing: () => Omit<OwnStanding, 'memberId' | 'givenUpClusterIds'>;
+}
+
 /** How long after a failure a member says again where it is. */
 const announceAgainMs = 500;
+/** An attempt to say so ends soon, because the next may know newer addresses of the others. */
+const briefly = { connectTimeoutMs: 1_000, electionTimeoutMs: 1_000, maxAttempts: 1 };
 
 /**
  * A process's place for a member of the scheduler. Its services can be served before there is a member, and where there will be none: they
@@ -21,10 +37,13 @@ export class SchedulerHost {
   readonly services: readonly GrpcService[];
   /** Fetches the member list from other processes. Used while this process runs no member. */
   askElsewhere: () => Promise<KnownMembers | undefined> = async () => undefined;
+  /** Hears of a member or a store of another cluster that calls this process's address. */
+  onStranger: (clusterId: number) => void = () => {};
   readonly #cores = new BehaviorSubject<SchedulerMember['core']>(undefined);
   readonly #closing = new AbortController();
   #member: SchedulerMember | undefined;
   #network: GrpcMemberNetwork | undefined;
+  #survey: NodeSurvey | undefined;
   /** Whether the latest list from elsewhere had a leader, and lacked this process's member. */
   #isUnlisted = false;
 
@@ -35,6 +54,8 @@ export class SchedulerHost {
       context,
       askElsewhere: () => this.askElsewhere(),
       isLeftOut: () => this.#isUnlisted && this.#member?.leader === undefined,
+      introduce: (card) => this.#survey?.answer(card),
+      onStranger: (clusterId) => this.onStranger(clusterId),
     });
   }
 
@@ -88,10 +109,38 @@ export class SchedulerHost {
     }
   }
 
+  /** Begins to exchange cards with the other processes, until the signal aborts. */
+  beginSurvey(options: HostedSurveyOptions, signal: AbortSignal): NodeSurvey {
+    const standing = (): OwnStanding => {
+      const known = { ...options.standing(), memberId: 0, givenUpClusterIds: [] };
+      const member = this.#closing.signal.aborted ? undefined : this.#member;
+      if (member === undefined || member.isRemoved || member.failure !== undefined) return known;
+      return {
+        clusterId: member.clusterId,
+        memberId: member.memberId,
+        isEmpty: false,
+        givenUpClusterIds: member.ancestry.givenUpClusterIds,
+        addresses: memberAddresses(member.members),
+        isSettled: member.leader !== undefined,
+      };
+    };
+    this.#survey = new NodeSurvey({
+      ...options,
+      standing,
+      ask: (address, own) => askNode(address, own, options.runtime, signal),
+    });
+    void this.#survey.follow(signal);
+    return this.#survey;
+  }
+
   /** Opens this process's member. @throws as `SchedulerMember.open` does. */
   async open(options: HostedMemberOptions): Promise<SchedulerMember> {
     this.#network = new GrpcMemberNetwork(options.runtime);
-    const member = await SchedulerMember.open({ ...options, network: this.#network });
+    const member = await SchedulerMember.open({
+      ...options,
+      network: this.#network,
+      metAt: (memberId) => this.#survey?.metAt(memberId),
+    });
     this.#member = member;
     member.cores.subscribe({ next: (core) => this.#cores.next(core), error: () => this.#cores.next(undefined) });
     void this.#announce(member, options);
@@ -131,7 +180,7 @@ async function announceThrough(
   const others = member.members.filter(({ memberId }) => memberId !== own.memberId);
   const endpoints = memberAddresses(others);
   if (endpoints.length === 0) return;
-  const client = await OperatorClient.connect({ endpoints, runtime, signal });
+  const client = await OperatorClient.connect({ endpoints, runtime, signal, config: briefly });
   try {
     await client.addMember(own, signal);
   } finally {

@@ -13,7 +13,7 @@ import {
   undecoded,
 } from '@flotilla/rpc/server';
 import { isDialable } from '@flotilla/runtime';
-import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
+import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { leaderHint, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
 import {
   type Metadata,
@@ -42,6 +42,10 @@ export interface MemberServicesOptions {
   readonly askElsewhere?: () => Promise<KnownMembers | undefined>;
   /** Whether the other members have removed this process's member without telling it. */
   readonly isLeftOut?: () => boolean;
+  /** Answers the card of another process; `undefined` while this one does not know its own standing. */
+  readonly introduce?: (card: flotillapb.NodeCard) => flotillapb.NodeCard | undefined;
+  /** Hears of a member or a store of another cluster that calls this address. */
+  readonly onStranger?: (clusterId: number) => void;
 }
 
 /** The scheduler's member list, as any process can report it. */
@@ -50,6 +54,9 @@ export interface KnownMembers {
   readonly clusterId: number;
   readonly members: readonly schedulerpb.Member[];
   readonly leader: schedulerpb.Member | undefined;
+  readonly ancestry?: Pick<Ancestry, 'formerClusterIds'> | undefined;
+  /** How far timestamps are ahead of the clock. */
+  readonly timestampLeadMs?: number | undefined;
 }
 
 /** The longest delivery among members: the state of a very large cluster. */
@@ -60,13 +67,13 @@ const maxDeliveryBytes = 1024 * 1024 * 1024;
  * with `UNAVAILABLE` and names the one that leads, so that every address of the cluster leads to its scheduler.
  */
 export function createMemberServices(options: MemberServicesOptions): GrpcService[] {
-  const { askElsewhere = async () => undefined, context, cores, isLeftOut = () => false, member } = options;
+  const { askElsewhere = async () => undefined, context, cores, isLeftOut = () => false, member, onStranger } = options;
   const known = async (): Promise<KnownMembers | undefined> => {
     const own = member();
     // The list of a removed member is never updated again.
     return own === undefined || own.isRemoved || isLeftOut() ? ((await askElsewhere()) ?? own) : own;
   };
-  const named = (core: SchedulerCore) => ({ core, context, member: { name: '', clientUrls: [] } });
+  const named = (core: SchedulerCore) => ({ core, context, onStranger, member: { name: '', clientUrls: [] } });
   return [
     servedByLeader(
       Scheduler,
@@ -81,7 +88,12 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
       Members,
       { cores, known, create: (core) => createMembersService(core, member, context) },
       {
-        deliver: serveClientStream(Members.deliver, context, (requests) => takeDelivery(requests, member)),
+        deliver: serveClientStream(Members.deliver, context, (requests) => takeDelivery(requests, options)),
+        introduce: serveUnary(Members.introduce, context, async (card) => {
+          const own = options.introduce?.(card);
+          if (own === undefined) throw new RequestError('unavailable', 'this process is starting');
+          return own;
+        }),
       },
     ),
   ];
@@ -171,8 +183,16 @@ function serveMembers(context: CallContext, ask: () => Promise<KnownMembers | un
     if (known === undefined || known.clusterId === 0) {
       throw new RequestError('unavailable', 'this process does not know its cluster yet');
     }
-    const { clusterId, leader, members } = known;
-    return { header: { clusterId, error: undefined }, members, leader, etcdLeader: undefined };
+    const { ancestry, clusterId, leader, members, timestampLeadMs = 0 } = known;
+    const formerClusterIds = ancestry?.formerClusterIds ?? [];
+    return {
+      header: { clusterId, error: undefined },
+      members,
+      leader,
+      etcdLeader: undefined,
+      formerClusterIds,
+      timestampLeadMs,
+    };
   });
 }
 
@@ -219,7 +239,7 @@ function createMembersService(
 
 async function takeDelivery(
   requests: RequestStream,
-  member: () => SchedulerMember | undefined,
+  { member, onStranger }: MemberServicesOptions,
 ): Promise<raft_serverpb.Done> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
@@ -232,6 +252,7 @@ async function takeDelivery(
   const { clusterId, messages } = decodeRequest(flotillapb.MemberDelivery.decode, Buffer.concat(pieces));
   const receiver = member();
   if (receiver === undefined) throw new RequestError('unavailable', 'this member of the scheduler is not open');
+  if (clusterId !== receiver.clusterId) onStranger?.(clusterId);
   const isMessage = (message: Message | undefined): message is Message => message !== undefined;
   receiver.receive(clusterId, messages.map(fromWireMessage).filter(isMessage));
   return {};

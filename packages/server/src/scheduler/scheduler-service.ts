@@ -11,6 +11,8 @@ export interface SchedulerServiceOptions {
   readonly context: CallContext;
   /** How this scheduler is called, and where clients reach it, as `http://host:port`. */
   readonly member: { readonly name: string; readonly clientUrls: readonly string[] };
+  /** Hears of a store that reports here, but belongs to another cluster. */
+  readonly onStranger?: ((clusterId: number) => void) | undefined;
 }
 
 /** The most regions in one answer to a scan; a client continues from the end key of the last region. */
@@ -23,7 +25,9 @@ export const maxScannedRegions = 4096;
 export function createSchedulerService(options: SchedulerServiceOptions): GrpcService {
   const { core, context } = options;
   const streams = new SchedulerStreams(core, context);
-  const unary = schedulerCalls(core, context);
+  const unary = schedulerCalls(core, context, (path, clusterId) => {
+    if (path === schedulerpb.Scheduler.storeHeartbeat.path) options.onStranger?.(clusterId);
+  });
   const methods = Object.entries(schedulerpb.Scheduler) as [string, MethodDefinition<unknown, unknown>][];
   return {
     definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
@@ -32,7 +36,13 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
         const { name, clientUrls } = options.member;
         const member = schedulerpb.Member.create({ name, memberId: 1, clientUrls });
         const header = { clusterId: core.clusterId, error: undefined };
-        return { header, members: [member], leader: member, etcdLeader: undefined };
+        return {
+          header,
+          members: [member],
+          leader: member,
+          etcdLeader: undefined,
+          formerClusterIds: core.ancestry.formerClusterIds,
+        };
       }),
       ...identityCalls(core, unary),
       ...regionCalls(core, unary),

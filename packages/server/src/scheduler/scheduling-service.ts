@@ -29,6 +29,13 @@ export function createSchedulingService({ core, context }: SchedulingServiceOpti
   return {
     definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
     implementation: {
+      inherit: unary(Scheduling.inherit, flotillapb.InheritResponse, async ({ formerClusterIds, timestampMs }) => {
+        // A timestamp has 46 bits for its milliseconds.
+        if (timestampMs >= 2 ** 45)
+          throw new SchedulerError('invalidArgument', `timestamp_ms: ${timestampMs} is no time`);
+        await core.inherit(timestampMs, { formerClusterIds, givenUpClusterIds: [] });
+        return {};
+      }),
       listSchedulers: unary(Scheduling.listSchedulers, flotillapb.ListSchedulersResponse, async () => {
         const states = core.placement.coordinator.schedulers();
         return { schedulers: states.map((state) => schedulerInfo(state, context.nowMs())) };

@@ -238,7 +238,7 @@ export class TestCluster implements AsyncDisposable {
       raftEngine: node.raftEngine,
       transport: run.transport(this.network.transportOf(() => node.storeId)),
       schedulerClient,
-      storeAddress: `${node.name}:1`,
+      storeAddress: node.address ?? `${node.name}:1`,
       snapshotDirectory: node.snapshots,
       diskSpace: { measure: async () => ({ capacityBytes: 2 ** 40, availableBytes: node.freeDiskBytes }) },
       taskWorkers: 'inline',

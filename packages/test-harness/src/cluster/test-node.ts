@@ -10,6 +10,8 @@ import type { TaskFate } from './task-life.ts';
 /** One store of a test cluster: the disks that outlive a crash, and the current run. */
 export interface TestNode {
   readonly name: string;
+  /** The address that the store tells the scheduler at its next start; one made of the name unless set. */
+  address?: string;
   readonly kvDisk: MemoryDisk;
   readonly raftDisk: MemoryLogDisk;
   snapshots: MemorySnapshotDirectory;

@@ -54,7 +54,7 @@ export const defaultTransactionConfig: TransactionConfig = Object.freeze({
   maxAsyncCommitBytes: 4 * 1024,
   onePhaseCommit: true,
   scanPagePairs: 1_024,
-  holdAfterMs: 30_000,
+  holdAfterMs: 4_000,
 });
 
 /** A configuration that cannot be used, with every reason at once. */

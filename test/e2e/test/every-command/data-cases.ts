@@ -66,6 +66,17 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.run(`tuesday.backup --scheduler ${empty.schedulerAddress}`, /restored: .* records/);
     expect(await command.other(`get saved --scheduler ${empty.schedulerAddress}`)).toBe('yes');
   },
+  async recover(command) {
+    const old = await CommandCluster.start(1);
+    onTestFinished(() => old.close());
+    await command.other(`put saved yes --scheduler ${old.schedulerAddress}`);
+    const { dataDir } = old.processes.planOf(0);
+    await command.run(['--data-dir', dataDir], /^error: .* is in use\n/, 73);
+    await old.processes.kill(0);
+    await old.processes.kill('scheduler');
+    await command.run(['--data-dir', dataDir], /No acknowledged write is lost.[\s\S]*Nothing was changed/);
+    await command.run(['--data-dir', dataDir, '--yes'], /the new cluster \d+ is made/);
+  },
   async check(command) {
     const old = await CommandCluster.start(1);
     onTestFinished(() => old.close());

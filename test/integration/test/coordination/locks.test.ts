@@ -2,6 +2,7 @@ import { type AcquireOptions, DistributedLock, type Lock } from '@flotilla/coord
 import { checkFencing, type TestCluster } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
 import { LockContention } from '../../../../packages/coordination/test/lock/lock-contention.ts';
+import { leaderOfKey } from '../raftstore/split-cluster.ts';
 import {
   type CoordinationProcess,
   connectProcess,
@@ -37,7 +38,7 @@ function faultsOf(cluster: TestCluster): readonly ((lastsMs: number) => void)[] 
   const leader = () => coordinationLeader(cluster);
   const others = (storeId: number): number[] =>
     cluster.nodes.map((node) => node.storeId).filter((other) => other !== storeId);
-  return [
+  const faults: ((lastsMs: number) => void)[] = [
     (lastsMs) =>
       during(
         lastsMs,
@@ -70,6 +71,8 @@ function faultsOf(cluster: TestCluster): readonly ((lastsMs: number) => void)[] 
       void cluster.orders.transferLeader(region.id, to[random.integer(0, to.length)]!);
     },
   ];
+  // Each fault aims at the leader, and an election may be under way.
+  return faults.map((fault) => (lastsMs) => leaderOfKey(cluster, 'm') && fault(lastsMs));
 }
 
 describe('locks over a cluster', () => {

@@ -6,6 +6,17 @@ import { describe, expect, it } from 'vitest';
 import { expectWhole, withLaggard } from './laggard.ts';
 
 describe('a disk that refuses a write', () => {
+  it('because a compaction has met damage makes a sole store answer that its data are damaged', async () => {
+    const cluster = await TestCluster.start(1);
+    const node = cluster.nodes[0]!;
+    await cluster.put('k', 'v');
+    node.kvDisk.faults = { write: () => 'engineCorrupted' };
+    const command = putCommand(headerOf(cluster.regionOn(node)), 'k', 'w');
+    await cluster.execute(node, command);
+    await cluster.until('the store has failed', () => node.fatal !== undefined);
+    expect(errorOf(await cluster.execute(node, command))?.dataDamaged).toBeDefined();
+  });
+
   const cases = [
     ['raft', 'sync', 'engineIo', 'diskFailure'],
     ['raft', 'write', 'diskFull', 'diskFull'],

@@ -1,15 +1,15 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import { InProcessSchedulerClient } from '@flotilla/scheduler-client';
-import type { SchedulerProcess } from './scheduler-process.ts';
+import type { SimulatedScheduler } from './simulated-scheduler.ts';
 
 /** The connection of a store or a client to the scheduler's process. The connection outlives the scheduler's crashes. */
-export class SchedulerConnection extends InProcessSchedulerClient<SchedulerProcess> {
+export class SchedulerConnection extends InProcessSchedulerClient<SimulatedScheduler> {
   readonly #runtime: SimulatedRuntime;
   readonly #onReport: (region: metapb.Region) => void;
 
   /** `onReport` sees every region that a leader reports, even when the report is lost. */
-  constructor(scheduler: SchedulerProcess, runtime: SimulatedRuntime, onReport: (region: metapb.Region) => void) {
+  constructor(scheduler: SimulatedScheduler, runtime: SimulatedRuntime, onReport: (region: metapb.Region) => void) {
     super(scheduler, runtime.timers);
     this.#runtime = runtime;
     this.#onReport = onReport;

@@ -160,7 +160,8 @@ export class LongLivedClient {
   }
 }
 
-function connectCoordination(cluster: TestCluster, name: string): MachineBackend {
+/** A client of the coordination machine, with a connection of its own. */
+export function connectCoordination(cluster: TestCluster, name: string): MachineBackend {
   const channel = new ClientChannel(cluster.createMachineClient(name, machineRange.start), async () => {});
   const runtime = cluster.world.createRuntime(`process ${name}`);
   return new MachineBackend(channel, { name, location: { type: 'here' }, runtime });

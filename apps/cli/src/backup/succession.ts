@@ -1,0 +1,56 @@
+import type { flotillapb } from '@flotilla/protocol';
+import { grpcStatus } from '@flotilla/rpc';
+import type { Clock } from '@flotilla/runtime';
+import { timestampAfterLoss } from '@flotilla/scheduler';
+import type { ClusterOperators } from '../cluster-connection.ts';
+import { CommandError } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { shortDuration } from '../load/progress.ts';
+import type { ClusterRecords } from './cluster-records.ts';
+
+/** A backup, and the cluster that it is restored into. */
+export interface SuccessionOptions {
+  readonly header: flotillapb.BackupHeader;
+  readonly operators: Pick<ClusterOperators, 'inherit'>;
+  readonly records: Pick<ClusterRecords, 'time'>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** Makes a new cluster the successor of the one that a backup came from. A scheduler of an earlier version cannot become one. */
+export class Succession {
+  readonly #options: SuccessionOptions;
+  #isOffered = true;
+
+  constructor(options: SuccessionOptions) {
+    this.#options = options;
+  }
+
+  /** Later than every timestamp that the former cluster can have given out until now. */
+  get timestampMs(): number {
+    const { clock, header } = this.#options;
+    return timestampAfterLoss({ timestampMs: header.timestampMs, atMs: header.timeMs }, clock.wallMs());
+  }
+
+  /** Lets timestamps leap, before any data come. @throws {CommandError} if an earlier version's clock is behind the backup. */
+  async begin(): Promise<void> {
+    const { header, operators, records, signal } = this.#options;
+    await operators.inherit(this.timestampMs, [], signal).catch((error: Error) => {
+      if ((error.cause as { readonly code?: unknown } | undefined)?.code !== grpcStatus.UNIMPLEMENTED) throw error;
+      this.#isOffered = false;
+    });
+    const behindMs = header.timestampMs - (await records.time(signal)).timestampMs;
+    if (behindMs < 0) return;
+    const text = `the scheduler's clock is ${shortDuration(behindMs / 1_000)} behind the backup`;
+    throw new CommandError(text, exitCode.notDone, {
+      hint: 'upgrade the new cluster, which then goes on from the time of the backup',
+    });
+  }
+
+  /** Lets the former cluster's clients go on with the new one, once all data are there. */
+  async complete(): Promise<void> {
+    const { header, operators, signal } = this.#options;
+    const formerClusterIds = [header.clusterId, ...(header.formerClusterIds ?? [])].filter((id) => id !== 0);
+    if (this.#isOffered) await operators.inherit(this.timestampMs, formerClusterIds, signal);
+  }
+}

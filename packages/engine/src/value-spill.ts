@@ -1,0 +1,73 @@
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import { hasEnd } from './byte-order.ts';
+import type { KeyRange } from './engine.ts';
+import { EngineError } from './engine-error.ts';
+import { type ByteLevel, openLevel } from './open-level.ts';
+
+/** A key with the value that it had; `undefined` where it had none. */
+export type KeptPair = readonly [key: Uint8Array, value: Uint8Array | undefined];
+
+/** The folder, inside a database's, with the spills of its views. Nothing in it outlives the process that wrote it. */
+export const spillFolder = 'kept';
+const headBytes = 5;
+const sliceBytes = 1024 * 1024;
+
+/**
+ * A temporary database for kept values that are too many for memory. A record is a checksum of key and rest (4 bytes), whether the key had a
+ * value (1 byte), and the value.
+ */
+export class ValueSpill {
+  readonly #level: ByteLevel;
+
+  private constructor(level: ByteLevel) {
+    this.#level = level;
+  }
+
+  static async create(databasePath: string): Promise<ValueSpill> {
+    await mkdir(join(databasePath, spillFolder), { recursive: true });
+    return new ValueSpill(
+      await openLevel(await mkdtemp(join(databasePath, spillFolder, 'view-')), { cacheSize: 1024 * 1024 }),
+    );
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.#level.getSync(key) !== undefined;
+  }
+
+  async add(pairs: Iterable<KeptPair>): Promise<void> {
+    const operations = [...pairs].map(([key, kept]) => {
+      const value = Buffer.concat([Uint8Array.of(0, 0, 0, 0, kept === undefined ? 0 : 1), kept ?? new Uint8Array(0)]);
+      value.writeUInt32BE(crc32(value.subarray(4), crc32(key)));
+      return { type: 'put', key, value } as const;
+    });
+    await this.#level.batch(operations);
+  }
+
+  /** The first pairs of a range, about a mebibyte of them; none only if the range has none. */
+  async read({ end, start }: KeyRange): Promise<KeptPair[]> {
+    const iterator = this.#level.iterator({
+      gte: start,
+      ...(hasEnd(end) ? { lt: end } : {}),
+      highWaterMarkBytes: sliceBytes,
+    });
+    const records = await iterator.nextv(4_096).finally(() => iterator.close());
+    return records.map(([key, bytes]) => {
+      const record = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+      if (record.length < headBytes || record.readUInt32BE() !== crc32(record.subarray(4), crc32(key))) {
+        throw new EngineError(
+          'engineIo',
+          'a value that was kept for a snapshot has changed on the disk',
+          this.#level.location,
+        );
+      }
+      return [key, record[4] === 0 ? undefined : record.subarray(headBytes)];
+    });
+  }
+
+  async remove(): Promise<void> {
+    await this.#level.close();
+    await rm(this.#level.location, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,217 @@
+// Processes exchange cards that say who they are. Four things follow from the cards, none of which can wait for a leader:
+//
+// - Empty nodes with one `--join` list agree on whether to found a cluster, and which of them does.
+// - Members whose addresses have all changed find each other.
+// - A node of a cluster that `flotilla recover` has given up learns of that.
+// - Clocks are compared.
+import { flotillapb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { SchedulerError } from '@flotilla/scheduler-client';
+
+/** The answer of an address. `refused` comes from a process of an earlier version, which belongs to a cluster once it answers at all. */
+export type SurveyAnswer =
+  | { readonly type: 'card'; readonly card: flotillapb.NodeCard }
+  | { readonly type: 'refused' }
+  | { readonly type: 'silent'; readonly reason: string };
+
+/** What a process knows of itself at the moment. */
+export interface OwnStanding
+  extends Pick<flotillapb.NodeCard, 'clusterId' | 'memberId' | 'isEmpty' | 'givenUpClusterIds'> {
+  /** The recorded addresses of the scheduler's members. */
+  readonly addresses: readonly string[];
+  /** Whether the process has reached a scheduler that leads. */
+  readonly isSettled: boolean;
+}
+
+/** The process that surveys, and its way to the others. */
+export interface NodeSurveyOptions {
+  /** Where others reach the process. */
+  readonly address: string;
+  /** The addresses that the operator has given, perhaps the process's own among them. */
+  readonly join: readonly string[];
+  readonly runtime: Runtime;
+  readonly standing: () => OwnStanding;
+  /** Sends a card to an address. Never rejects, and does not wait long. */
+  readonly ask: (address: string, own: flotillapb.NodeCard) => Promise<SurveyAnswer>;
+  /** Hears that a node at the address belongs to a cluster that has replaced this process's. */
+  readonly onGivenUp: (address: string) => void;
+}
+
+const unsettledRoundMs = 500;
+const settledRoundMs = 15_000;
+const tellWaitingEveryMs = 10_000;
+/** Clocks that differ by more than this are worth a warning, which is repeated after `warnAgainMs`. */
+const maxClockOffsetMs = 1_000;
+const warnAgainMs = 600_000;
+
+/** One process's knowledge of the others. */
+export class NodeSurvey {
+  readonly #options: NodeSurveyOptions;
+  readonly #runId: number;
+  /** The addresses of the members that have said themselves where they are, by member id. */
+  readonly #met = new Map<number, string>();
+  /** Addresses of members that others have named. Each is asked once. */
+  readonly #hearsay = new Set<string>();
+  readonly #ownNames: Set<string>;
+  readonly #warnedAtMs = new Map<string, number>();
+  readonly #onMet = new Set<() => void>();
+
+  constructor(options: NodeSurveyOptions) {
+    this.#options = options;
+    // Nodes in one process may share a runtime, whose forks depend on their label alone.
+    this.#runId = options.runtime.random.fork(`survey at ${options.address}`).integer(1, 2 ** 48);
+    this.#ownNames = new Set([options.address]);
+  }
+
+  /** Where members of this process's cluster have been met. */
+  get memberAddresses(): string[] {
+    return [...this.#met.values()];
+  }
+
+  /** Where a member was met last, unless it has been missed there since. */
+  metAt(memberId: number): string | undefined {
+    return this.#met.get(memberId);
+  }
+
+  /** Calls back whenever a member is met at a new address, until the returned function is called. */
+  onMet(callback: () => void): () => void {
+    this.#onMet.add(callback);
+    return () => this.#onMet.delete(callback);
+  }
+
+  /** Takes the card of a caller, and returns this process's. */
+  answer(card: flotillapb.NodeCard): flotillapb.NodeCard {
+    if (card.runId !== this.#runId) this.#take(card);
+    return this.#card();
+  }
+
+  /** Asks every known address once. */
+  async round(): Promise<ReadonlyMap<string, SurveyAnswer>> {
+    const { join, standing } = this.#options;
+    const addresses = new Set([...join, ...standing().addresses, ...this.#met.values(), ...this.#hearsay]);
+    this.#hearsay.clear();
+    const others = [...addresses].filter((address) => !this.#ownNames.has(address));
+    return new Map(await Promise.all(others.map(async (address) => [address, await this.#ask(address)] as const)));
+  }
+
+  /** Makes rounds until the signal aborts: often while the process has no leader, and seldom otherwise. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const { runtime, standing } = this.#options;
+    for (let waitedMs = 0; !signal.aborted; waitedMs += unsettledRoundMs) {
+      if (waitedMs >= (standing().isSettled ? settledRoundMs : unsettledRoundMs)) {
+        waitedMs = 0;
+        await this.round();
+      }
+      await runtime.timers.sleep(unsettledRoundMs, signal).catch(() => {});
+    }
+  }
+
+  /**
+   * Decides for an empty node whether it founds the cluster, or joins it through the returned addresses. The node that comes first in the sorted
+   * list founds, once every other node of the list has said that it is empty. A silent node may hold a cluster, and so is waited for.
+   *
+   * @throws {SchedulerError} with code `clusterIdMismatch` if the list spans clusters; rejects with the signal's reason when it aborts.
+   */
+  async chooseWay(signal: AbortSignal): Promise<'found' | readonly string[]> {
+    const { join, runtime } = this.#options;
+    for (let rounds = 0; ; rounds += 1) {
+      const all = [...(await this.round())];
+      const answers = all.filter(([address]) => join.includes(address) && !this.#ownNames.has(address));
+      const holders = answers.filter(
+        ([, answer]) => answer.type === 'refused' || (answer.type === 'card' && !answer.card.isEmpty),
+      );
+      if (holders.length > 0) return throughOneCluster(holders);
+      if (join.length === 1 && answers.length === 1) return join;
+      const obstacles = answers.flatMap(([address, answer]) => {
+        if (answer.type === 'silent') return [`${address} does not answer (${answer.reason})`];
+        const isRival = answer.type === 'card' && answer.card.isFounder && this.#isFounder;
+        return isRival ? [`${address} has another --join list`] : [];
+      });
+      if (this.#isFounder && obstacles.length === 0) return 'found';
+      if ((rounds * unsettledRoundMs) % tellWaitingEveryMs === 0) {
+        const waitsFor = obstacles.length > 0 ? obstacles : [`${[...join].sort()[0]} is to found it`];
+        runtime.logger.warn('no node of --join has a cluster yet; one is founded when all of them have answered', {
+          waitsFor,
+        });
+      }
+      await runtime.timers.sleep(unsettledRoundMs, signal);
+    }
+  }
+
+  get #isFounder(): boolean {
+    return this.#ownNames.has([...this.#options.join].sort()[0] ?? '');
+  }
+
+  #card(): flotillapb.NodeCard {
+    const { address, runtime, standing } = this.#options;
+    const { clusterId, givenUpClusterIds, isEmpty, memberId } = standing();
+    return flotillapb.NodeCard.create({
+      runId: this.#runId,
+      address,
+      clusterId,
+      memberId,
+      isEmpty,
+      isFounder: this.#isFounder,
+      wallMs: Math.floor(runtime.clock.wallMs()),
+      memberAddresses: this.memberAddresses,
+      givenUpClusterIds,
+    });
+  }
+
+  async #ask(address: string): Promise<SurveyAnswer> {
+    const { ask, runtime } = this.#options;
+    const askedAtMs = runtime.clock.wallMs();
+    const expected = [...this.#met].filter(([, known]) => known === address).map(([memberId]) => memberId);
+    const answer = await ask(address, this.#card());
+    const card = answer.type === 'card' ? answer.card : undefined;
+    for (const memberId of expected) {
+      if (memberId !== card?.memberId && this.#met.get(memberId) === address) this.#met.delete(memberId);
+    }
+    if (card?.runId === this.#runId) this.#ownNames.add(address);
+    else if (card !== undefined) {
+      this.#take(card);
+      // The other clock was read at some time between the question and the answer.
+      this.#compareClocks(
+        address,
+        Math.max(0, card.wallMs - runtime.clock.wallMs()) + Math.min(0, card.wallMs - askedAtMs),
+      );
+    }
+    return answer;
+  }
+
+  #take({ address, clusterId, givenUpClusterIds, memberAddresses, memberId }: flotillapb.NodeCard): void {
+    const own = this.#options.standing().clusterId;
+    if (own !== 0 && givenUpClusterIds.includes(own)) this.#options.onGivenUp(address);
+    if (own === 0 || clusterId !== own) return;
+    for (const named of memberAddresses) this.#hearsay.add(named);
+    if (memberId === 0 || this.#met.get(memberId) === address) return;
+    this.#met.set(memberId, address);
+    for (const callback of this.#onMet) callback();
+  }
+
+  #compareClocks(address: string, offsetMs: number): void {
+    const { clock, logger } = this.#options.runtime;
+    const nowMs = clock.monotonicMs();
+    if (Math.abs(offsetMs) <= maxClockOffsetMs || nowMs < (this.#warnedAtMs.get(address) ?? -warnAgainMs) + warnAgainMs)
+      return;
+    this.#warnedAtMs.set(address, nowMs);
+    const offset = `${Math.round(Math.abs(offsetMs) / 1_000)} s ${offsetMs > 0 ? 'ahead of' : 'behind'}`;
+    logger.warn(`the clock of the node at ${address} is ${offset} this node's clock; set both by NTP`, { offsetMs });
+  }
+}
+
+function throughOneCluster(holders: readonly (readonly [string, SurveyAnswer])[]): string[] {
+  const cards = holders.flatMap(([, answer]) =>
+    answer.type === 'card' && answer.card.clusterId !== 0 ? [answer.card] : [],
+  );
+  const givenUp = cards.flatMap(({ givenUpClusterIds }) => givenUpClusterIds);
+  const [first, ...others] = cards.filter(({ clusterId }) => !givenUp.includes(clusterId));
+  const other = others.find(({ clusterId }) => clusterId !== first?.clusterId);
+  if (other !== undefined) {
+    const message = `${first?.address} belongs to cluster ${first?.clusterId}, and ${other.address} to cluster ${other.clusterId}`;
+    throw new SchedulerError('clusterIdMismatch', `--join names nodes of different clusters: ${message}`);
+  }
+  return holders
+    .filter(([, answer]) => answer.type !== 'card' || !givenUp.includes(answer.card.clusterId))
+    .map(([address]) => address);
+}

@@ -1,0 +1,98 @@
+import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { NodeSurvey, type OwnStanding } from '../src/index.ts';
+
+const list = ['a:1', 'b:1', 'c:1'];
+const empty = { clusterId: 0, memberId: 0, isEmpty: true, givenUpClusterIds: [], addresses: [], isSettled: false };
+
+/** Nodes that answer each other at once. */
+function network() {
+  const world = new SimulatedWorld(1);
+  const surveys = new Map<string, NodeSurvey>();
+  function add(address: string, standing: Partial<OwnStanding> = {}, join = list, process = address) {
+    const logger = createMemoryLogger();
+    const runtime = { ...world.createRuntime(address, logger), random: world.random.fork(process) };
+    const heard: { way?: unknown; givenUpBy?: string } = {};
+    const survey = new NodeSurvey({
+      ...{ address, join, runtime },
+      standing: () => ({ ...empty, isEmpty: standing.clusterId === undefined, ...standing }),
+      ask: async (other, own) => {
+        const card = surveys.get(other)?.answer(own);
+        return card === undefined ? { type: 'silent', reason: 'down' } : { type: 'card', card };
+      },
+      onGivenUp: (by) => Object.assign(heard, { givenUpBy: by }),
+    });
+    surveys.set(address, survey);
+    const keep = (way: unknown) => Object.assign(heard, { way });
+    const choose = () => void survey.chooseWay(new AbortController().signal).then(keep, keep);
+    return { choose, heard, logger, runtime, survey };
+  }
+  return { add, world };
+}
+
+test('the first node of the list founds, and only once every other has said that it is empty', async () => {
+  const { add, world } = network();
+  const [first, second] = [add('a:1'), add('b:1')];
+  for (const node of [first, second]) node.choose();
+  await world.advance(60_000);
+  expect([first.heard, second.heard]).toEqual([{}, {}]);
+  expect(JSON.stringify(first.logger.lines)).toContain('c:1 does not answer');
+  add('c:1');
+  await world.advance(1_000);
+  expect([first.heard, second.heard]).toEqual([{ way: 'found' }, {}]);
+});
+
+test('a first node that has lost its disk joins the others', async () => {
+  const { add, world } = network();
+  add('b:1', { clusterId: 7 });
+  const first = add('a:1');
+  first.choose();
+  await world.advance(1_000);
+  expect(first.heard.way).toEqual(['b:1']);
+});
+
+test('a node does not take another one with the same source of chance for itself', async () => {
+  const { add, world } = network();
+  add('a:1', { clusterId: 7 }, [], 'one process');
+  const second = add('b:1', {}, ['a:1'], 'one process');
+  second.choose();
+  await world.advance(1_000);
+  expect(second.heard.way).toEqual(['a:1']);
+});
+
+test('a list that spans two clusters is refused', async () => {
+  const { add, world } = network();
+  add('b:1', { clusterId: 7 });
+  add('c:1', { clusterId: 8 });
+  const first = add('a:1');
+  first.choose();
+  await world.advance(1_000);
+  expect(first.heard.way).toMatchObject({ code: 'clusterIdMismatch' });
+});
+
+test('members at new addresses find each other through one common address', async () => {
+  const { add } = network();
+  const nodes = list.map((address, at) => add(address, { clusterId: 7, memberId: at + 1 }, ['a:1']));
+  for (const { survey } of [...nodes, ...nodes]) await survey.round();
+  expect([nodes[1]?.survey.metAt(3), nodes[2]?.survey.metAt(2)]).toEqual(['c:1', 'b:1']);
+});
+
+test('a node that was given up learns of that, whichever side asks', async () => {
+  const { add } = network();
+  const recovered = add('a:1', { clusterId: 8, givenUpClusterIds: [7] }, ['b:1']);
+  const [asked, asking] = [add('b:1', { clusterId: 7 }), add('c:1', { clusterId: 7 })];
+  await recovered.survey.round();
+  await asking.survey.round();
+  expect([asked.heard, asking.heard, recovered.heard]).toEqual([{ givenUpBy: 'a:1' }, { givenUpBy: 'a:1' }, {}]);
+});
+
+test('a clock that differs is warned of once', async () => {
+  const { add } = network();
+  const first = add('a:1', { clusterId: 7 });
+  add('b:1', { clusterId: 7 }).runtime.clock.jumpWall(90_000);
+  add('c:1', { clusterId: 7 });
+  await first.survey.round();
+  await first.survey.round();
+  expect(first.logger.lines).toHaveLength(1);
+  expect(JSON.stringify(first.logger.lines)).toContain('b:1 is 90 s ahead of');
+});

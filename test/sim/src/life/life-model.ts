@@ -1,0 +1,251 @@
+// The life of a cluster as a seed draws it: an operator's actions, one after another, under a client that never reconnects. After each action
+// the cluster has either refused with a reason, or serves everything that was acknowledged; after a recovery, everything but what was reported.
+import type { Random } from '@flotilla/runtime';
+import { ViolationError } from '../violation-error.ts';
+import { type ClusterLook, type LifeDriver, places, spaces } from './life-driver.ts';
+import { WriteLedger } from './write-ledger.ts';
+
+/** What an operator does, or what happens to the operator. */
+export const lifeActions = [
+  'add',
+  'remove',
+  'wipe',
+  'move',
+  'restart all',
+  'recover',
+  'restore',
+  'maxReplicas',
+] as const;
+
+/** One of the actions. */
+export type LifeAction = (typeof lifeActions)[number];
+
+/** The time in which a cluster has to get over any action. */
+const patienceMs = 240_000;
+const lookEveryMs = 500;
+const writeEveryMs = 250;
+
+/** Plays the life of one cluster. Every method rejects with a `ViolationError` when the cluster breaks a promise. */
+export class LifeModel {
+  readonly #driver: LifeDriver;
+  readonly #random: Random;
+  readonly #writes: Random;
+  readonly #say: (line: string) => void;
+  readonly #ledger: WriteLedger;
+  #nodes: number[];
+  #maxReplicas = 3;
+
+  private constructor(
+    driver: LifeDriver,
+    random: Random,
+    say: (line: string) => void,
+    nodes: number[],
+    ledger: WriteLedger,
+  ) {
+    this.#driver = driver;
+    this.#random = random;
+    this.#writes = random.fork('writes');
+    this.#say = say;
+    this.#nodes = nodes;
+    this.#ledger = ledger;
+  }
+
+  /** Founds a cluster of one to five nodes that all have the same `--join` list. */
+  static async found(driver: LifeDriver, random: Random, say: (line: string) => void): Promise<LifeModel> {
+    const nodes = places.slice(0, [1, 2, 3, 3, 3, 4, 5][random.integer(0, 7)]);
+    say(`a cluster is founded by nodes ${nodes}`);
+    await driver.start(nodes, nodes);
+    const model = new LifeModel(driver, random, say, nodes, new WriteLedger(await driver.connect()));
+    await model.#check('in the new cluster', 8);
+    return model;
+  }
+
+  /** The writes that were acknowledged. */
+  get operations(): number {
+    return this.#ledger.acknowledged;
+  }
+
+  /** Does one action under writes, and checks the data. A hasty operator does not wait until the cluster has got over the action before. */
+  async act(action: LifeAction = lifeActions[this.#random.integer(0, lifeActions.length)]!): Promise<void> {
+    const isHasty = this.#random.fraction() < 0.4 && action !== 'wipe';
+    let isActing = true;
+    const writing = (async () => {
+      while (isActing) await Promise.all([this.#ledger.write(this.#writes), this.#driver.sleep(writeEveryMs)]);
+    })();
+    const acting = (async () => {
+      if (!isHasty) await this.settle();
+      this.#say(
+        `${action}${isHasty ? ', in haste' : ''}, with nodes ${this.#nodes} and maxReplicas ${this.#maxReplicas}`,
+      );
+      await this.#perform(action, isHasty);
+    })().finally(() => {
+      isActing = false;
+    });
+    await Promise.all([acting, writing]);
+    await this.#check(`after "${action}"`, 1);
+  }
+
+  /** Waits until every region has all the replicas that it can have, and the scheduler all its members. */
+  async settle(): Promise<void> {
+    await this.#until('the cluster does not come to rest', async () => this.#flawOf(await this.#driver.look()));
+  }
+
+  #perform(action: LifeAction, isHasty: boolean): Promise<void> {
+    const all: Record<LifeAction, () => Promise<void>> = {
+      add: () => this.#grow(this.#nodes.length + this.#random.integer(1, 4)),
+      remove: () => this.#shrink(isHasty),
+      wipe: () => this.#wipe(),
+      move: () => this.#restart(this.#random.fraction() < 0.6 ? this.#nodes : this.#some(1)),
+      'restart all': () => this.#restart([]),
+      recover: () => this.#recover(this.#some(this.#random.integer(1, Math.floor(this.#nodes.length / 2) + 2))),
+      restore: () => this.#restore(),
+      maxReplicas: () => this.#setMaxReplicas([1, 2, 3, 3, 5][this.#random.integer(0, 5)]!),
+    };
+    return all[action]();
+  }
+
+  async #grow(size: number): Promise<void> {
+    const free = places.filter((place) => !this.#nodes.includes(place));
+    const added = free.slice(0, Math.max(0, size - this.#nodes.length));
+    this.#nodes = [...this.#nodes, ...added];
+    this.#say(`  nodes ${added} join`);
+    await this.#driver.start(added, this.#nodes);
+  }
+
+  /** Removes some nodes at once. Most operators follow the advice to lower `maxReplicas` first. */
+  async #shrink(isHasty: boolean): Promise<void> {
+    const leaving = this.#some(this.#random.integer(1, Math.max(2, this.#nodes.length)));
+    const size = this.#nodes.length - leaving.length;
+    if (size > 0 && size < this.#maxReplicas && this.#random.fraction() < 0.8) await this.#setMaxReplicas(size);
+    const { stores } = await this.#driver.look();
+    const accepted: ClusterLook['stores'][number][] = [];
+    for (const store of stores.filter(({ place }) => leaving.includes(place ?? -1))) {
+      const refusal = await this.#driver.removeStore(store.id);
+      this.#say(`  node ${store.place}, store ${store.id}: ${refusal ?? 'leaves'}`);
+      if (refusal === undefined) accepted.push(store);
+      else if (!isHasty && this.#nodes.length - accepted.length > this.#maxReplicas)
+        throw new ViolationError(`a cluster in good order has refused a removal: ${refusal}`);
+    }
+    await this.#awaitRemoval(accepted.map(({ id }) => id));
+    await this.#discard(accepted.map(({ place }) => place!));
+  }
+
+  /** One node loses its disk, and is started with its usual command. Without three copies of everything, that is a lost majority. */
+  async #wipe(): Promise<void> {
+    const [place = 0] = this.#some(1);
+    const others = this.#nodes.filter((other) => other !== place);
+    if (others.length === 0) return this.#restore();
+    if (Math.min(this.#nodes.length, this.#maxReplicas) < 3) return this.#recover(others);
+    const former = (await this.#driver.look()).stores.find((store) => store.place === place)!;
+    this.#say(`  node ${place}, store ${former.id}, loses its disk`);
+    await this.#driver.stop([place], 'kill');
+    await this.#driver.wipe(place);
+    await this.#driver.start([place], this.#nodes);
+    await this.#setMaxReplicas(Math.min(this.#nodes.length, this.#maxReplicas));
+    await this.#until('the lost store cannot be removed', () => this.#driver.removeStore(former.id));
+    await this.#awaitRemoval([former.id]);
+  }
+
+  async #restart(moving: readonly number[]): Promise<void> {
+    const how = this.#random.fraction() < 0.5 ? 'kill' : 'gently';
+    this.#say(`  all nodes stop (${how})${moving.length > 0 ? `, and nodes ${moving} move` : ''}`);
+    await this.#driver.stop(this.#nodes, how);
+    for (const place of moving) this.#driver.move(place);
+    await this.#driver.start(this.#nodes, this.#nodes);
+  }
+
+  async #recover(survivors: readonly number[]): Promise<void> {
+    const [first = 0] = survivors;
+    const size = this.#nodes.length;
+    const lost = this.#nodes.filter((place) => !survivors.includes(place));
+    await this.#driver.stop(lost, 'kill');
+    await this.#driver.sleep(this.#random.integer(0, 3_000));
+    await this.#driver.stop(survivors, 'kill');
+    const doubtful = await this.#driver.recover(survivors);
+    this.#say(`  nodes ${survivors} are left; ${doubtful.length} ranges are not whole`);
+    this.#ledger.excuse(doubtful);
+    const former = this.#nodes;
+    await this.#driver.start([first], former);
+    const [returning] = former.filter((place) => place !== first);
+    if (returning !== undefined) await this.#driver.startGivenUp(returning, former);
+    await this.#discard(former.filter((place) => place !== first));
+    // The settings come from the survivors' members of the scheduler, which may lack the latest change.
+    await this.#setMaxReplicas(this.#maxReplicas);
+    await this.#grow(size);
+  }
+
+  async #restore(): Promise<void> {
+    const setBack = await this.#ledger.duringBackup(() => this.#driver.backUp(this.#nodes));
+    await this.#driver.sleep(1_000);
+    await this.#discard(this.#nodes);
+    setBack();
+    this.#nodes = places.slice(0, this.#random.integer(1, 5));
+    this.#say(`  every node is lost; the backup goes to nodes ${this.#nodes}`);
+    await this.#driver.restore(this.#nodes);
+  }
+
+  async #setMaxReplicas(count: number): Promise<void> {
+    const refusal = await this.#driver.setMaxReplicas(count);
+    this.#say(`  maxReplicas=${count}: ${refusal ?? 'set'}`);
+    if (refusal === undefined) this.#maxReplicas = count;
+  }
+
+  async #discard(gone: readonly number[]): Promise<void> {
+    await this.#driver.stop(gone, 'kill');
+    for (const place of gone) await this.#driver.wipe(place);
+    this.#nodes = this.#nodes.filter((place) => !gone.includes(place));
+  }
+
+  #awaitRemoval(storeIds: readonly number[]): Promise<void> {
+    return this.#until('a removal does not end', async () => {
+      const look = await this.#driver.look();
+      return look.stores.some(({ id }) => storeIds.includes(id)) ? JSON.stringify(look) : undefined;
+    });
+  }
+
+  async #check(when: string, writes: number): Promise<void> {
+    await this.#until(`the client cannot read ${when}`, () => this.#ledger.check(when).then(() => undefined));
+    for (let round = 0; round < writes; round += 1) {
+      for (const space of spaces) {
+        const write = async () => (await this.#ledger.write(this.#writes, space))?.message;
+        await this.#until(`the client cannot write ${space} keys ${when}`, write);
+      }
+    }
+  }
+
+  #flawOf(look: ClusterLook): string | undefined {
+    const { members, regions, stores } = look;
+    const size = this.#nodes.length;
+    const replicas = Math.min(size, this.#maxReplicas);
+    const isWhole =
+      stores.length === size &&
+      stores.every(({ place }) => place !== undefined) &&
+      regions.length > 0 &&
+      regions.every((peers) => peers.length === replicas && !peers.includes(undefined)) &&
+      members.length === Math.min(size, 3) &&
+      members.every(({ isAlive, isVoter }) => isAlive && (isVoter || size === 2));
+    return isWhole ? undefined : `${size} nodes and ${replicas} replicas are expected in ${JSON.stringify(look)}`;
+  }
+
+  /** Repeats an attempt until it finds no obstacle. */
+  async #until(complaint: string, attempt: () => Promise<string | undefined>): Promise<void> {
+    const endMs = this.#driver.nowMs() + patienceMs;
+    for (;;) {
+      const obstacle = await attempt().catch((error: Error) => {
+        if (error instanceof ViolationError) throw error;
+        return error.message;
+      });
+      if (obstacle === undefined) return;
+      if (this.#driver.nowMs() > endMs) throw new ViolationError(`${complaint}: ${obstacle}`);
+      await this.#driver.sleep(lookEveryMs);
+    }
+  }
+
+  #some(count: number): number[] {
+    const ranked = this.#nodes.map((place) => ({ place, rank: this.#random.fraction() }));
+    return ranked
+      .sort((left, right) => left.rank - right.rank)
+      .slice(0, count)
+      .map(({ place }) => place);
+  }
+}

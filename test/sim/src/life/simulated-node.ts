@@ -1,0 +1,195 @@
+// A storage node of the simulation: a store, a survey, and perhaps a member of the scheduler. The parts are real. They are put together in the
+// order in which `linkScheduler` of the storage node does that over sockets.
+import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import type { flotillapb } from '@flotilla/protocol';
+import type { Runtime, SimulatedRuntime } from '@flotilla/runtime';
+import {
+  type Invitation,
+  NodeSurvey,
+  type OwnStanding,
+  SchedulerMember,
+  type SurveyAnswer,
+  wantedMembers,
+} from '@flotilla/scheduler';
+import { isSchedulerError, memberAddress, memberAddresses } from '@flotilla/scheduler-client';
+import type { TestCluster, TestNode } from '@flotilla/test-harness';
+import type { ReplicatedScheduler } from './replicated-scheduler.ts';
+
+/** What the nodes of a simulation share. */
+export interface NodeWorld {
+  readonly cluster: TestCluster;
+  readonly scheduler: ReplicatedScheduler;
+  /** The node that runs at an address. */
+  nodeAt(address: string): SimulatedNode | undefined;
+}
+
+interface Run {
+  readonly runtime: SimulatedRuntime;
+  readonly survey: NodeSurvey;
+  member: SchedulerMember | undefined;
+  isGivenUp: boolean;
+}
+
+const retryMs = 500;
+const hopMs = 1;
+
+/** One data directory, and the process that runs on it. */
+export class SimulatedNode {
+  readonly store: TestNode;
+  readonly memberDisk = new MemoryDisk();
+  /** The cluster that the directory belongs to; 0 while it is empty. */
+  clusterId = 0;
+  /** The store that the directory holds; 0 while it is empty. */
+  storeId = 0;
+  /** How far timestamps were ahead of the clock, as the node has saved it last. */
+  timestampLeadMs = 0;
+  readonly #world: NodeWorld;
+  /** The members' addresses, as the node has saved them last. */
+  #remembered: readonly string[] = [];
+  #run: Run | undefined;
+  #starts = 0;
+
+  constructor(world: NodeWorld) {
+    this.#world = world;
+    this.store = world.cluster.createNode();
+    // Every start is a restart then.
+    world.cluster.crash(this.store);
+  }
+
+  get isRunning(): boolean {
+    return this.#run !== undefined;
+  }
+
+  /** Resolves when the store serves, or with `false` if the node has learned that it was given up. */
+  async start(address: string, join: readonly string[]): Promise<boolean> {
+    const { cluster, scheduler } = this.#world;
+    this.#starts += 1;
+    this.store.address = address;
+    const runtime = cluster.world.createRuntime(`${this.store.name} process ${this.#starts}`);
+    const engine = new MemoryEngine(this.memberDisk);
+    const isMember = await SchedulerMember.hasData(engine);
+    const run: Run = {
+      runtime,
+      member: undefined,
+      isGivenUp: false,
+      survey: new NodeSurvey({
+        ...{ address, join, runtime },
+        standing: () => this.#standing(run, isMember),
+        ask: (other, own) => this.#ask(runtime, other, own),
+        onGivenUp: () => {
+          run.isGivenUp = true;
+        },
+      }),
+    };
+    this.#run = run;
+    const { signal } = new AbortController();
+    void run.survey.follow(signal);
+    if (this.clusterId !== 0) await run.survey.round();
+    if (run.isGivenUp) return false;
+    const open = (invitation?: Invitation) => this.#openMember(run, engine, address, invitation);
+    if (isMember || (this.clusterId === 0 && (await run.survey.chooseWay(signal)) === 'found')) await open();
+    const attend = () => this.#attend(run, address, open);
+    while (!(await attend())) await runtime.timers.sleep(retryMs);
+    this.clusterId = scheduler.clusterId;
+    void (async () => {
+      for (;;) await Promise.all([attend(), runtime.timers.sleep(4 * retryMs)]);
+    })();
+    while (!(await this.#openStore())) await runtime.timers.sleep(retryMs);
+    return true;
+  }
+
+  /** Lets a command use the disks of the stopped node. Their syncs take time by the clock of the process that uses them. */
+  lendDisks(runtime: SimulatedRuntime): void {
+    this.store.runtime = runtime;
+  }
+
+  /** Ends the process. After a gentle stop the disks keep everything, and after a kill only what was synced. */
+  stop(how: 'gently' | 'kill'): void {
+    const run = this.#run;
+    if (run === undefined) return;
+    this.#run = undefined;
+    run.runtime.halt();
+    this.#world.scheduler.forget(run.member);
+    this.memberDisk.crash(how === 'gently' ? this.memberDisk.unsyncedCount : 0);
+    this.#world.cluster.crash(this.store, { keepsPageCache: how === 'gently' });
+    // The simulated network knows stores by their ids, which a later cluster uses again.
+    this.store.storeId = 0;
+  }
+
+  /** A node's client of the scheduler waits for a leader. Here the store begins again instead. */
+  async #openStore(): Promise<boolean> {
+    const { cluster } = this.#world;
+    try {
+      this.storeId = (await cluster.restart(this.store)).storeId;
+      return true;
+    } catch (error) {
+      if (![error, (error as Error).cause].some((each) => isSchedulerError(each, 'unavailable'))) throw error;
+      cluster.crash(this.store, { keepsPageCache: true });
+      return false;
+    }
+  }
+
+  /** Tells the leader where the node's member is, or offers one. Resolves with whether a leader has answered. */
+  async #attend(run: Run, address: string, open: (invitation: Invitation) => Promise<void>): Promise<boolean> {
+    const { scheduler } = this.#world;
+    try {
+      const { leader } = scheduler;
+      const own = leader.members.find(({ memberId }) => memberId === run.member?.memberId);
+      const recorded = run.member?.members.find(({ memberId }) => memberId === own?.memberId);
+      if (recorded !== undefined && memberAddress(recorded) !== address)
+        await scheduler.call(() => leader.moveMember(recorded.memberId, 'node', address));
+      if (run.member === undefined && (this.store.store === undefined || leader.members.length < wantedMembers)) {
+        const invitation = await scheduler.call(() => leader.addMember('node', address, true));
+        if (invitation !== undefined && this.#run === run) await open(invitation);
+      }
+      this.#remembered = memberAddresses(leader.members);
+      this.timestampLeadMs = leader.timestampLeadMs;
+      return true;
+    } catch (error) {
+      if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'impossible')) return false;
+      throw error;
+    }
+  }
+
+  async #openMember(run: Run, engine: MemoryEngine, address: string, invitation?: Invitation): Promise<void> {
+    const { runtime, survey } = run;
+    run.member = await SchedulerMember.open({
+      ...{ address, engine, invitation, runtime, name: 'node' },
+      metAt: (memberId) => survey.metAt(memberId),
+      network: {
+        send: async (to, clusterId, messages) => {
+          await runtime.timers.sleep(hopMs);
+          const other = this.#world.nodeAt(to);
+          const member = other === undefined ? undefined : other.#run?.member;
+          member?.receive(clusterId, messages);
+          return member !== undefined;
+        },
+      },
+    });
+    this.#world.scheduler.follow(run.member);
+  }
+
+  async #ask({ timers }: Runtime, address: string, own: flotillapb.NodeCard): Promise<SurveyAnswer> {
+    await timers.sleep(hopMs);
+    const other = this.#world.nodeAt(address);
+    const card = other === undefined ? undefined : other.#run?.survey.answer(own);
+    return card === undefined ? { type: 'silent', reason: 'nobody listens' } : { type: 'card', card };
+  }
+
+  #standing({ member }: Run, isMember: boolean): OwnStanding {
+    if (member === undefined || member.isRemoved) {
+      const { clusterId } = this;
+      const isEmpty = clusterId === 0 && !isMember;
+      const isSettled = this.store.store !== undefined;
+      return { clusterId, isEmpty, isSettled, memberId: 0, givenUpClusterIds: [], addresses: this.#remembered };
+    }
+    return {
+      clusterId: member.clusterId,
+      memberId: member.memberId,
+      isEmpty: false,
+      givenUpClusterIds: member.ancestry.givenUpClusterIds,
+      addresses: memberAddresses(member.members),
+      isSettled: member.leader !== undefined,
+    };
+  }
+}
