@@ -271,6 +271,7 @@ export class SchedulerCore {
         }),
       );
     });
+    this.placement.operators.cancelArrivals(storeId, `store ${storeId} is leaving`);
     await this.buryEmptyStores();
     return this.#stores.get(storeId)?.store;
   }

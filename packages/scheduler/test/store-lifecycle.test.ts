@@ -93,3 +93,12 @@ test('a learner that lags on a silent, leaving store is removed, and holds up no
   const plan = checkReplicas(core.getRegionById(100)!, core.placement.view(), () => {});
   expect(plan?.steps).toMatchObject([{ type: 'removePeer', peer: { storeId: 3 } }]);
 });
+
+test('the removal of a store ends the operators that bring it a replica', async () => {
+  const core = await threeStores([]);
+  await core.putStore(store(4));
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 4 }));
+  const { operator } = await core.orderOperator(100, { type: 'addPeer', storeId: 4 });
+  await core.retireStore(4);
+  expect(core.getOperatorById(operator.id)?.status).toBe(schedulerpb.OperatorStatus.CANCEL);
+});

@@ -106,6 +106,7 @@ test.for(releasedCommits)(
       await load.goOn();
       // Nodes of the first release know nothing of backups.
       const hasOldNodes = commit === releasedCommits[0] && (member === 0 || member === 1);
+      expect((await flotilla(cluster, 'status')).code).toBe(0);
       const { errors } = await flotilla(cluster, 'backup', backup);
       expect(errors).toMatch(hasOldNodes ? /of a version that cannot be backed up/ : /records, in/);
     }

@@ -1,5 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { ClusterOperators } from '../cluster-connection.ts';
+import { unlessUnimplemented } from '../earlier-version.ts';
 
 /** What operators have told a scheduler, as far as it means something in another cluster. */
 export interface SchedulerSettings {
@@ -20,8 +21,9 @@ export async function readSettings(
   operators: SettingCalls,
   signal: AbortSignal,
 ): Promise<Record<keyof SchedulerSettings, flotillapb.Label[]>> {
-  const changed = (await operators.listSettings(signal)).filter(({ defaultValue, value }) => value !== defaultValue);
-  const schedulers = await operators.listSchedulers(signal);
+  const settings = await unlessUnimplemented(operators.listSettings(signal), []);
+  const changed = settings.filter(({ defaultValue, value }) => value !== defaultValue);
+  const schedulers = await unlessUnimplemented(operators.listSchedulers(signal), []);
   return {
     settings: changed.map(({ name, value }) => ({ key: name, value })),
     schedulers: schedulers.map(({ isPaused, name }) => ({ key: name, value: isPaused ? 'paused' : 'running' })),
@@ -34,12 +36,12 @@ export async function applySettings(
   { schedulers = [], settings = [] }: SchedulerSettings,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const present = await operators.listSettings(signal);
+  const present = await unlessUnimplemented(operators.listSettings(signal), []);
   const changes = settings.filter(({ key, value }) =>
     present.some((known) => known.name === key && known.value !== value),
   );
   if (changes.length > 0) await operators.changeSettings(changes, false, signal);
-  if (schedulers.length > 0) {
+  if (schedulers.length > 0 && present.length > 0) {
     const before = (await operators.listSchedulers(signal)).map(({ name }) => name);
     for (const type of new Set([...before, ...schedulers.map(({ key }) => key)].filter(isForWholeCluster))) {
       const state = schedulers.find(({ key }) => key === type)?.value;

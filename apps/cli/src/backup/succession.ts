@@ -1,9 +1,9 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { grpcStatus } from '@flotilla/rpc';
 import type { Clock } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
 import type { ClusterOperators } from '../cluster-connection.ts';
 import { CommandError } from '../command-context.ts';
+import { unlessUnimplemented } from '../earlier-version.ts';
 import { exitCode } from '../exit-code.ts';
 import { shortDuration } from '../load/progress.ts';
 import type { ClusterRecords } from './cluster-records.ts';
@@ -35,10 +35,8 @@ export class Succession {
   /** Lets timestamps leap, before any data come. @throws {CommandError} if an earlier version's clock is behind the backup. */
   async begin(): Promise<void> {
     const { header, operators, records, signal } = this.#options;
-    await operators.inherit(this.timestampMs, [], signal).catch((error: Error) => {
-      if ((error.cause as { readonly code?: unknown } | undefined)?.code !== grpcStatus.UNIMPLEMENTED) throw error;
-      this.#isOffered = false;
-    });
+    const inheriting = operators.inherit(this.timestampMs, [], signal).then(() => true);
+    this.#isOffered = await unlessUnimplemented(inheriting, false);
     const behindMs = header.timestampMs - (await records.time(signal)).timestampMs;
     if (behindMs < 0) return;
     const text = `the scheduler's clock is ${shortDuration(behindMs / 1_000)} behind the backup`;

@@ -3,6 +3,7 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 import type { RegionWithLeader } from '@flotilla/scheduler-client';
 
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
+import { unlessUnimplemented } from '../earlier-version.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
@@ -20,7 +21,7 @@ export const status: Command<Record<string, never>> = async (context) => {
         ({ store }) => store.state !== metapb.StoreState.Tombstone,
       );
       const overview = overviewOf(connection.clusterId, reports, await connection.regions(interrupt));
-      const settings = await (await connection.operators(interrupt)).listSettings(interrupt);
+      const settings = await unlessUnimplemented((await connection.operators(interrupt)).listSettings(interrupt), []);
       return {
         overview,
         problems: problemsOf(overview, Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0)),

@@ -56,7 +56,7 @@ test('shows what each store says of each peer', async () => {
 
 test('leaves out a store that was removed', async () => {
   const store = { ...stores[0]!, id: 9, state: metapb.StoreState.Tombstone };
-  bench.cluster.reports = [answered(0, 11, 6), answered(1, 11, 6), { type: 'silent', store, reason: 'removed' }];
+  bench.cluster.reports = [answered(0, 0, 6), answered(1, 0, 6), { type: 'silent', store, reason: 'removed' }];
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output).stores).toMatchObject([{ id: 1 }, { id: 2 }]);
 });

@@ -207,6 +207,16 @@ export class OperatorController implements OperatorsUnderWay {
     return waiting.length + Number(running !== undefined);
   }
 
+  /** Ends the running operators that have yet to give a store a voter. If the store is lost, they would wait until their time is up. */
+  cancelArrivals(storeId: number, reason: string): void {
+    const arrives = (step: OperatorStep): boolean =>
+      (step.type === 'addPeer' || step.type === 'addLearner' || step.type === 'promoteLearner') &&
+      step.peer.storeId === storeId;
+    for (const [regionId, running] of [...this.#running]) {
+      if (this.unfinishedSteps(regionId).some(arrives)) this.#end(running, CANCEL, reason);
+    }
+  }
+
   /** Ends one operator, unless it has ended. */
   cancel(operatorId: number, reason = 'cancelled', status: schedulerpb.OperatorStatus = CANCEL): void {
     for (const running of this.#running.values()) {
