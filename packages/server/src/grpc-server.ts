@@ -50,8 +50,8 @@ export interface GrpcServerOptions extends ServedOnPort {
   /** Users' permissions on a port with certificates. By default only nodes and root have any. */
   readonly access?: AccessList | undefined;
   /**
-   * More will be served, by `serveMore`. Until then a connection for anything else is closed, as if nothing listened yet: an answer
-   * that a method is unknown would be taken for that of an older version.
+   * More will be served, by `serveMore`. Until then any other call is refused as not begun, so that a client may send a write again.
+   * An answer that a method is unknown would be taken for that of an older version.
    */
   readonly awaitsMore?: boolean;
 }
@@ -78,7 +78,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
       openings.open(socket, (opened, path) => {
         if (path !== undefined && neighbour?.servesPath(path) === true) neighbour.serveHttp2(opened, identity);
         else if (isWhole || methods.has(path)) methods.serveGrpc(opened, peer);
-        else opened.destroy();
+        else openings.turnAway(opened, 'the server is still starting');
       });
     },
   };

@@ -118,3 +118,16 @@ const firstRegion = metapb.Region.create({
   regionEpoch: { confVer: 1, version: 1 },
   peers: [metapb.Peer.create({ id: 1002, storeId: 1000 })],
 });
+
+test('a process that comes back at once with an empty disk takes the place of its former member', async () => {
+  const { processes } = await startThree();
+  const lost = processes.find(({ member }) => member.core === undefined) as Process;
+  await lost.close();
+  const invitation = await SchedulerHost.requestPlace(
+    { name: 'again', address: lost.address, ifNeeded: true },
+    { endpoints: [leaderOf(processes).address], runtime, signal: new AbortController().signal },
+  );
+  const ids = invitation?.members.map(({ memberId }) => memberId);
+  expect(ids).toHaveLength(3);
+  expect(ids).not.toContain(lost.member.memberId);
+});

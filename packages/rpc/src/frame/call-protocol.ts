@@ -17,7 +17,7 @@ export interface CallProtocolOptions {
   readonly runtime: Runtime;
   /** The methods that a connection may call, by path. */
   readonly methodsFor: (socket: Socket, identity: Identity | undefined) => (path: string) => BoundMethod | undefined;
-  /** Whether the port has all its methods: until then a call of an unknown method ends the connection, as if nothing listened yet. */
+  /** Whether the port has all its methods: until then a call of an unknown method is refused as one that came too early. */
   readonly isWhole: () => boolean;
 }
 
@@ -64,14 +64,12 @@ export function createCallProtocol({ config, isWhole, methodsFor, runtime }: Cal
       return (payload) => {
         const { id, path, request } = decodeRequest(flotillapb.Call.decode, payload);
         const method = methodOf(path);
-        if (method === undefined && !isWhole()) {
-          socket.destroy();
-          return;
-        }
         open += 1;
         underWay += 1;
         adjustFlow();
         if (isDraining) end({ id, code: grpcStatus.FAILED_PRECONDITION, details: 'the server is shutting down' });
+        else if (method === undefined && !isWhole())
+          end({ id, code: grpcStatus.FAILED_PRECONDITION, details: 'the server is still starting' });
         else if (method === undefined)
           end({ id, code: grpcStatus.UNIMPLEMENTED, details: `${path}: not offered here` });
         else {

@@ -61,6 +61,18 @@ export class Http2Openings {
     opening.read();
   }
 
+  /** Ends a connection that was handed on, and tells the client that none of its requests was begun (RFC 9113, 6.8). */
+  turnAway(socket: Socket, reason: string): void {
+    // Closing a socket that still receives resets it, and the client might lose the frame. So the client closes first.
+    const timer = this.#timers.after(firstRequestMs, () => socket.destroy());
+    this.#held.add(socket);
+    socket.on('error', ignore).once('close', () => {
+      timer.cancel();
+      this.#held.delete(socket);
+    });
+    socket.resume().end(goAwayFrame(0, http2Error.none, reason));
+  }
+
   /** Ends the connections that are held: nothing was asked on them. */
   close(): void {
     for (const socket of this.#held) socket.destroy();

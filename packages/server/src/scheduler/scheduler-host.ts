@@ -28,6 +28,9 @@ export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'st
 const announceAgainMs = 500;
 /** An attempt to say so ends soon, because the next may know newer addresses of the others. */
 const briefly = { connectTimeoutMs: 1_000, electionTimeoutMs: 1_000, maxAttempts: 1 };
+/** A process that starts again with an empty disk waits so long for the leader to miss the member that ran at its address. */
+const formerMemberWaitMs = 10_000;
+const askAgainMs = 500;
 
 /**
  * A process's place for a member of the scheduler. Its services can be served before there is a member, and where there will be none: they
@@ -80,7 +83,7 @@ export class SchedulerHost {
    * Asks the members at `endpoints`, any addresses of the cluster, for a place for a member at `address`; goes on until one answers.
    * Undefined when it is to join only `ifNeeded`, and there are members enough.
    *
-   * @throws {SchedulerError} with code `impossible` when another member is alive at the address; rejects when `signal` aborts.
+   * @throws {SchedulerError} with code `impossible` when another member stays alive at the address; rejects when `signal` aborts.
    */
   static async requestPlace(
     request: { readonly name: string; readonly address: string; readonly ifNeeded: boolean },
@@ -90,6 +93,7 @@ export class SchedulerHost {
       signal,
     }: { readonly endpoints: readonly string[]; readonly runtime: Runtime; readonly signal: AbortSignal },
   ): Promise<Invitation | undefined> {
+    let firstRefusalMs: number | undefined;
     for (;;) {
       try {
         const client = await OperatorClient.connect({ endpoints, runtime, signal });
@@ -100,6 +104,12 @@ export class SchedulerHost {
           await client.close();
         }
       } catch (error) {
+        if (isSchedulerError(error, 'impossible')) {
+          firstRefusalMs ??= runtime.clock.monotonicMs();
+          if (runtime.clock.monotonicMs() - firstRefusalMs > formerMemberWaitMs) throw error;
+          await runtime.timers.sleep(askAgainMs, signal);
+          continue;
+        }
         if (!isSchedulerError(error, 'unavailable')) throw error;
         runtime.logger.warn('still waiting for the scheduler of the cluster', {
           join: endpoints,
