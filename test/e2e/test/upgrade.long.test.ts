@@ -7,7 +7,8 @@ import { afterEach, expect, test } from 'vitest';
 import { buildRelease, commandsOf, releasedCommits } from '../../compat/src/index.ts';
 import { programs } from '../src/programs.ts';
 
-// A cluster of each release is upgraded one node at a time, under load, and its scheduler last.
+// A cluster of each release is upgraded one node at a time, under load, and its scheduler last. `npm test` takes more than the first
+// release only with `--soak`.
 
 const { timers } = createSystemRuntime({ logger: silentLogger });
 const minute = 60_000;
@@ -79,7 +80,7 @@ function flotilla({ schedulerAddress }: ProcessCluster, ...args: readonly string
     .ended;
 }
 
-test.for(releasedCommits)(
+test.for(process.env['FLOTILLA_SOAK'] === '0' ? releasedCommits.slice(0, 1) : releasedCommits)(
   'nothing acknowledged is lost while a cluster of %s is upgraded node by node',
   { timeout: 10 * minute },
   async (commit, context) => {

@@ -92,7 +92,8 @@ const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '-
 await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
 else if (isThorough) await step('chaos', chaos);
-if (isThorough) await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', '4'));
+if (isThorough)
+  await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
 
 // The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
 const failures = steps.flatMap((entry) => entry.failures ?? []);
