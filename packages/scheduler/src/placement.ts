@@ -136,7 +136,7 @@ export class Placement {
     return store === undefined ? undefined : this.#figures(store);
   }
 
-  #figures({ store, stats, silentMs, startedMs, liveness }: StoreView): StoreFigures {
+  #figures({ store, stats, silentMs, startedMs, liveness, spaceSwingBytes = 0 }: StoreView): StoreFigures {
     const holdings = this.regions.holdingsOf(store.id);
     const attributes = this.#options.attributesOf(store.id);
     const regionSizeMiB = holdings.regionBytes / bytesPerMiB;
@@ -154,6 +154,7 @@ export class Placement {
       regionSizeMiB,
       capacityMiB: (stats?.capacity ?? 0) / bytesPerMiB,
       availableMiB: (stats?.available ?? 0) / bytesPerMiB,
+      spaceSwingMiB: spaceSwingBytes / bytesPerMiB,
       // A store that does not tell what its files take is believed to take what its regions hold.
       usedMiB: (stats?.usedSize ?? 0) === 0 ? regionSizeMiB : (stats?.usedSize ?? 0) / bytesPerMiB,
       leaderWeight: attributes.leaderWeight,

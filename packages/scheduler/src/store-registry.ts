@@ -30,6 +30,8 @@ export interface StoreView {
   readonly silentMs: number | undefined;
   /** Since this process began to listen. */
   readonly startedMs: number;
+  /** How much the free space of its disk has lately changed from one heartbeat to the next. */
+  readonly spaceSwingBytes?: number;
 }
 
 interface StoreEntry {
@@ -37,6 +39,7 @@ interface StoreEntry {
   readonly stats?: schedulerpb.WholeStoreStats;
   /** Monotonic milliseconds. */
   readonly heardAtMs?: number;
+  readonly spaceSwingBytes?: number;
 }
 
 /** The scheduler's record of the lineage of a store's data directory. */
@@ -48,6 +51,8 @@ interface KnownLineage {
 
 /** How far the written lineage of a store may lag behind, so that a heartbeat costs no write. */
 const maxLineageLagMs = 60_000;
+/** What each heartbeat leaves of the largest change of free space: half after 34 heartbeats. */
+const swingDecay = 0.98;
 
 /** The stores of the cluster. Their identities are durable; their statistics are kept only in memory. */
 export class StoreRegistry {
@@ -178,7 +183,14 @@ export class StoreRegistry {
     }
     refuseTombstone(entry.store);
     this.#followLineage(stats);
-    this.#stores.set(stats.storeId, { store: entry.store, stats, heardAtMs: this.#clock.monotonicMs() });
+    const change = Math.abs(stats.available - (entry.stats ?? stats).available);
+    const spaceSwingBytes = Math.max(change, (entry.spaceSwingBytes ?? 0) * swingDecay);
+    this.#stores.set(stats.storeId, {
+      store: entry.store,
+      stats,
+      heardAtMs: this.#clock.monotonicMs(),
+      spaceSwingBytes,
+    });
   }
 
   #require(storeId: number): metapb.Store {
@@ -240,11 +252,11 @@ export class StoreRegistry {
     return others.map(({ store }) => ({ ...store, address: '' }));
   }
 
-  #view({ store, stats, heardAtMs }: StoreEntry): StoreView {
+  #view({ store, stats, heardAtMs, spaceSwingBytes = 0 }: StoreEntry): StoreView {
     const nowMs = this.#clock.monotonicMs();
     const startedMs = nowMs - this.#startedAtMs;
     const silentMs = heardAtMs === undefined ? undefined : nowMs - heardAtMs;
-    return { store, stats, liveness: this.#liveness(silentMs, startedMs), silentMs, startedMs };
+    return { store, stats, liveness: this.#liveness(silentMs, startedMs), silentMs, startedMs, spaceSwingBytes };
   }
 
   #liveness(silentMs: number | undefined, startedMs: number): StoreLiveness {

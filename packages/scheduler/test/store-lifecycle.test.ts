@@ -2,6 +2,7 @@ import { MemoryDisk } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { balanceRegion } from '../src/balance/balance-region.ts';
 import { checkReplicas } from '../src/checker/replica-checker.ts';
 import { checkRegion } from '../src/index.ts';
 import { openCore, peer, region, report, store } from './fixtures.ts';
@@ -82,6 +83,28 @@ test.each([
   core.regionHeartbeat(report(region()));
   const view = core.placement.view();
   expect(checkRegion(core.getRegionById(100)!, view) !== undefined).toBe(isTaken);
+});
+
+test.each([
+  { freeGiB: [30, 30], target: undefined },
+  { freeGiB: [25, 35], target: 2 },
+])('replicas follow the free space of disks, but not its swings: $freeGiB GiB', async ({ freeGiB, target }) => {
+  const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
+  await core.bootstrap(store(1), region());
+  await core.putStore(store(2));
+  await core.control.changeSettings({ maxReplicas: 1 });
+  core.regionHeartbeat(report(region()));
+  // Another program writes and removes half a GiB, and the two stores look at different moments.
+  for (const beat of [0, 1]) {
+    for (const storeId of [1, 2]) {
+      const available = (freeGiB[storeId - 1]! + ((beat + storeId) % 2) / 2) * 2 ** 30;
+      core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId, available, capacity: 100 * 2 ** 30 }));
+    }
+  }
+  const plan = balanceRegion.run(core.placement.view(), () => {});
+  expect(plan?.steps[0]).toEqual(
+    target && expect.objectContaining({ peer: expect.objectContaining({ storeId: target }) }),
+  );
 });
 
 test('a learner that lags on a silent, leaving store is removed, and holds up no other removal', async () => {

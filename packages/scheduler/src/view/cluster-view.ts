@@ -25,6 +25,8 @@ export interface StoreFigures {
   readonly capacityMiB: number;
   readonly usedMiB: number;
   readonly availableMiB: number;
+  /** How far `availableMiB` may be off by now, since other programs write to the disk too. */
+  readonly spaceSwingMiB?: number;
   /** The store's share of leaders relative to a store of weight 1. */
   readonly leaderWeight: number;
   readonly regionWeight: number;

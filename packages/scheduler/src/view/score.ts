@@ -81,7 +81,8 @@ export function expectedScore(load: Load, store: StoreFigures, view: ClusterView
 
 /**
  * Whether it is worth moving a region's leader, or a replica, from one store to another: the source has to stay the fuller one
- * after the move, by a tolerance on both sides.
+ * after the move, by a tolerance on both sides. Free space counts only beyond its recent swings: the stores measure it at different
+ * moments, and replicas would follow every file that another program writes.
  */
 export function isWorthIt(
   load: Load,
@@ -92,8 +93,11 @@ export function isWorthIt(
 ): boolean {
   const tolerance = toleranceOf(load, region, view);
   const under = (store: StoreFigures) => Math.abs(influenceOf(load, view.operators.influenceOn(store.id), view));
+  const swung = (store: StoreFigures, sign: 1 | -1): StoreFigures =>
+    load === 'leader' ? store : { ...store, availableMiB: store.availableMiB + sign * (store.spaceSwingMiB ?? 0) };
   return (
-    scoreOf(load, source, view, -under(source) - tolerance) > scoreOf(load, target, view, under(target) + tolerance)
+    scoreOf(load, swung(source, 1), view, -under(source) - tolerance) >
+    scoreOf(load, swung(target, -1), view, under(target) + tolerance)
   );
 }
 
