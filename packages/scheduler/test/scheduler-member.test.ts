@@ -3,7 +3,7 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
-import { key, openCore, region, store } from './fixtures.ts';
+import { key, noKey, openCore, region, store } from './fixtures.ts';
 
 const nobody: MemberNetwork = { send: async () => false };
 
@@ -62,4 +62,13 @@ describe('the database of a scheduler without members', () => {
     const invitation = { clusterId: 5, memberId: 2, members: [] };
     await expect(open(invitation)).rejects.toMatchObject({ code: 'otherCluster' });
   });
+});
+
+test('a member whose database turns out damaged fails, and still tells what it knew', async () => {
+  const member = await open();
+  await world.runUntil(() => member.core !== undefined, 10_000);
+  const known = [member.ancestry, member.timestampLeadMs];
+  disk.damage.add({ file: '000042.ldb', reason: 'a test', range: { start: noKey, end: noKey } });
+  expect([member.ancestry, member.timestampLeadMs]).toEqual(known);
+  expect(member.failure).toMatchObject({ code: 'engineCorrupted' });
 });

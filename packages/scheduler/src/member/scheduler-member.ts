@@ -77,6 +77,7 @@ export class SchedulerMember {
   readonly #changes = new SerialRunner();
   /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
+  readonly #lastRead = new Map<string, Uint8Array | undefined>();
   #storage: LeaderStorage | undefined;
   /** The address of the member that is being added. Its store must not be buried meanwhile. */
   #joining: string | undefined;
@@ -139,7 +140,7 @@ export class SchedulerMember {
   /** 0 before the state has come. */
   get clusterId(): number {
     if (this.#clusterId === 0) {
-      const stored = this.#options.engine.getSync(layoutKeys.clusterId);
+      const stored = this.#read('clusterId');
       if (stored !== undefined) this.#clusterId = decodeNumber(stored, 'the cluster id');
     }
     return this.#clusterId;
@@ -178,13 +179,13 @@ export class SchedulerMember {
 
   /** The clusters that this one has taken the place of. */
   get ancestry(): Ancestry {
-    return decodeAncestry(this.#options.engine.getSync(layoutKeys.ancestry));
+    return decodeAncestry(this.#read('ancestry'));
   }
 
   /** How far timestamps are ahead of the wall clock, rounded up so that it seldom changes; 0 while they follow the clock. */
   get timestampLeadMs(): number {
-    const { engine, runtime } = this.#options;
-    const mark = engine.getSync(layoutKeys.timestampMark);
+    const { runtime } = this.#options;
+    const mark = this.#read('timestampMark');
     const leadMs = (mark === undefined ? 0 : decodeNumber(mark, 'the timestamp mark')) - runtime.clock.wallMs();
     return leadMs < leadStepMs ? 0 : Math.ceil(leadMs / leadStepMs) * leadStepMs;
   }
@@ -378,6 +379,16 @@ export class SchedulerMember {
     const ending = closeQuietly(core);
     this.#ending = Promise.all([this.#ending, ending]);
     await ending;
+  }
+
+  /** Reads a record for a getter. Timers call those too, so a read that fails ends the member and gives the value from before. */
+  #read(name: 'ancestry' | 'clusterId' | 'timestampMark'): Uint8Array | undefined {
+    try {
+      this.#lastRead.set(name, this.#options.engine.getSync(layoutKeys[name]));
+    } catch (error) {
+      this.#fail(error);
+    }
+    return this.#lastRead.get(name);
   }
 
   /** After a failure a sole member keeps answering reads. Any other member leaves leadership to the healthy ones. */
