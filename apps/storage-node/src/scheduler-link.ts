@@ -273,9 +273,11 @@ async function reachScheduler(endpoints: readonly string[], options: SurveyedOpt
   for (;;) {
     // A member at a new address may introduce itself while the old ones are tried.
     const met = new AbortController();
-    const stopListening = survey.onMet(() => met.abort());
+    const known = [...new Set([...survey.memberAddresses, ...endpoints])];
+    const stopListening = survey.onMet(() => {
+      if (survey.memberAddresses.some((address) => !known.includes(address))) met.abort();
+    });
     try {
-      const known = [...new Set([...survey.memberAddresses, ...endpoints])];
       return await connectTo(known, { ...options, signal: AbortSignal.any([signal, met.signal]) });
     } catch (error) {
       if (!met.signal.aborted || signal.aborted) throw error;

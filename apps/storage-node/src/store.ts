@@ -6,7 +6,7 @@ import { createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import {
   type CallObserver,
@@ -41,6 +41,8 @@ import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
 import { StoreAddresses } from './store-addresses.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
+
+const reopenPauseMs = 500;
 
 /** A store that serves. */
 export interface ServingStore {
@@ -105,9 +107,8 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const failed = new Promise<Error>((resolve) => {
     fail = resolve;
   });
-  let store: RaftStore;
-  try {
-    store = await openRaftStore({
+  const store = await openWithScheduler(parts, async () =>
+    openRaftStore({
       runtime,
       config: raftStoreConfigOf(config),
       kvEngine: databases.kv,
@@ -120,11 +121,8 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       firstData: await firstDataOf(parts),
       onFatal: fail,
       signal,
-    });
-  } catch (error) {
-    signal.throwIfAborted();
-    throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
-  }
+    }),
+  );
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
@@ -135,6 +133,24 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   registerTransactionMetrics(parts.registry, transactions);
   await serve(parts, { store, transactions }, description, startTimeMs);
   return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
+}
+
+/** Opens the store, again and again while the scheduler has no leader that answers. An opening can be cut off at any point. */
+async function openWithScheduler(
+  { directory, runtime, signal }: StoreParts,
+  open: () => Promise<RaftStore>,
+): Promise<RaftStore> {
+  for (;;) {
+    try {
+      return await open();
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!isSchedulerError(error, 'unavailable'))
+        throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
+      runtime.logger.warn('the store waits for a leader of the scheduler', { reason: error.message });
+      await runtime.timers.sleep(reopenPauseMs, signal);
+    }
+  }
 }
 
 /** The initial data of a new cluster. A node that already has a cluster needs none. */

@@ -1,9 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { flotillapb, type metapb } from '@flotilla/protocol';
+import { flotillapb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { SchedulerHost, startGrpcServer, testServerConfig } from '@flotilla/server';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -148,6 +149,21 @@ test('waits for its scheduler, alive but not ready, until it is told to stop', a
   giveUp.abort(new Error('enough'));
   await expect(starting).rejects.toThrow('enough');
   await start('one');
+});
+
+test('goes on waiting when the leader of the scheduler is lost before the store has registered', async () => {
+  const host = new SchedulerHost({ logger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} });
+  const server = await startGrpcServer({ services: host.services, listen: ':0', config: testServerConfig, runtime });
+  onTestFinished(async () => void (await server.close()));
+  const leader = schedulerpb.Member.create({ memberId: 1, clientUrls: [`http://127.0.0.1:${server.address.port}`] });
+  // The process names a leader, and refuses every other call.
+  host.askElsewhere = async () => ({ clusterId: 7, members: [leader], leader });
+  const giveUp = new AbortController();
+  const starting = start('waiting', { scheduler: `127.0.0.1:${server.address.port}` }, giveUp.signal);
+  const isWaiting = () => logger.messages('warn').includes('the store waits for a leader of the scheduler');
+  await Promise.race([starting, until(isWaiting)]);
+  giveUp.abort(new Error('enough'));
+  await expect(starting).rejects.toThrow('enough');
 });
 
 test('a new cluster begins with a snapshot of etcd, and one that has data takes none', async () => {
