@@ -1,4 +1,5 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
+import { schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
@@ -71,4 +72,15 @@ test('a member whose database turns out damaged fails, and still tells what it k
   disk.damage.add({ file: '000042.ldb', reason: 'a test', range: { start: noKey, end: noKey } });
   expect([member.ancestry, member.timestampLeadMs]).toEqual(known);
   expect(member.failure).toMatchObject({ code: 'engineCorrupted' });
+});
+
+test('a member that fails while it does not lead has no scheduler, and can be closed', async () => {
+  const members = [1, 2, 3].map((memberId) => schedulerpb.Member.create({ memberId }));
+  const member = await open({ clusterId: 5, memberId: 2, members });
+  disk.damage.add({ file: '000042.ldb', reason: 'a test', range: { start: noKey, end: noKey } });
+  expect(member.timestampLeadMs).toBe(0);
+  expect(member.failure).toMatchObject({ code: 'engineCorrupted' });
+  expect(member.core).toBeUndefined();
+  await world.advance(5_000);
+  await member.close();
 });

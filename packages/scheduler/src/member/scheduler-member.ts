@@ -78,6 +78,8 @@ export class SchedulerMember {
   /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
   readonly #lastRead = new Map<string, Uint8Array | undefined>();
+  /** The value of `#cores`, which would throw once it has passed a failure on. */
+  #core: SchedulerCore | undefined;
   #storage: LeaderStorage | undefined;
   /** The address of the member that is being added. Its store must not be buried meanwhile. */
   #joining: string | undefined;
@@ -148,7 +150,7 @@ export class SchedulerMember {
 
   /** The scheduler, while this member leads. */
   get core(): SchedulerCore | undefined {
-    return this.#cores.value;
+    return this.#core;
   }
 
   /** The scheduler, each time that this member begins to lead, and undefined when it no longer does. */
@@ -360,9 +362,10 @@ export class SchedulerMember {
         obstacleToLeaving: (addresses: readonly string[]) => obstacleToLeaving(this.describeMembers(), addresses),
       };
       const core = await SchedulerCore.open({ ...this.#options, engine: storage, members });
-      if (this.#storage !== storage) return await closeQuietly(core);
+      if (this.#storage !== storage || this.#failure !== undefined) return await closeQuietly(core);
       if (this.members.length > 1)
         runtime.logger.info('this member leads the scheduler', { memberId: this.#memberId, term });
+      this.#core = core;
       this.#cores.next(core);
     } catch (error) {
       if (!isSchedulerError(error, 'unavailable')) this.#fail(error);
@@ -375,6 +378,7 @@ export class SchedulerMember {
     const { core } = this;
     if (core === undefined) return;
     if (!this.#isClosed) this.#options.runtime.logger.info('this member no longer leads the scheduler');
+    this.#core = undefined;
     this.#cores.next(undefined);
     const ending = closeQuietly(core);
     this.#ending = Promise.all([this.#ending, ending]);
