@@ -135,7 +135,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
 }
 
-/** Opens the store, again and again while the scheduler has no leader that answers. An opening can be cut off at any point. */
+/** Opens the store, and retries while no leader of the scheduler answers. A retry is safe because `bootstrapStore` can resume at any step. */
 async function openWithScheduler(
   { directory, runtime, signal }: StoreParts,
   open: () => Promise<RaftStore>,

@@ -51,7 +51,7 @@ interface KnownLineage {
 
 /** How far the written lineage of a store may lag behind, so that a heartbeat costs no write. */
 const maxLineageLagMs = 60_000;
-/** What each heartbeat leaves of the largest change of free space: half after 34 heartbeats. */
+/** Each heartbeat multiplies a store's `spaceSwingBytes` by this factor, which gives a half-life of 34 heartbeats. */
 const swingDecay = 0.98;
 
 /** The stores of the cluster. Their identities are durable; their statistics are kept only in memory. */

@@ -73,7 +73,7 @@ export class Http2Openings {
     socket.resume().end(goAwayFrame(0, http2Error.none, reason));
   }
 
-  /** Ends the connections that are held: nothing was asked on them. */
+  /** Ends the connections that wait for their first request or were turned away. No request was begun on them. */
   close(): void {
     for (const socket of this.#held) socket.destroy();
   }

@@ -77,8 +77,9 @@ export class SchedulerMember {
   readonly #changes = new SerialRunner();
   /** The timers of the leader's periodic checks. */
   readonly #lookouts: readonly TimerHandle[];
+  /** The last value that `#read` got for each record. */
   readonly #lastRead = new Map<string, Uint8Array | undefined>();
-  /** The value of `#cores`, which would throw once it has passed a failure on. */
+  /** The current value of `#cores`. It is kept apart because the subject's `value` throws once the subject has emitted an error. */
   #core: SchedulerCore | undefined;
   #storage: LeaderStorage | undefined;
   /** The address of the member that is being added. Its store must not be buried meanwhile. */
@@ -385,7 +386,7 @@ export class SchedulerMember {
     await ending;
   }
 
-  /** Reads a record for a getter. Timers call those too, so a read that fails ends the member and gives the value from before. */
+  /** Reads a record without throwing, because timers call the getters. A failed read marks the member as failed and returns the last value. */
   #read(name: 'ancestry' | 'clusterId' | 'timestampMark'): Uint8Array | undefined {
     try {
       this.#lastRead.set(name, this.#options.engine.getSync(layoutKeys[name]));

@@ -28,7 +28,7 @@ export interface HostedSurveyOptions extends Omit<NodeSurveyOptions, 'ask' | 'st
 const announceAgainMs = 500;
 /** An attempt to say so ends soon, because the next may know newer addresses of the others. */
 const briefly = { connectTimeoutMs: 1_000, electionTimeoutMs: 1_000, maxAttempts: 1 };
-/** A process that starts again with an empty disk waits so long for the leader to miss the member that ran at its address. */
+/** How long a process that restarts with an empty disk waits until the leader no longer counts the former member at its address as alive. */
 const formerMemberWaitMs = 10_000;
 const askAgainMs = 500;
 
