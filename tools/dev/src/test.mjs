@@ -87,7 +87,7 @@ await Promise.all([
   step('unit and simulation tests', () => tests('test', '--parallel=2')),
   step('end-to-end tests', () => tests('e2e')),
 ]);
-await step('npm start', () => tests('e2e-alone'));
+await step('tests that run alone', () => tests('e2e-alone'));
 const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
 await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
