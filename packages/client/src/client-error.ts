@@ -1,4 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
+import { FlotillaError } from '@flotilla/runtime';
 
 /**
  * How a call ended that did not succeed. All but `outcomeUnknown` promise that a write took no effect.
@@ -29,8 +30,8 @@ export type ClientErrorCode =
   | 'closed';
 
 /** A failed call of the client; `cause` holds the last underlying error. */
-export abstract class ClientError extends Error {
-  abstract readonly code: ClientErrorCode;
+export abstract class ClientError extends FlotillaError {
+  abstract override readonly code: ClientErrorCode;
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

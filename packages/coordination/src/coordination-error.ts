@@ -1,3 +1,4 @@
+import { FlotillaError } from '@flotilla/runtime';
 import { BackendError } from './backend/backend-error.ts';
 
 /**
@@ -23,8 +24,8 @@ export type CoordinationErrorCode =
   | 'damaged';
 
 /** A failed call of registry, locks or configuration; `cause` holds the underlying error. */
-export abstract class CoordinationError extends Error {
-  abstract readonly code: CoordinationErrorCode;
+export abstract class CoordinationError extends FlotillaError {
+  abstract override readonly code: CoordinationErrorCode;
 
   constructor(message: string, options?: ErrorOptions) {
     super(message, options);

@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** The kind of a record: an entry of a region's log, one of the region's states, or a record of the store itself. */
 export type RecordKind = 'entry' | 'raftState' | 'applyState' | 'regionState' | 'storeIdent' | 'preparedRegion';
 
@@ -25,7 +27,7 @@ const names: Readonly<Record<RecordKind, string>> = {
  * A record is missing or is not what was written. Nothing of it is served. The store that meets it must not go on with that
  * region: what it acknowledged may be gone.
  */
-export class CorruptedRecordError extends Error {
+export class CorruptedRecordError extends FlotillaError {
   readonly code = 'corruptedRecord';
   /** The database's directory; `undefined` in memory. */
   readonly path: string | undefined;

@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * Why an engine refused or failed.
  *
@@ -27,7 +29,7 @@ export type EngineErrorCode =
   | 'formatVersionMismatch';
 
 /** A failure at the edge to the storage. */
-export class EngineError extends Error {
+export class EngineError extends FlotillaError {
   readonly code: EngineErrorCode;
   /** Where the database lives; `undefined` in memory. */
   readonly path: string | undefined;

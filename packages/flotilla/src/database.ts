@@ -11,14 +11,18 @@ import { prefixEnd } from '@flotilla/region';
 import { optionCheck } from '@flotilla/runtime';
 import type {
   BeginOptions,
+  CollectionCallOptions,
+  CollectionCalls,
+  CollectionFactory,
+  CollectionOptions,
   DataOf,
-  ReadView,
+  Snapshot,
   SnapshotOptions,
   Transaction,
   TransactionBody,
-  TransactionClient,
   TransactionEncoding,
   TransactionOptions,
+  WholeTransactionClient,
 } from '@flotilla/transaction';
 import { NotTextError } from './not-text-error.ts';
 
@@ -69,7 +73,7 @@ const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
 const checkElectionOptions = optionCheck<object>('election', {});
 
 /** Keys and values as they are stored, whatever the keys are given as. */
-export interface ByteView extends Pick<TransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
+export interface ByteView extends Pick<WholeTransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
   /** The value of a key; `undefined` when there is none. */
   get(key: TextOrBytes, options?: CallOptions): Promise<Uint8Array | undefined>;
   /** Pairs in the order of their keys' bytes. */
@@ -82,7 +86,9 @@ export interface DatabaseParts {
   /** Creates the coordinator over the same data. Called on first use. */
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
-  readonly transact: <Encoding extends TransactionEncoding>(encoding: Encoding) => TransactionClient<DataOf<Encoding>>;
+  readonly transact: <Encoding extends TransactionEncoding>(
+    encoding: Encoding,
+  ) => WholeTransactionClient<DataOf<Encoding>>;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -101,10 +107,18 @@ export interface DatabaseParts {
 export class Database implements AsyncDisposable {
   /** The same data as bytes. */
   readonly bytes: ByteView;
+  /**
+   * A named set of keys with versions, conditions, expiry and watches, which transactions reach by `tx.in`. This makes no call.
+   *
+   * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters, or an unknown option.
+   */
+  readonly collection = ((name: string, options?: CollectionOptions) => {
+    return this.#transact().collection(name, options as undefined);
+  }) as CollectionFactory;
   readonly #parts: DatabaseParts;
   #coordinator: Coordinator | undefined;
-  #textTransactions: TransactionClient<string> | undefined;
-  #byteTransactions: TransactionClient<Uint8Array> | undefined;
+  #textTransactions: WholeTransactionClient<string> | undefined;
+  #byteTransactions: WholeTransactionClient<Uint8Array> | undefined;
   #closed: Promise<void> | undefined;
 
   /** For `open` and `connect`. */
@@ -166,20 +180,25 @@ export class Database implements AsyncDisposable {
    * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text, and from `bytes.transaction` as bytes.
    */
   transaction<Result>(
-    body: (tx: TransactionBody<string>) => Promise<Result>,
+    body: (tx: TransactionBody<string> & CollectionCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
     return this.#transact().transaction(body, options);
   }
 
   /** Begins a transaction that is committed by hand; with `await using` it is rolled back unless it was. */
-  begin(options?: BeginOptions): Promise<Transaction<string>> {
+  begin(options?: BeginOptions): Promise<Transaction<string> & CollectionCalls> {
     return this.#transact().begin(options);
   }
 
-  /** A read-only view of the transactional keys, now or at an earlier time. */
-  snapshot(options?: SnapshotOptions): Promise<ReadView<string>> {
+  /** A read-only view of the transactional keys and the collections, now or at an earlier time. */
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<string>> {
     return this.#transact().snapshot(options);
+  }
+
+  /** The names of the collections that hold keys, in ascending order. */
+  collections(options?: CollectionCallOptions): Promise<string[]> {
+    return this.#transact().collections(options);
   }
 
   /** Locks that exclude each other across processes. */
@@ -225,12 +244,12 @@ export class Database implements AsyncDisposable {
     return this.close();
   }
 
-  #transact(): TransactionClient<string> {
+  #transact(): WholeTransactionClient<string> {
     this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
     return this.#textTransactions;
   }
 
-  #transactBytes(): TransactionClient<Uint8Array> {
+  #transactBytes(): WholeTransactionClient<Uint8Array> {
     this.#byteTransactions ??= this.#closedIfLate(this.#parts.transact('bytes'));
     return this.#byteTransactions;
   }

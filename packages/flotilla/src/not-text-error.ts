@@ -1,5 +1,7 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** A stored key or value was asked for as text, and is none. */
-export class NotTextError extends Error {
+export class NotTextError extends FlotillaError {
   readonly code = 'notText';
 
   constructor(what: string) {

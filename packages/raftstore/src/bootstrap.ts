@@ -64,7 +64,7 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
     if (options.firstData !== undefined) await writeFirstData(options.kvEngine, options.firstData);
     prepared = await prepareFirstRegion(options, ident.storeId);
   }
-  const store = metapb.Store.create({ id: ident.storeId, address: options.storeAddress });
+  const store = metapb.Store.create({ id: ident.storeId, address: options.storeAddress, hasCollections: true });
   if (prepared !== undefined) await settleFirstRegion(options, store, prepared);
   const lineage = new StoreLineage({ kvEngine, runtime, ident });
   const told = await lineage.advance(true);

@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** Why a store cannot be opened or has stopped. */
 export type RaftStoreErrorCode =
   /** The directory belongs to another cluster. */
@@ -20,7 +22,7 @@ export type RaftStoreErrorCode =
   | 'internalError';
 
 /** A store that cannot be opened or has had to stop. */
-export class RaftStoreError extends Error {
+export class RaftStoreError extends FlotillaError {
   readonly code: RaftStoreErrorCode;
 
   constructor(code: RaftStoreErrorCode, message: string, options?: ErrorOptions) {

@@ -477,6 +477,7 @@ export class StoreWiring {
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
       canMerge: true,
+      hasCollections: true,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,
       sendingSnapCount: this.snapshots.sending,

@@ -1,4 +1,16 @@
 export {
+  collectionPrefix,
+  entriesPrefix,
+  fenceKey,
+  isEntryKey,
+  isReservedKey,
+  isReservedRange,
+  lockNameOfFence,
+  reservedEnd,
+  reservedStart,
+  splitEntryKey,
+} from './collection-key.ts';
+export {
   compareKeys,
   endsAfter,
   isKeyInRegion,

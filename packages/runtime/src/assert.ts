@@ -1,7 +1,8 @@
 import { inspect } from 'node:util';
+import { FlotillaError } from './flotilla-error.ts';
 
 /** A broken invariant: the program's own state is wrong, so it must stop rather than corrupt data. */
-export class InvariantError extends Error {
+export class InvariantError extends FlotillaError {
   /** Stable code of every broken invariant. */
   readonly code = 'invariantViolated';
   /** The values that show the violation; never keys or values of users. */

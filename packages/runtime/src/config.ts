@@ -1,5 +1,7 @@
+import { FlotillaError } from './flotilla-error.ts';
+
 /** A configuration that cannot be used, with everything that is wrong with it; each package has its own kind. */
-export class ConfigError extends Error {
+export class ConfigError extends FlotillaError {
   readonly code: string = 'invalidConfig';
   /** One line for each violation; each begins with the field's name. */
   readonly violations: readonly string[];

@@ -20,6 +20,7 @@ export {
 } from './durable-files.ts';
 export { createElapsedClock } from './elapsed-clock.ts';
 export { hasCode } from './error-code.ts';
+export { FlotillaError } from './flotilla-error.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';

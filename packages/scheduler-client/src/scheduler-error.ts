@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * Why a call to the scheduler failed.
  *
@@ -30,7 +32,7 @@ export type SchedulerErrorCode =
   | 'unknown';
 
 /** A failed call to the scheduler. */
-export class SchedulerError extends Error {
+export class SchedulerError extends FlotillaError {
   readonly code: SchedulerErrorCode;
 
   constructor(code: SchedulerErrorCode, message: string, options?: ErrorOptions) {

@@ -185,8 +185,10 @@ export class StoreRegistry {
     this.#followLineage(stats);
     const change = Math.abs(stats.available - (entry.stats ?? stats).available);
     const spaceSwingBytes = Math.max(change, (entry.spaceSwingBytes ?? 0) * swingDecay);
+    // A scheduler of an earlier version has dropped the field when the store registered.
+    const isUpgraded = stats.hasCollections && entry.store.hasCollections !== true;
     this.#stores.set(stats.storeId, {
-      store: entry.store,
+      store: isUpgraded ? { ...entry.store, hasCollections: true } : entry.store,
       stats,
       heardAtMs: this.#clock.monotonicMs(),
       spaceSwingBytes,

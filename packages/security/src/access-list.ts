@@ -67,6 +67,7 @@ const areaWords: Readonly<Record<KeyArea, string>> = {
   raw: 'keys',
   transactions: 'keys of transactions',
   coordination: 'keys of coordination',
+  collections: 'keys of collections',
 };
 
 function wordsOf(demand: Demand): string {

@@ -1,5 +1,7 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** Certificates that cannot be used; the message says what to do about it. */
-export class CertificateError extends Error {
+export class CertificateError extends FlotillaError {
   readonly code = 'invalidCertificates';
 
   constructor(message: string, options?: ErrorOptions) {

@@ -1,5 +1,5 @@
 /** Where keys lie that are granted apart from each other. */
-export type KeyArea = 'raw' | 'transactions' | 'coordination';
+export type KeyArea = 'raw' | 'transactions' | 'coordination' | 'collections';
 
 /** Keys from `start` up to but without `end`; `undefined`: up to the last. */
 export interface KeySpan {
@@ -70,10 +70,15 @@ export class Rights {
       case 'membership':
         return this.#isMember;
       case 'area':
-        return this.#spans.has(`${demand.area} read`) || this.#spans.has(`${demand.area} write`);
+        // Collections are made of transactions, and their users meet the same locks.
+        return this.#uses(demand.area) || (demand.area === 'transactions' && this.#uses('collections'));
       case 'keys':
         return this.#spans.get(nameOf(demand))?.some((span) => holds(span, demand)) === true;
     }
+  }
+
+  #uses(area: KeyArea): boolean {
+    return this.#spans.has(`${area} read`) || this.#spans.has(`${area} write`);
   }
 }
 

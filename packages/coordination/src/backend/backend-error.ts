@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * The reason why a call of a backend failed. All but `outcomeUnknown` promise that nothing was changed.
  *
@@ -36,7 +38,7 @@ export type BackendErrorCode =
   | 'closed';
 
 /** A failed call of a backend; `cause` holds the underlying error. */
-export class BackendError extends Error {
+export class BackendError extends FlotillaError {
   readonly code: BackendErrorCode;
   /** With `compacted`: the oldest revision that can be read. */
   readonly revision: bigint | undefined;

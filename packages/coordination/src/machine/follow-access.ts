@@ -74,6 +74,7 @@ function grantsOfRole({ grants, keyPermission }: authpb.Role): readonly Grant[] 
     if (area === GrantArea.MONITOR) return [{ type: 'monitor' }];
     if (permission === undefined) return [];
     if (area === GrantArea.RAW) return usesOf('raw', permission);
+    if (area === GrantArea.COLLECTIONS) return usesOf('collections', permission);
     return area === GrantArea.TRANSACTIONS ? usesOf('transactions', permission) : [];
   });
   return [...keyPermission.flatMap((permission) => usesOf('coordination', permission)), ...own];

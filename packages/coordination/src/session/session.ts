@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * A lease that is kept alive for as long as its owner means to hold it. Anything attached to it (a lock, a registration) is to be trusted
  * only while `isAlive`.
@@ -29,7 +31,7 @@ export interface Session extends AsyncDisposable {
 }
 
 /** The lease of a session can be trusted no more. */
-export class SessionLostError extends Error {
+export class SessionLostError extends FlotillaError {
   readonly code = 'sessionLost';
 
   constructor(message: string, options?: ErrorOptions) {

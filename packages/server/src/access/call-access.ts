@@ -1,4 +1,4 @@
-import { flotillapb, healthpb, type kvrpcpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
+import { flotillapb, healthpb, kvrpcpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import { isSnapshotHold } from '@flotilla/region';
 import type { Demand } from '@flotilla/security';
 import { readsKeys, readsRange, writesKeys, writesRange, writesRaw } from './key-demand.ts';
@@ -79,6 +79,17 @@ const additionalTransactions: AccessOf<typeof flotillapb.Transactions> = {
   kvCheckSecondaryLocks: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
   ...{ kvAwaitUnlock: transactions, kvTxnWait: transactions },
   ...{ kvGc: admin, kvScanLocks: admin },
+  // A failed condition and an increment tell the value.
+  kvWriteEntry: ({ hasCondition, key, op }: kvrpcpb.WriteEntryRequest) => [
+    ...writesKeys('transactions', [key]),
+    ...(hasCondition || op === kvrpcpb.EntryOp.IncrementEntry ? readsKeys('transactions', [key]) : []),
+  ],
+  kvVisitEntries: ({ deletes, endKey, startKey }: kvrpcpb.VisitEntriesRequest) => [
+    ...readsRange('transactions', startKey, endKey),
+    ...(deletes ? writesRange('transactions', startKey, endKey) : []),
+  ],
+  kvReadChanges: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
+  kvAwaitChange: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
 };
 
 const operators: AccessOf<typeof flotillapb.Operators> = {
@@ -137,6 +148,7 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
+    flotillapb.Transactions.kvReadChanges,
   ].map(({ path }) => path),
 );
 

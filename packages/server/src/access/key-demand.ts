@@ -1,5 +1,12 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { transactionalKeyPrefix } from '@flotilla/region';
+import {
+  entriesPrefix,
+  isReservedRange,
+  lockNameOfFence,
+  prefixEnd,
+  reservedStart,
+  transactionalKeyPrefix,
+} from '@flotilla/region';
 import { type Demand, type KeySpan, spanOfKey, spanOfRange } from '@flotilla/security';
 
 type Area = 'raw' | 'transactions';
@@ -42,6 +49,9 @@ export function writesRaw({ areRecords, writes }: flotillapb.RawBatchWriteReques
 
 /** The permission needed to see a cluster key, such as a region boundary; `undefined` for a key that no user has chosen. */
 export function seesKey(key: Uint8Array): Demand | undefined {
+  if (Buffer.compare(key.subarray(1, 1 + reservedStart.length), reservedStart) === 0 && key[0] === transactionLetter) {
+    return { type: 'keys', area: 'collections', access: 'read', start: entriesPrefix, end: prefixEnd(entriesPrefix) };
+  }
   if (key[0] === transactionLetter && key.length > 1) {
     return { type: 'keys', area: 'transactions', access: 'read', start: noKey, end: undefined };
   }
@@ -56,8 +66,21 @@ function demandsOf(area: Area, access: 'read' | 'write', keys: readonly Uint8Arr
 }
 
 function demandOf(area: Area, access: 'read' | 'write', span: KeySpan): readonly Demand[] {
+  if (area === 'transactions' && span.end !== undefined && isReservedRange(span.start, span.end)) {
+    return [reservedDemandOf(access, span)];
+  }
   const granted = area === 'raw' ? ownSpanOf(span) : span;
   return granted === undefined ? admin : [{ type: 'keys', area, access, ...granted }];
+}
+
+/** Collections are granted apart from other transactional keys. A lock's fence belongs to those who may take the lock. */
+function reservedDemandOf(access: 'read' | 'write', span: KeySpan): Demand {
+  const lockName = lockNameOfFence(span.start);
+  if (lockName === undefined || Buffer.compare(span.end ?? noKey, spanOfKey(span.start).end ?? noKey) !== 0) {
+    return { type: 'keys', area: 'collections', access, ...span };
+  }
+  const line = Buffer.concat([lockName, Buffer.from('/')]);
+  return { type: 'keys', area: 'coordination', access: 'write', start: line, end: prefixEnd(line) };
 }
 
 /** Keys of raw calls as their users have them; `undefined` for a span that goes beyond these. */

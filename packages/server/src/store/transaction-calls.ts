@@ -1,6 +1,7 @@
 import { flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
+import { isEntryKey, isReservedRange } from '@flotilla/region';
 import { RequestError } from '@flotilla/rpc';
-import type { TransactionStore } from '@flotilla/transaction/store';
+import { maxTimestamp, type TransactionStore } from '@flotilla/transaction/store';
 import { isBelieved } from '../access/lock-admission.ts';
 import type { ServerConfig } from '../config.ts';
 import { checkKey, checkValue, requireContext } from './input-limits.ts';
@@ -43,6 +44,7 @@ export function transactionHandlers(store: TransactionStore, config: ServerConfi
   };
   serveTinyKvCalls(serve, store, config);
   serveAdditionalCalls(serve, store, config);
+  serveCollectionCalls(serve, store, config);
   return handlers;
 }
 
@@ -105,6 +107,30 @@ function serveAdditionalCalls(serve: Serve, store: TransactionStore, config: Ser
     (request) => store.awaitUnlock({ ...request, waitMs: Math.min(request.waitMs, maxWaitMs) }),
   );
   serve(Transactions.kvTxnWait, noKeys, (request) => store.txnWait(request));
+}
+
+function serveCollectionCalls(serve: Serve, { entries }: TransactionStore, config: ServerConfig): void {
+  const boundsOf = ({ endKey, startKey }: kvrpcpb.ReadRange) => {
+    if (isReservedRange(startKey, endKey)) return [startKey, endKey];
+    throw new RequestError('invalidArgument', 'start_key, end_key: must lie within the keys of collections');
+  };
+  const keyOf = ({ increment, key, op, startTs, value }: kvrpcpb.WriteEntryRequest) => {
+    const refusal = [
+      isEntryKey(key) ? undefined : 'key: belongs to no collection',
+      startTs > 0n && startTs < maxTimestamp >> 1n ? undefined : 'start_ts: must be a timestamp of the scheduler',
+      Object.values(kvrpcpb.EntryOp).includes(op) ? undefined : `op: ${String(op)} is unknown`,
+      Number.isFinite(increment) ? undefined : 'increment: must be a finite number',
+    ].find((text) => text !== undefined);
+    if (refusal !== undefined) throw new RequestError('invalidArgument', refusal);
+    checkValue(value, config);
+    return [key];
+  };
+  serve(Transactions.kvWriteEntry, keyOf, (request) => entries.write(request));
+  serve(Transactions.kvVisitEntries, boundsOf, (request) => entries.visit(request));
+  serve(Transactions.kvReadChanges, boundsOf, (request) => entries.readChanges(request));
+  serve(Transactions.kvAwaitChange, boundsOf, (request) => {
+    return entries.awaitChange({ ...request, waitMs: Math.min(request.waitMs, maxWaitMs) });
+  });
 }
 
 const noKeys = (): readonly Uint8Array[] => [];

@@ -60,6 +60,8 @@ export interface TestClusterOptions {
   readonly marksDatabases?: boolean | undefined;
   /** The most versions of a key that a transaction's request reads one by one; a small number makes short histories count as long ones. */
   readonly maxWalkedVersions?: number | undefined;
+  /** Whether leaders remove expired keys of collections in the background, as storage nodes do; false unless given. */
+  readonly sweepsExpiredKeys?: boolean | undefined;
   /** Has some reads of data take up to the longest sync too. They end only while the world runs (default: none does). */
   readonly slowReads?: boolean | undefined;
   /**
@@ -104,6 +106,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
   readonly #maxWalkedVersions: number | undefined;
+  readonly #sweepsExpiredKeys: boolean;
   readonly #slowReads: boolean;
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
@@ -122,6 +125,7 @@ export class TestCluster implements AsyncDisposable {
     this.#machines = options.machines ?? [];
     this.#marksDatabases = options.marksDatabases === true;
     this.#maxWalkedVersions = options.maxWalkedVersions;
+    this.#sweepsExpiredKeys = options.sweepsExpiredKeys ?? false;
     this.#slowReads = options.slowReads === true;
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
     this.#driver = new WorldDriver(this.world);
@@ -217,6 +221,7 @@ export class TestCluster implements AsyncDisposable {
       schedulerClient: node.schedulerLink,
       runtime,
       maxWalkedVersions: this.#maxWalkedVersions,
+      sweeps: this.#sweepsExpiredKeys,
     });
     node.calls = run.calls(createLocalStore(store, undefined, transactions, node.runtime));
     node.ledger = new CallLedger();

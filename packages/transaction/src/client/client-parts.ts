@@ -22,6 +22,10 @@ export interface ClientParts {
   readonly runtime: Runtime;
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
+  /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
+  readonly requireCollections: (signal?: AbortSignal) => Promise<void> | undefined;
+  /** Keeps a snapshot from collection while it is used. The returned function tells of each use. */
+  readonly followUse: (version: bigint) => () => void;
   /** Whether `close` was called. */
   readonly isClosed: () => boolean;
   /** Called for each transaction that reads nothing any more. */

@@ -32,6 +32,8 @@ const { TinyKv } = tinykvpb;
 export class Committer {
   /** `undefined` unless a prewrite has met a conflict. */
   leftByConflict: LeftByConflict | undefined;
+  /** The commit timestamp, once `run` has resolved. */
+  committedAt = 0n;
   readonly #plan: CommitPlan;
   readonly #parts: ClientParts;
   readonly #validate: Validation | undefined;
@@ -74,6 +76,7 @@ export class Committer {
       throw new TransactionError('conflict', 'others have undone this transaction', { cause: error });
     }
     const { result } = prewriter;
+    this.committedAt = result.committedAt ?? 0n;
     if (result.committedAt === undefined) await this.#commitPrimary(groups, patience);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
@@ -146,6 +149,7 @@ export class Committer {
    */
   #commitRest(groups: Groups, commit: bigint): void {
     const { config, inBackground, requests } = this.#parts;
+    this.committedAt = commit;
     const request = this.#commitRequest(commit);
     const options = { timeoutMs: config.requestTimeoutMs };
     inBackground(() => eachPart(groups, (group) => requests.sendAll(group, request, options)));

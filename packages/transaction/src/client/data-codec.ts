@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { isReservedKey } from '@flotilla/region';
 import { TransactionConfigError } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -52,4 +53,18 @@ export function toBytes(field: string, data: DataInput): Uint8Array {
   }
   if (data instanceof Uint8Array) return Buffer.from(data);
   throw new TransactionError('invalidArgument', `${field}: must be text or bytes, got ${typeof data}`);
+}
+
+/**
+ * As `toBytes`, for a transactional key or a bound.
+ *
+ * @throws {TransactionError} with code `invalidArgument` also for a key among those of collections.
+ */
+export function toKey(field: string, data: DataInput): Uint8Array {
+  const key = toBytes(field, data);
+  if (!isReservedKey(key)) return key;
+  throw new TransactionError(
+    'invalidArgument',
+    `${field}: begins with the eight bytes that are reserved for collections`,
+  );
 }

@@ -32,8 +32,9 @@ export class ReadSet {
   readonly #keys = new Map<string, { readonly key: Uint8Array }>();
   readonly #scans: ScanProgress[] = [];
 
-  addKey(key: Uint8Array): void {
+  addKey(key: Uint8Array): this {
     this.#keys.set(keyText(key), { key });
+    return this;
   }
 
   addScan(scan: ScanProgress): void {

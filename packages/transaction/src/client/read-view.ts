@@ -1,7 +1,10 @@
-import { compareKeys, prefixEnd } from '@flotilla/region';
+import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
 import { optionCheck, withOwnBytes } from '@flotilla/runtime';
+import type { Collection } from '../collection/collection-calls.ts';
+import { shapeOf } from '../collection/collection-shape.ts';
+import { CollectionView } from '../collection/collection-view.ts';
 import type { TransactionConfig } from './config.ts';
-import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
+import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import type { Patience } from './patience.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
 import { sideBySide } from './side-by-side.ts';
@@ -39,6 +42,12 @@ export interface ReadView<Data> {
   scan(options?: ScanOptions): AsyncIterable<Pair<Data>>;
 }
 
+/** A snapshot of the transactional keys and of all collections. */
+export interface Snapshot<Data> extends ReadView<Data> {
+  /** Reads a collection in this snapshot. */
+  in<Value, Key>(collection: Collection<Value, Key>): CollectionView<Value, Key>;
+}
+
 /** The dependencies of a view. */
 export interface ViewOptions {
   readonly config: TransactionConfig;
@@ -69,7 +78,7 @@ const firstPagePairs = 64;
 const maxReadsUnderWay = 256;
 
 /** Reads a snapshot together with the reader's own writes. */
-export class ViewReader<Data> implements ReadView<Data> {
+export class ViewReader<Data> implements Snapshot<Data> {
   readonly #reader: SnapshotReader;
   readonly #codec: DataCodec<Data>;
   readonly #options: ViewOptions;
@@ -103,41 +112,62 @@ export class ViewReader<Data> implements ReadView<Data> {
 
   /** Scans by options that `ownScanOptions` has made. */
   async *scanOwn(options: ScanOptions): AsyncGenerator<Pair<Data>> {
-    const range = rangeOf(options);
-    const limit = options.limit ?? Number.POSITIVE_INFINITY;
+    for await (const { key, value } of this.scanPairs(rangeOf(options), options.limit)) {
+      yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+    }
+  }
+
+  in<Value, Key>(collection: Collection<Value, Key>): CollectionView<Value, Key> {
+    return new CollectionView(shapeOf(collection), () => this);
+  }
+
+  /** Scans keys as they are stored. */
+  async *scanPairs(range: ByteRange, limit: number = Number.POSITIVE_INFINITY): AsyncGenerator<BytePair> {
     if (limit === 0) return;
     const progress: ScanProgress = { range, last: undefined, isWhole: false };
     this.#options.reads?.addScan(progress);
     let count = 0;
-    for await (const { key, value } of this.#merged(range, limit)) {
+    for await (const pair of this.#merged(range, limit)) {
       count += 1;
-      progress.last = key;
-      yield { key: this.#codec.decode(key), value: this.#codec.decode(value) };
+      progress.last = pair.key;
+      yield pair;
       if (count >= limit) return;
     }
     progress.isWhole = true;
   }
 
+  /** Reads keys as they are stored. */
+  async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
+    const lookups = keys.map((key) => ({ key, own: this.#options.writes?.get(key) }));
+    const pairs = new Array<BytePair | undefined>(keys.length);
+    await sideBySide(lookups, maxReadsUnderWay, async (lookup, position) => {
+      pairs[position] = await this.#readPair(lookup);
+    });
+    return pairs;
+  }
+
   #lookUp(data: DataInput): Lookup {
-    const key = toBytes('key', data);
+    const key = toKey('key', data);
     checkKeySize(key, this.#options.config);
     return { key, own: this.#options.writes?.get(key) };
   }
 
-  async #read({ key, own }: Lookup): Promise<Data | undefined> {
+  async #read(lookup: Lookup): Promise<Data | undefined> {
+    const pair = await this.#readPair(lookup);
+    return pair && this.#codec.decode(pair.value);
+  }
+
+  #readPair({ key, own }: Lookup): Promise<BytePair | undefined> | BytePair | undefined {
     const { guard, patience, reads } = this.#options;
-    let value = own?.value;
-    if (own === undefined) {
-      reads?.addKey(key);
-      value = await guard(() => this.#reader.get(key, patience()));
-    }
-    return value === undefined ? undefined : this.#codec.decode(value);
+    if (own !== undefined) return own.value && { key, value: own.value };
+    reads?.addKey(key);
+    return guard(() => this.#reader.getPair(key, patience()));
   }
 
   /** The snapshot's pairs with the own writes in their places. */
   async *#merged(range: ByteRange, limit: number): AsyncGenerator<BytePair> {
     const { guard, patience, writes } = this.#options;
-    const own = writes?.within(range) ?? [][Symbol.iterator]();
+    const own = visibleWrites(writes, range);
     const isBefore = (left: Uint8Array, right: Uint8Array): boolean => {
       const order = compareKeys(left, right);
       return range.isReverse ? order > 0 : order < 0;
@@ -163,6 +193,12 @@ export class ViewReader<Data> implements ReadView<Data> {
   }
 }
 
+/** The reader's own writes in a range. Only a scan of a collection sees those to collections. */
+function* visibleWrites(writes: WriteBuffer | undefined, range: ByteRange): Generator<BufferedWrite> {
+  const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
+  for (const write of writes?.within(range) ?? []) if (isOfCollections || !isReservedKey(write.key)) yield write;
+}
+
 /** The options of a scan as they are when it is called. Its generator reads them only when the first pair is asked for. */
 export function ownScanOptions(options: ScanOptions | undefined): ScanOptions {
   checkOptionsOf.scan(options);
@@ -179,13 +215,13 @@ function rangeOf({ end, limit, prefix, reverse, start }: ScanOptions): ByteRange
     if (start !== undefined || end !== undefined) {
       throw new TransactionError('invalidArgument', 'prefix: cannot be combined with start or end');
     }
-    const first = toBytes('prefix', prefix);
+    const first = toKey('prefix', prefix);
     const after = prefixEnd(first);
     return { start: first, end: after.length === 0 ? undefined : after, isReverse };
   }
   return {
-    start: start === undefined ? new Uint8Array(0) : toBytes('start', start),
-    end: end === undefined ? undefined : toBytes('end', end),
+    start: start === undefined ? new Uint8Array(0) : toKey('start', start),
+    end: end === undefined ? undefined : toKey('end', end),
     isReverse,
   };
 }

@@ -106,6 +106,11 @@ export class RegionRequests {
     for (let open = part; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
   }
 
+  /** The region of a key of the cluster, as far as the client knows. */
+  async regionOf(key: Uint8Array, signal: AbortSignal): Promise<metapb.Region | undefined> {
+    return (await this.#directory.locate(key, signal))?.region;
+  }
+
   /** Parts items by the regions that hold them, so that each part fits into a request. Waits only for regions that are not cached. */
   partByRegion<Item extends Placed>(
     items: readonly Item[],

@@ -1,5 +1,5 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys, keyBefore, successorOf } from '@flotilla/region';
+import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
@@ -11,6 +11,9 @@ import { TransactionError } from './transaction-error.ts';
 export interface BytePair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** The timestamps of the write that made an entry of a collection. A transaction's own writes have none. */
+  readonly commitTs?: bigint | undefined;
+  readonly startTs?: bigint | undefined;
 }
 
 /** Which keys a scan passes; an absent bound is open. */
@@ -19,6 +22,8 @@ export interface ByteRange {
   /** Excluded. */
   readonly end: Uint8Array | undefined;
   readonly isReverse: boolean;
+  /** Leaves the values out. */
+  readonly keysOnly?: boolean | undefined;
 }
 
 const { TinyKv } = tinykvpb;
@@ -36,27 +41,35 @@ export class SnapshotReader {
 
   /** The value of a key; `undefined` when there is none. */
   async get(key: Uint8Array, patience: Patience): Promise<Uint8Array | undefined> {
+    return (await this.getPair(key, patience))?.value;
+  }
+
+  /** As `get`, with the timestamps of an entry. */
+  async getPair(key: Uint8Array, patience: Patience): Promise<BytePair | undefined> {
+    if (isReservedKey(key)) await this.#parts.requireCollections(patience.signal);
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...this.#passLocks] });
     };
     while (true) {
       const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, patience.options);
-      if (answer.error === undefined) return answer.notFound ? undefined : answer.value;
-      await this.settle([answer.error], patience);
+      const { commitTs, error, notFound, startTs, value } = answer;
+      if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
+      await this.settle([error], patience);
     }
   }
 
   /** Pairs of a range in order, in arrays as the regions answer. `firstPairs` is what the first request asks for. */
   async *scan(range: ByteRange, patience: () => Patience, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
+    const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
+    if (isOfCollections) await this.#parts.requireCollections(patience().signal);
     let start = clusterKeyOf(range.start);
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
     let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
     while (compareKeys(start, end) < 0) {
-      const { pairs, region, isWhole } = await this.#scanRegion(start, end, range, limit, patience());
+      const { pairs, region, last } = await this.#scanRegion(start, end, range, limit, patience());
       if (pairs.length > 0) yield pairs;
-      const last = pairs.at(-1)?.key;
-      if (isWhole || last === undefined) {
+      if (last === undefined) {
         const bound = range.isReverse ? region.startKey : region.endKey;
         if (bound.length === 0) return;
         if (range.isReverse) end = bound;
@@ -109,13 +122,18 @@ export class SnapshotReader {
     inBackground(() => resolver.resolve(locks, fate, {}));
   }
 
+  /** `last` is the last key that the store has passed, unless it has reached the end of the range or of its region. */
   async #scanRegion(
     start: Uint8Array,
     end: Uint8Array,
     range: ByteRange,
     limit: number,
     patience: Patience,
-  ): Promise<{ readonly pairs: readonly BytePair[]; readonly region: metapb.Region; readonly isWhole: boolean }> {
+  ): Promise<{
+    readonly pairs: readonly BytePair[];
+    readonly region: metapb.Region;
+    readonly last: Uint8Array | undefined;
+  }> {
     const { isReverse: reverse } = range;
     let routed = reverse ? keyBefore(end) : start;
     const build = (context: kvrpcpb.Context) => {
@@ -128,6 +146,8 @@ export class SnapshotReader {
         version: this.version,
         passLocks: this.passLocks,
         reverse,
+        mayStop: true,
+        keysOnly: range.keysOnly === true,
       });
     };
     while (true) {
@@ -139,7 +159,9 @@ export class SnapshotReader {
       }
       const errors = response.pairs.flatMap(({ error }) => error ?? []);
       if (errors.length === 0) {
-        return { pairs: response.pairs, region, isWhole: response.pairs.length < limit && !response.isCut };
+        const { isCut, pairs, resumeKey } = response;
+        if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
+        return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
       }
       await this.settle(errors, patience);
     }

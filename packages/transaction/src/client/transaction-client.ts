@@ -2,22 +2,29 @@ import type { LocalStore, RawClientConfig, StoreChannels } from '@flotilla/clien
 import { createRouting } from '@flotilla/client/routing';
 import { optionCheck, type Runtime, TransientMap } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { CollectionCallOptions } from '../collection/call-options.ts';
+import { ChangeFeeds } from '../collection/change-feed.ts';
+import type { CollectionFactory } from '../collection/collection-calls.ts';
+import { type CollectionOptions, CollectionShape } from '../collection/collection-shape.ts';
+import { listCollections } from '../collection/entry-ranges.ts';
+import { type CollectionParts, RoutedCollection } from '../collection/routed-collection.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
 import { type BeginOptions, checkBeginOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
+import { collectionSupport } from './collection-support.ts';
 import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './config.ts';
 import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './data-codec.ts';
 import { HeartBeats } from './heart-beats.ts';
 import { LockResolver } from './lock-resolver.ts';
 import { Patience, unlessCancelled } from './patience.ts';
-import { type ReadView, ViewReader } from './read-view.ts';
+import { type ReadView, type Snapshot, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
 import { Retries } from './retries.ts';
 import { RetryQueue } from './retry-queue.ts';
 import { SnapshotHold } from './snapshot-hold.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
-import { ClientTransaction, type Transaction, type TransactionBody } from './transaction.ts';
+import { ClientTransaction, type CollectionCalls, type Transaction, type TransactionBody } from './transaction.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { type Collection, collectVersions } from './version-collector.ts';
 
@@ -71,6 +78,20 @@ export interface TransactionClient<Data> {
   close(): Promise<void>;
 }
 
+/** A `TransactionClient` with collections, as `createTransactionClient` makes it. */
+export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
+  transaction<Result>(
+    body: (tx: TransactionBody<Data> & CollectionCalls) => Promise<Result>,
+    options?: TransactionOptions,
+  ): Promise<Result>;
+  begin(options?: BeginOptions): Promise<Transaction<Data> & CollectionCalls>;
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>>;
+  /** A named set of keys. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
+  readonly collection: CollectionFactory;
+  /** The names of the collections that hold keys, in ascending order. */
+  collections(options?: CollectionCallOptions): Promise<string[]>;
+}
+
 /**
  * A client whose keys and values come back as `encoding` says, as bytes unless given; they can be given as text or as bytes.
  *
@@ -78,7 +99,7 @@ export interface TransactionClient<Data> {
  */
 export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
-): TransactionClient<DataOf<Encoding>> {
+): WholeTransactionClient<DataOf<Encoding>> {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
@@ -92,7 +113,11 @@ const checkOptionsOf = {
 /** The longest that one retry keeps others of the client waiting. */
 const maxTurnMs = 1_000;
 
-class RoutingTransactionClient<Data> implements TransactionClient<Data> {
+class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
+  readonly collection = ((name: string, options?: CollectionOptions) => {
+    return new RoutedCollection(new CollectionShape(name, options), this.#entries);
+  }) as CollectionFactory;
+  readonly #entries: CollectionParts;
   readonly #parts: ClientParts;
   readonly #codec: DataCodec<Data>;
   readonly #routing: ReturnType<typeof createRouting>;
@@ -130,16 +155,35 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
+      requireCollections: collectionSupport(schedulerClient),
+      followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,
       onEnd: (transaction) => this.#hold.forget(transaction),
       inBackground: (work) => this.#follow(work()),
     };
     this.#hold = new SnapshotHold(this.#parts);
+    this.#entries = {
+      ...this.#parts,
+      turns: this.#retryQueue,
+      feeds: new ChangeFeeds(this.#parts),
+      transact: (body, options) => this.#run(body, options),
+    };
   }
 
-  async transaction<Result>(
-    body: (tx: TransactionBody<Data>) => Promise<Result>,
+  collections(options?: CollectionCallOptions): Promise<string[]> {
+    return listCollections(this.#entries, options);
+  }
+
+  transaction<Result>(
+    body: (tx: TransactionBody<Data> & CollectionCalls) => Promise<Result>,
     options: TransactionOptions = {},
+  ): Promise<Result> {
+    return this.#run(body, options);
+  }
+
+  async #run<Result>(
+    body: (tx: ClientTransaction<Data>) => Promise<Result>,
+    options: TransactionOptions,
   ): Promise<Result> {
     checkOptionsOf.transaction(options);
     this.#checkOpen();
@@ -179,14 +223,14 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
     }
   }
 
-  async begin(options: BeginOptions = {}): Promise<Transaction<Data>> {
+  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & CollectionCalls> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
     return this.#begin(options, 1, false);
   }
 
-  async snapshot(options: SnapshotOptions = {}): Promise<ReadView<Data>> {
+  async snapshot(options: SnapshotOptions = {}): Promise<Snapshot<Data>> {
     checkOptionsOf.snapshot(options);
     const { agoMs = 0, signal } = options;
     this.#checkOpen();
@@ -223,6 +267,7 @@ class RoutingTransactionClient<Data> implements TransactionClient<Data> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#entries.feeds.close();
     this.#hold.close();
     this.#parts.heartBeats.close();
     while (this.#background.size > 0) await Promise.allSettled(this.#background.values());

@@ -1,5 +1,5 @@
 import { ClientError } from '@flotilla/client';
-import { copyBytes } from '@flotilla/runtime';
+import { copyBytes, FlotillaError } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 
 /**
@@ -22,6 +22,8 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `cancelled`: the caller's signal aborted. `closed`: the client was closed.
  * - `rejected`: a store refused for a reason that retrying does not change.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
+ * - `fenced`: a later holder of the lock has committed a fenced transaction.
+ * - `unsupported`: the cluster has nodes of a version without collections.
  */
 export type TransactionErrorCode =
   | 'conflict'
@@ -36,7 +38,9 @@ export type TransactionErrorCode =
   | 'cancelled'
   | 'closed'
   | 'rejected'
-  | 'damaged';
+  | 'damaged'
+  | 'fenced'
+  | 'unsupported';
 
 /** Details of a failure. */
 export interface TransactionErrorFacts extends ErrorOptions {
@@ -49,7 +53,7 @@ export interface TransactionErrorFacts extends ErrorOptions {
 }
 
 /** A transaction, or a call of it, that did not succeed. */
-export class TransactionError extends Error {
+export class TransactionError extends FlotillaError {
   readonly code: TransactionErrorCode;
   readonly key: Uint8Array | undefined;
   readonly other: bigint | undefined;

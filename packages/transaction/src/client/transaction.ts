@@ -1,11 +1,15 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, optionCheck } from '@flotilla/runtime';
+import type { Collection } from '../collection/collection-calls.ts';
+import { shapeOf } from '../collection/collection-shape.ts';
+import { TransactionCollection } from '../collection/collection-view.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import type { ClientParts } from './client-parts.ts';
 import { Committer } from './committer.ts';
-import { type DataCodec, type DataInput, toBytes } from './data-codec.ts';
+import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
+import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
 import { HeartBeat } from './heart-beat.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
@@ -13,7 +17,7 @@ import { Patience, unlessCancelled } from './patience.ts';
 import { type PlacedMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
-import { SnapshotReader } from './snapshot-reader.ts';
+import { type BytePair, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 import { checkKeySize, WriteBuffer } from './write-buffer.ts';
@@ -31,6 +35,14 @@ export interface TransactionBody<Data> extends ReadView<Data> {
    * value; later on a key that has changed since the transaction began is a `conflict`.
    */
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
+}
+
+/** What a transaction does with collections and locks. */
+export interface CollectionCalls {
+  /** Reads and writes a collection in this transaction. */
+  in<Value, Key>(collection: Collection<Value, Key>): TransactionCollection<Value, Key>;
+  /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */
+  fence(holder: FenceHolder): void;
 }
 
 /** A transaction that is ended by hand. Left without a commit, as by `await using`, it is rolled back. */
@@ -69,8 +81,10 @@ const { Op } = kvrpcpb;
 const noBytes = new Uint8Array(0);
 
 /** A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once. */
-export class ClientTransaction<Data> implements Transaction<Data> {
+export class ClientTransaction<Data> implements Transaction<Data>, CollectionCalls {
   readonly attempt: number;
+  /** Set once the transaction is committed. */
+  committed: { readonly commit: bigint; readonly start: bigint } | undefined;
   readonly #parts: ClientParts;
   readonly #codec: DataCodec<Data>;
   readonly #options: BeginOptions;
@@ -78,6 +92,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Keys that are locked for update. */
   readonly #locked = new Map<string, Uint8Array>();
   readonly #reads: ReadSet | undefined;
+  /** What is checked at the commit: all reads of a serializable transaction, and fences. */
+  #checked: ReadSet | undefined;
+  readonly #fences: Fence[] = [];
+  /** Checks of values by asynchronous schemas, which the commit waits for. */
+  #pendingWrites: Promise<void> | undefined;
+  #usesCollections = false;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
   #start: bigint;
@@ -107,6 +127,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#parts = parts;
     this.#writes = new WriteBuffer(parts.config);
     this.#reads = options.isolation === 'serializable' ? new ReadSet() : undefined;
+    this.#checked = this.#reads;
   }
 
   /** The start timestamp, while the transaction goes on. */
@@ -138,26 +159,53 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   put(key: DataInput, value: DataInput, options?: unknown): void {
     checkOptionsOf.put(options);
-    this.#write(key, toBytes('value', value));
+    const bytes = toBytes('value', value);
+    this.writeStored(toKey('key', key), bytes);
   }
 
   delete(key: DataInput, options?: unknown): void {
     checkOptionsOf.delete(options);
-    this.#write(key, undefined);
+    this.writeStored(toKey('key', key), undefined);
+  }
+
+  in<Value, Key>(collection: Collection<Value, Key>): TransactionCollection<Value, Key> {
+    this.#usesCollections = true;
+    const view = () => {
+      this.#use();
+      return this.#view;
+    };
+    return new TransactionCollection(shapeOf(collection), () => this.#pendingWrites?.then(view) ?? view(), {
+      write: (key, value) => this.#writeInTurn(key, value),
+      lock: (key, options) => this.#readForUpdate(key, options, true),
+    });
+  }
+
+  fence(holder: FenceHolder): void {
+    this.#use();
+    this.#refuseFixed();
+    this.#fences.push(fenceOf(holder));
   }
 
   async getForUpdate(data: DataInput, options: LockOptions = {}): Promise<Data | undefined> {
     checkOptionsOf.getForUpdate(options);
-    const { waitMs } = options;
+    const value = await this.#readForUpdate(toKey('key', data), options, false);
+    return value === undefined ? undefined : this.#codec.decode(value);
+  }
+
+  async #readForUpdate(key: Uint8Array, { waitMs }: LockOptions, isEntry: boolean): Promise<Uint8Array | undefined> {
     const isFirst = this.#calls === 0;
     this.#use();
     this.#refuseFixed();
-    const key = toBytes('key', data);
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
     const patience = this.#patience(waitMs);
     let value: Uint8Array | undefined;
-    const lock = () => this.#guard(() => this.#lock(key, isFirst, patience));
+    const lockEntry = async () => {
+      await this.#parts.requireCollections(patience.signal);
+      await this.#pendingWrites;
+      return this.#lock(key, isFirst, patience);
+    };
+    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, patience));
     const locking = this.#locking?.then(lock, lock) ?? lock();
     this.#locking = locking;
     try {
@@ -169,8 +217,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       throw error;
     }
     const own = this.#writes.get(key);
-    const current = own === undefined ? value : own.value;
-    return current === undefined ? undefined : this.#codec.decode(current);
+    return own === undefined ? value : own.value;
   }
 
   /** Locks keys before anything is read, and moves the snapshot behind what was written to them. */
@@ -189,7 +236,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     // The prewrite has to know every key that is locked.
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
+    if (this.#usesCollections || this.#fences.length > 0) await this.#prepareCollections();
     if (this.#writes.size === 0 && this.#locked.size === 0) {
+      this.committed = { commit: this.#start, start: this.#start };
       this.#end({ type: 'committed' });
       return;
     }
@@ -202,7 +251,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#primary = primary;
     this.#keepAlive(primary);
     // What only locked has a place among the others: at its snapshot.
-    const reads = this.#writes.size > 0 ? this.#reads : undefined;
+    const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const start = this.#start;
     const validate =
       reads === undefined
@@ -213,6 +262,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const committer = new Committer(plan, this.#parts, validate);
     try {
       await committer.run(this.#patience());
+      this.committed = { commit: committer.committedAt, start };
       this.#end({ type: 'committed' });
     } catch (cause) {
       const error = toTransactionError(cause);
@@ -289,10 +339,52 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     throw new TransactionError('transactionEnded', `the transaction ${what}; was an await forgotten?`);
   }
 
-  #write(data: DataInput, value: Uint8Array | undefined): void {
+  /** Reads keys as they are stored. */
+  readStored(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
+    this.#use();
+    return this.#view.readPairs(keys);
+  }
+
+  /** Writes a key as it is stored. */
+  writeStored(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#use();
     this.#refuseFixed();
-    this.#writes.set(toBytes('key', data), value);
+    this.#writes.set(key, value);
+  }
+
+  /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
+  #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void {
+    if (this.#pendingWrites === undefined && !(value instanceof Promise)) {
+      this.writeStored(key, value);
+      return;
+    }
+    this.#use();
+    this.#refuseFixed();
+    this.#pendingWrites = Promise.all([this.#pendingWrites, value]).then(([, bytes]) => this.#writes.set(key, bytes));
+    this.#pendingWrites.catch(() => {});
+  }
+
+  /** Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
+  async #prepareCollections(): Promise<void> {
+    try {
+      await this.#pendingWrites;
+      await this.#parts.requireCollections(this.#options.signal);
+      for (const fence of this.#isFixed ? [] : this.#fences) {
+        // Without writes nothing is checked at the commit, so the fence is read as it is now.
+        const version = this.#writes.size === 0 ? await this.#timestamp() : this.#version;
+        const raised = raisedFence(
+          fence,
+          await new SnapshotReader(version, this.#parts).get(fence.key, this.#patience()),
+        );
+        if (raised !== undefined) this.#writes.set(fence.key, raised);
+        // The holder's transactions only read the fence, so that they do not conflict with each other.
+        else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
+      }
+    } catch (cause) {
+      const error = toTransactionError(cause);
+      throw error.code === 'lockTimeout' ? error : this.#fail(error);
+    }
+    this.#checkActive();
   }
 
   #refuseFixed(): void {

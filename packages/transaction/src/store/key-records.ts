@@ -1,5 +1,8 @@
+import { isEntryKey } from '@flotilla/region';
+import { expiryOf } from '../entry-value.ts';
 import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
 import { laterOf } from '../timestamp.ts';
+import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
 import type { KeyState } from './known-keys.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
@@ -47,6 +50,8 @@ export class KeyRecords {
   readonly key: Uint8Array;
   /** The key's `keyText`. */
   readonly name: string;
+  /** Whether the key is an entry of a collection. */
+  readonly isEntry: boolean;
   readonly #clusterKey: Uint8Array;
   readonly #reader: RecordReader;
   readonly #histories: Histories;
@@ -59,6 +64,7 @@ export class KeyRecords {
     this.#newest = known;
     this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
+    this.isEntry = isEntryKey(key);
     this.#clusterKey = clusterKeyOf(key);
     this.#reader = reader;
     this.#histories = histories;
@@ -121,7 +127,7 @@ export class KeyRecords {
   }
 
   /** The value that a put has written. */
-  valueOf({ start, value }: Write): Uint8Array {
+  valueOf({ start, value }: Pick<Write, 'start' | 'value'>): Uint8Array {
     return value ?? this.#reader.get('default', versionKeyOf(this.#clusterKey, start)) ?? noBytes;
   }
 
@@ -136,6 +142,9 @@ export class KeyRecords {
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);
     const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
     changes.put('lock', this.#clusterKey, record);
+    if (this.isEntry && isData(committedKinds[lock.kind])) {
+      changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
+    }
     if (this.#newest === undefined) return;
     const { commit, rollback } = this.#newest;
     changes.states.push({ name: this.name, commit, rollback, lock: record });
@@ -144,7 +153,7 @@ export class KeyRecords {
   /** Ends a lock with a record of the commit. */
   commitLock(changes: RecordChanges, lock: Lock, commit: bigint): void {
     this.deleteLock(changes);
-    this.#commit(changes, committedKinds[lock.kind], lock.start, commit, lock.value);
+    this.#commit(changes, this.#noteCommit(changes, lock, commit), lock.start, commit, lock.value);
   }
 
   /** Commits what was never locked, or only pessimistically. */
@@ -155,11 +164,52 @@ export class KeyRecords {
   ): void {
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), value);
-    this.#commit(changes, committedKinds[kind], start, commit, isInline ? value : undefined);
+    const committed = this.#noteCommit(changes, { kind, start, value }, commit);
+    this.#commit(changes, committed, start, commit, isInline ? value : undefined);
+  }
+
+  /**
+   * Commits a write that the leader has decided itself: a value, or a deletion of an entry that is there. Further such writes to
+   * the key may follow in the same step.
+   */
+  commitEntry(changes: RecordChanges, start: bigint, commit: bigint, value: Uint8Array | 'delete' | 'expire'): void {
+    const put = typeof value === 'string' ? undefined : value;
+    const isInline = put === undefined || put.length <= maxInlineValueBytes;
+    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), put);
+    this.#noteEntry(changes, commit, put);
+    this.#commit(changes, put ? 'put' : 'delete', start, commit, isInline ? put : undefined, value === 'expire');
+    this.#newest = { commit, rollback: this.newest.rollback };
+  }
+
+  /** The expiry that the entry's mark names. */
+  get markedExpiry(): number | undefined {
+    const mark = this.#reader.get('lock', markKeyOf(this.#clusterKey));
+    return mark && decodeMark(mark);
+  }
+
+  deleteMark(changes: RecordChanges): void {
+    changes.delete('lock', markKeyOf(this.#clusterKey));
+  }
+
+  /** The kind of a commit's record. The deletion of an absent entry is no change, and watchers must not hear of one. */
+  #noteCommit(changes: RecordChanges, lock: Pick<Lock, 'kind' | 'start' | 'value'>, commit: bigint): Write['kind'] {
+    const kind = committedKinds[lock.kind];
+    if (!this.isEntry || !isData(kind)) return kind;
+    if (kind === 'delete' && this.newestDataUpTo(commit)?.write.kind !== 'put') return 'lock';
+    this.#noteEntry(changes, commit, kind === 'put' ? this.valueOf(lock) : undefined);
+    return kind;
+  }
+
+  #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined): void {
+    const expiresAtMs = value && expiryOf(value);
+    if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.#clusterKey), encodeMark(expiresAtMs));
+    else if (value === undefined && this.markedExpiry !== undefined) this.deleteMark(changes);
+    changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs });
   }
 
   deleteLock(changes: RecordChanges): void {
     changes.delete('lock', this.#clusterKey);
+    if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
   }
 
   /** Removes what the transaction has left on the key, and keeps it from coming back. */
@@ -182,6 +232,7 @@ export class KeyRecords {
     start: bigint,
     commit: bigint,
     value: Uint8Array | undefined,
+    isExpiry = false,
   ): void {
     const { newest } = this;
     // A computed commit timestamp may be the start of another transaction that was rolled back here.
@@ -195,7 +246,7 @@ export class KeyRecords {
       this.#putNewest(changes, committed);
       changes.states.push(committed);
     }
-    const write = { kind, start, hidesRollback, previous, value, lastData };
+    const write = { kind, start, hidesRollback, previous, value, lastData, isExpiry };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));
   }
 

@@ -5,7 +5,7 @@ import { decodeLock, type Lock } from './lock-record.ts';
 import { RecordCursor } from './record-cursor.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import { seekData } from './version-search.ts';
-import { decodeWrite, isData, type Version } from './write-record.ts';
+import { decodeNewest, decodeWrite, isData, type Version } from './write-record.ts';
 
 /** A key that has a lock or a write record. */
 export interface WalkedKey {
@@ -14,6 +14,8 @@ export interface WalkedKey {
   readonly lock: Lock | undefined;
   /** The newest put or delete up to the walk's `version`. */
   readonly picked: Version | undefined;
+  /** The key's newest commit; `undefined` where the walk has skipped that record. */
+  readonly newestCommit?: bigint | undefined;
 }
 
 /** The range of a walk, and the version to pick of each key. */
@@ -26,10 +28,13 @@ export interface WalkOptions {
   readonly version: bigint;
   /** Called for every write record. Without it, the walk skips the long histories of busy keys. */
   readonly onVersion?: (version: Version) => void;
+  /** Called for each key before it is read. Returns the key of the cluster from which the walk goes on, if it is to jump. */
+  readonly jump?: ((key: Uint8Array) => Uint8Array | undefined) | undefined;
 }
 
 /** When a page ends after this many records of one key, the walk seeks to that key's version and then past the key. */
 const longHistoryRecords = 32;
+const newestBytes = 16;
 
 /** The transactional part of a region's range, as keys of the cluster. */
 export function transactionalRange(region: { readonly startKey: Uint8Array; readonly endKey: Uint8Array }): {
@@ -53,11 +58,17 @@ export async function* walkKeys(snapshot: RecordSnapshot, options: WalkOptions):
     if (writes.needsLoad) await writes.load();
     if (writes.current === undefined) return;
     const clusterKey = clusterKeyIn(writes.current.key);
-    const picked = await pickVersion(snapshot, writes, clusterKey, options);
     const key = userKeyOf(clusterKey);
+    const target = key && options.jump?.(key);
+    if (target !== undefined) {
+      writes.skip({ start: target, end: target, pagePairs: Math.min(options.pagePairs, 2 * longHistoryRecords) });
+      continue;
+    }
+    const seen: { newestCommit?: bigint } = {};
+    const picked = await pickVersion(snapshot, writes, clusterKey, options, seen);
     if (key === undefined) continue;
     const lock = snapshot.getSync('lock', clusterKey);
-    yield { key, clusterKey, lock: lock && decodeLock(lock), picked };
+    yield { key, clusterKey, lock: lock && decodeLock(lock), picked, newestCommit: seen.newestCommit };
   }
 }
 
@@ -67,6 +78,7 @@ async function pickVersion(
   writes: RecordCursor,
   clusterKey: Uint8Array,
   { isReverse, onVersion, version }: WalkOptions,
+  seen: { newestCommit?: bigint },
 ): Promise<Version | undefined> {
   let picked: Version | undefined;
   for (let passed = 0; ; passed += 1) {
@@ -79,7 +91,10 @@ async function pickVersion(
     if (record === undefined || !isOfKey(record, clusterKey)) return picked;
     writes.advance();
     // Without a timestamp it tells what is newest, for readers of single keys.
-    if (record.key.length === clusterKey.length) continue;
+    if (record.key.length === clusterKey.length) {
+      if (record.value.length === newestBytes) seen.newestCommit = decodeNewest(record.value).commit;
+      continue;
+    }
     const found = { at: versionOf(record.key), write: decodeWrite(record.value) };
     onVersion?.(found);
     if (found.at <= version && isData(found.write.kind) && (isReverse || picked === undefined)) picked = found;
@@ -91,7 +106,7 @@ function isOfKey({ key }: KeyValue, clusterKey: Uint8Array): boolean {
 }
 
 /** The part of a record's key that stands for the user's key; all of it where somebody else's record has come among ours. */
-function clusterKeyIn(key: Uint8Array): Uint8Array {
+export function clusterKeyIn(key: Uint8Array): Uint8Array {
   const length = transactionalKeyLength(key);
   return length === 0 ? key : key.subarray(0, length);
 }

@@ -1,5 +1,5 @@
-import type { RaftStoreHandle } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
+import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { LockArbiter } from '../client/lock-arbiter.ts';
 import { timestampOf } from '../timestamp.ts';
@@ -9,7 +9,9 @@ import { TransactionStore, type TransactionStoreOptions } from './transaction-st
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOptions, 'maxWalkedVersions'> {
-  readonly store: Required<RaftStoreHandle>;
+  readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges'>>;
+  /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
+  readonly sweeps?: boolean | undefined;
   /** Gives new leaders a timestamp and the safe point. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
@@ -19,7 +21,7 @@ export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOption
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
   const { maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
-  return new TransactionStore({
+  const transactions = new TransactionStore({
     arbiter: new LockArbiter(schedulerClient, timestamps, runtime),
     maxWalkedVersions,
     runtime,
@@ -29,6 +31,29 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
       safePoint: async () => timestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint(), 0),
     },
   });
+  if (options.sweeps !== false) followRegions(options, transactions);
+  return transactions;
+}
+
+/** Changes of regions come in bursts, and one look at all regions serves a burst. */
+const lookAfterMs = 100;
+
+/** Tells the sweepers of each change of the store's regions, until the store closes. */
+function followRegions({ runtime, store }: OpenTransactionStoreOptions, { entries }: TransactionStore): void {
+  let timer: TimerHandle | undefined;
+  const next = (): void => {
+    timer ??= runtime.timers.after(lookAfterMs, () => {
+      timer = undefined;
+      entries.sweepIn(store.status());
+    });
+  };
+  const complete = (): void => {
+    timer?.cancel();
+    entries.close();
+  };
+  next();
+  store.leadershipChanges.subscribe({ next, complete });
+  store.regionChanges?.subscribe({ next, complete });
 }
 
 /** The `maxKeyBytes` that a raftstore needs for transactions: room for an encoded key of 8 KiB with its version. */

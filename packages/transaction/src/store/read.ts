@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, isEntryKey } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { collectedError, lockedError } from './key-error.ts';
@@ -7,6 +7,7 @@ import type { Lock } from './lock-record.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import { seekData, valueIn } from './version-search.ts';
+import type { Version } from './write-record.ts';
 
 /** A reader: its snapshot, and the transactions of which it knows that they do not concern it. */
 export interface ReaderView {
@@ -41,7 +42,7 @@ export function readKey(request: kvrpcpb.WholeGetRequest, scope: RequestScope): 
   if (records.isFarBack(version)) return undefined;
   const found = records.newestDataUpTo(version);
   if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
-  return kvrpcpb.GetResponse.create({ value: records.valueOf(found.write) });
+  return answerWith(key, records.valueOf(found.write), found);
 }
 
 /** Reads a key that has been written many times since the snapshot. */
@@ -55,5 +56,9 @@ export async function readFarBack(
   const clusterKey = clusterKeyOf(key);
   const found = await seekData(snapshot, clusterKey, version);
   if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
-  return kvrpcpb.GetResponse.create({ value: await valueIn(snapshot, clusterKey, found) });
+  return answerWith(key, await valueIn(snapshot, clusterKey, found), found);
+}
+
+function answerWith(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.GetResponse {
+  return kvrpcpb.GetResponse.create(isEntryKey(key) ? { value, commitTs: at, startTs: write.start } : { value });
 }

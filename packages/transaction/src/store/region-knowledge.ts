@@ -1,6 +1,8 @@
 import type { Logger, Timers } from '@flotilla/runtime';
 import { laterOf } from '../timestamp.ts';
+import { DeadRanges } from './dead-ranges.ts';
 import type { ReadHorizon } from './read-horizon.ts';
+import { RecentChanges } from './recent-changes.ts';
 import type { RecordChange, RegionView } from './region-storage.ts';
 import { readSafePoint, recordSafePoint } from './safe-point-record.ts';
 
@@ -12,7 +14,17 @@ export interface ClusterTime {
   safePoint(): Promise<bigint>;
 }
 
-interface Knowledge {
+/** What a leader has seen itself, in one term and one version of its region. */
+export interface LeaderMemory {
+  readonly dead: DeadRanges;
+  readonly recent: RecentChanges;
+  /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
+  began: bigint;
+  /** The latest start timestamp among the writes of entries that came as repetitions. */
+  repeatedUpTo: bigint;
+}
+
+interface Knowledge extends LeaderMemory {
   readonly term: number;
   readonly version: number;
   safePoint: bigint;
@@ -86,6 +98,15 @@ export class RegionKnowledge {
     return this.#of(view).safePoint;
   }
 
+  memory(view: RegionView): LeaderMemory {
+    return this.#of(view);
+  }
+
+  /** Frees what was remembered of a region that the store no longer leads. */
+  forget(regionId: number): void {
+    this.#regions.delete(regionId);
+  }
+
   isClean(view: RegionView): boolean {
     return this.#of(view).isClean;
   }
@@ -125,6 +146,10 @@ export class RegionKnowledge {
       isComplete: this.#time === undefined,
       learning: undefined,
       isClean: false,
+      dead: new DeadRanges(),
+      recent: new RecentChanges(),
+      began: 0n,
+      repeatedUpTo: 0n,
     };
     this.#regions.set(regionId, fresh);
     return fresh;
@@ -136,6 +161,7 @@ export class RegionKnowledge {
       const [timestamp, safePoint] = await Promise.all([time.timestamp(), time.safePoint()]);
       this.#horizon.raise(timestamp);
       known.safePoint = laterOf(known.safePoint, safePoint);
+      known.began = timestamp;
       known.isComplete = true;
     } catch (error) {
       this.#logger.debug('a new leader has not learned of earlier reads yet', { regionId, error });

@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
+import { isMarkKey } from './expiry-mark.ts';
 import { transactionalRange } from './key-walk.ts';
 import { decodeLock } from './lock-record.ts';
 import { RecordCursor } from './record-cursor.ts';
@@ -27,6 +28,7 @@ export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Pro
     const record = cursor.current;
     if (record === undefined) break;
     cursor.advance();
+    if (isMarkKey(record.key)) continue;
     const { primary: primaryLock, start: lockVersion, ttl: lockTtl } = decodeLock(record.value);
     const isWanted = only === undefined ? lockVersion <= maxVersion : lockVersion === only;
     const key = isWanted ? userKeyOf(record.key) : undefined;

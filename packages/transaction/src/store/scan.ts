@@ -1,8 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
-import { clusterKeyOf } from '../key-encoding.ts';
+import { isEntryKey } from '@flotilla/region';
+import type { DeadRangeSurvey, DeadRanges } from './dead-ranges.ts';
 import { conflictError, lockedError } from './key-error.ts';
-import { transactionalRange, type WalkedKey, walkKeys } from './key-walk.ts';
+import type { WalkedKey } from './key-walk.ts';
+import { walkLiveKeys } from './live-walk.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
@@ -11,27 +12,53 @@ import { valueIn } from './version-search.ts';
 /** A scan ends early, and says so, once its pairs are as large as this. */
 const maxScanBytes = 4 * 1024 * 1024;
 
+/** A scan that may stop does so after passing this many keys, whether they are there or deleted. */
+const maxPassedKeys = 4_096;
+
+/** What a scan needs of its leader. */
+export interface ScanHelp {
+  readonly dead: DeadRanges;
+  readonly survey: DeadRangeSurvey | undefined;
+  /** Whether an entry of a collection is left out because it has expired. */
+  readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
+}
+
 /** Reads the keys of a region in order, as each would be read alone. */
 export async function scanRegion(
   snapshot: RecordSnapshot,
   request: kvrpcpb.WholeScanRequest,
+  help?: ScanHelp,
 ): Promise<kvrpcpb.WholeScanResponse> {
-  const { limit, reverse: isReverse, version } = request;
+  const { endKey, keysOnly, limit, mayStop, reverse: isReverse, startKey, version } = request;
   const pairs: kvrpcpb.KvPair[] = [];
   if (limit === 0) return kvrpcpb.ScanResponse.create();
-  const range = rangeWithin(snapshot, request.startKey, request.endKey);
-  let bytes = 0;
+  let [bytes, passed] = [0, 0];
   const pagePairs = Math.min(1024, limit * 3 + 8);
-  for await (const found of walkKeys(snapshot, { ...range, isReverse, pagePairs, version })) {
+  const walk = {
+    startKey,
+    endKey,
+    isReverse,
+    pagePairs,
+    version,
+    deadAt: version,
+    dead: help?.dead,
+    survey: help?.survey,
+  };
+  for await (const found of walkLiveKeys(snapshot, walk)) {
     const pair = await readWalked(snapshot, found, request);
-    if (pair === undefined) continue;
-    pairs.push(pair);
-    bytes += pair.key.length + pair.value.length;
-    if (pairs.length >= limit) break;
-    if (bytes >= maxScanBytes) return kvrpcpb.ScanResponse.create({ pairs, isCut: true });
+    if (pair !== undefined && help?.isExpired(pair.key, pair.value) !== true) {
+      pairs.push(keysOnly ? { ...pair, value: noBytes } : pair);
+      bytes += pair.key.length + pair.value.length;
+      if (pairs.length >= limit) break;
+      if (bytes >= maxScanBytes) return kvrpcpb.ScanResponse.create({ pairs, isCut: true });
+    }
+    passed += 1;
+    if (mayStop && passed >= maxPassedKeys) return kvrpcpb.ScanResponse.create({ pairs, resumeKey: found.key });
   }
   return kvrpcpb.ScanResponse.create({ pairs });
 }
+
+const noBytes = new Uint8Array(0);
 
 /**
  * The first key of a range that was changed by another transaction after `startVersion` and up to `version`, or may yet be by one
@@ -41,11 +68,12 @@ export async function findChange(
   snapshot: RecordSnapshot,
   range: kvrpcpb.ReadRange,
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
+  dead?: DeadRanges,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
-  const within = rangeWithin(snapshot, range.startKey, range.endKey);
-  for await (const found of walkKeys(snapshot, { ...within, isReverse: false, pagePairs: 256, version })) {
+  const walk = { ...range, isReverse: false, pagePairs: 256, version, dead, deadAt: startVersion };
+  for await (const found of walkLiveKeys(snapshot, walk)) {
     const error = changeOf(found, startVersion, reader);
     if (error !== undefined) return error;
   }
@@ -88,20 +116,8 @@ async function readWalked(
     return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
   }
   if (picked?.write.kind !== 'put') return undefined;
-  return kvrpcpb.KvPair.create({ key, value: await valueIn(snapshot, clusterKey, picked) });
-}
-
-/** A range of users' keys, as far as the region reaches, as keys of the cluster. An empty end is open. */
-function rangeWithin(
-  snapshot: RecordSnapshot,
-  startKey: Uint8Array,
-  endKey: Uint8Array,
-): { readonly start: Uint8Array; readonly end: Uint8Array } {
-  const region = transactionalRange(snapshot);
-  const start = clusterKeyOf(startKey);
-  const end = endKey.length === 0 ? region.end : clusterKeyOf(endKey);
-  return {
-    start: compareKeys(start, region.start) > 0 ? start : region.start,
-    end: compareKeys(end, region.end) < 0 ? end : region.end,
-  };
+  const value = picked.write.value ?? (await valueIn(snapshot, clusterKey, picked));
+  return kvrpcpb.KvPair.create(
+    isEntryKey(key) ? { key, value, commitTs: picked.at, startTs: picked.write.start } : { key, value },
+  );
 }

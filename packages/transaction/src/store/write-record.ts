@@ -19,6 +19,8 @@ export interface Write {
    * only locked for update gathers any number of such records. Where it is absent, they follow `previous`.
    */
   readonly lastData?: bigint | undefined;
+  /** In a record of kind `delete`: whether an entry of a collection has expired. */
+  readonly isExpiry?: boolean | undefined;
 }
 
 /** A write record with the timestamp that it lies at. */
@@ -39,6 +41,7 @@ const kinds: readonly WriteKind[] = ['put', 'delete', 'lock', 'rollback'];
 const hidesRollbackFlag = 1;
 const hasValueFlag = 2;
 const hasLastDataFlag = 4;
+const isExpiryFlag = 8;
 const headBytes = 18;
 
 /** Whether a record changes the key's value. */
@@ -47,11 +50,11 @@ export function isData(kind: WriteKind): boolean {
 }
 
 /** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value or `lastData`, if any. */
-export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData }: Write): Uint8Array {
+export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry }: Write): Uint8Array {
   const bytes = Buffer.allocUnsafe(headBytes + (lastData === undefined ? (value?.length ?? 0) : 8));
   bytes[0] = kinds.indexOf(kind);
   const tailFlag = lastData !== undefined ? hasLastDataFlag : value !== undefined ? hasValueFlag : 0;
-  bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | tailFlag;
+  bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | (isExpiry === true ? isExpiryFlag : 0) | tailFlag;
   writeTimestamp(bytes, 2, start);
   writeTimestamp(bytes, 10, previous);
   if (lastData !== undefined) writeTimestamp(bytes, headBytes, lastData);
@@ -71,6 +74,7 @@ export function decodeWrite(bytes: Uint8Array): Write {
     previous: readTimestamp(bytes, 10),
     value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headBytes),
     lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, headBytes),
+    isExpiry: (flags & isExpiryFlag) === 0 ? undefined : true,
   };
 }
 

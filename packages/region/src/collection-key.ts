@@ -1,0 +1,59 @@
+// Collections keep their entries as transactional keys that begin with eight reserved bytes, which no text has:
+//
+//   an entry              RESERVED 'c' name 0xff key       the name is UTF-8, which has no byte 0xff
+//   a lock's fence        RESERVED 'f' name
+//
+// So locks, splits, backups and the collection of old versions treat them as any transactional key. Other scans skip them.
+import { compareKeys, prefixEnd } from './key-range.ts';
+
+/** The first transactional key that is reserved for collections. */
+export const reservedStart: Uint8Array = Uint8Array.of(0xff, 0xfe, 0x46, 0x4c, 0x54, 0xc0, 0x11, 0xec);
+
+/** The first transactional key after the reserved ones. */
+export const reservedEnd: Uint8Array = prefixEnd(reservedStart);
+
+const entryLetter = 'c'.charCodeAt(0);
+const fenceLetter = 'f'.charCodeAt(0);
+const nameEnd = 0xff;
+const nameStart = reservedStart.length + 1;
+
+/** The prefix of the entries of all collections. */
+export const entriesPrefix: Uint8Array = Uint8Array.of(...reservedStart, entryLetter);
+
+/** Whether a transactional key is reserved for collections. */
+export function isReservedKey(key: Uint8Array): boolean {
+  for (let at = 0; at < reservedStart.length; at += 1) if (key[at] !== reservedStart[at]) return false;
+  return true;
+}
+
+/** Whether a range of transactional keys holds reserved keys alone. */
+export function isReservedRange(start: Uint8Array, end: Uint8Array): boolean {
+  return isReservedKey(start) && end.length > 0 && compareKeys(end, reservedEnd) <= 0;
+}
+
+/** Whether a transactional key is an entry of a collection. */
+export function isEntryKey(key: Uint8Array): boolean {
+  return key[reservedStart.length] === entryLetter && isReservedKey(key);
+}
+
+/** The prefix of a collection's entries. */
+export function collectionPrefix(name: string): Uint8Array {
+  return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(nameEnd)]);
+}
+
+/** The collection of an entry, and the entry's key within it; `undefined` for any other key. */
+export function splitEntryKey(key: Uint8Array): { readonly name: string; readonly key: Uint8Array } | undefined {
+  const end = isEntryKey(key) ? key.indexOf(nameEnd, nameStart) : -1;
+  if (end < 0) return undefined;
+  return { name: Buffer.from(key.subarray(nameStart, end)).toString(), key: key.subarray(end + 1) };
+}
+
+/** The key that holds the highest fencing token with which a transaction was committed under a lock. */
+export function fenceKey(lockName: string): Uint8Array {
+  return Buffer.concat([reservedStart, Uint8Array.of(fenceLetter), Buffer.from(lockName)]);
+}
+
+/** The name of the lock, if the key is a fence. */
+export function lockNameOfFence(key: Uint8Array): Uint8Array | undefined {
+  return key[reservedStart.length] === fenceLetter && isReservedKey(key) ? key.subarray(nameStart) : undefined;
+}

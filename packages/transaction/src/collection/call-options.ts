@@ -1,0 +1,55 @@
+import { inspect } from 'node:util';
+import type { KnownOptions } from '@flotilla/runtime';
+import { TransactionError } from '../client/transaction-error.ts';
+
+/** Options accepted by every call of a collection. */
+export interface CollectionCallOptions {
+  /** Gives the call up. */
+  readonly signal?: AbortSignal | undefined;
+  /** The whole time of the call. A scan, a count and a clear have it for each of their requests. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The names of `CollectionCallOptions`. */
+export const callOptions: KnownOptions<CollectionCallOptions> = { signal: true, timeoutMs: true };
+
+/** A hundred years. */
+const maxTtlMs = 3_155_760_000_000;
+
+/** The error for a wrong argument. */
+export function invalid(message: string): TransactionError {
+  return new TransactionError('invalidArgument', message);
+}
+
+/** A value as an error message shows it: short, and with control characters escaped. */
+export function shown(value: unknown): string {
+  return inspect(value, { depth: 1, maxArrayLength: 8, maxStringLength: 64, breakLength: Number.POSITIVE_INFINITY });
+}
+
+/** @throws {TransactionError} with code `invalidArgument` for what is no object of options, and for an unknown option, by its name. */
+export function checkOptions(call: string, options: unknown, known: object): void {
+  if (options === undefined) return;
+  const isOther = Array.isArray(options) || ArrayBuffer.isView(options) || options instanceof AbortSignal;
+  if (typeof options !== 'object' || options === null || isOther) {
+    throw invalid(`${call}: expected an object of options, got ${shown(options)}`);
+  }
+  const given = options as Readonly<Record<string, unknown>>;
+  for (const name in given) {
+    if (Object.hasOwn(known, name) || given[name] === undefined) continue;
+    const names = Object.keys(known).sort().join(', ');
+    throw invalid(
+      `${call}: unknown option ${shown(name)}; ${names === '' ? 'the call takes no options' : `the options are ${names}`}`,
+    );
+  }
+  const { signal, timeoutMs } = given;
+  if (signal !== undefined && !(signal instanceof AbortSignal)) throw invalid('signal: must be an AbortSignal');
+  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
+    throw invalid(`timeoutMs: must be a number above 0, got ${shown(timeoutMs)}`);
+  }
+}
+
+/** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */
+export function checkedTtl(ttlMs: unknown): number {
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= maxTtlMs) return Math.ceil(ttlMs);
+  throw invalid(`ttlMs: must be a number of milliseconds above 0 and up to a hundred years, got ${shown(ttlMs)}`);
+}

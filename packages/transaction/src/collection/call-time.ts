@@ -1,0 +1,64 @@
+import type { CallOptions } from '@flotilla/client';
+import type { ClientParts } from '../client/client-parts.ts';
+import { Patience, unlessCancelled } from '../client/patience.ts';
+import { SnapshotReader } from '../client/snapshot-reader.ts';
+import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
+import type { CollectionCallOptions } from './call-options.ts';
+
+/** The patience of a call whose requests all share its time. */
+export class CallTime extends Patience {
+  constructor({ config, runtime }: ClientParts, { signal, timeoutMs = config.timeoutMs }: CollectionCallOptions = {}) {
+    super(runtime.clock, config, timeoutMs, signal);
+  }
+
+  override get options(): CallOptions {
+    return { signal: this.signal, timeoutMs: Math.min(maxRequestMs, Math.max(1, Math.ceil(this.remainingMs))) };
+  }
+}
+
+/** The longest delay that a timer takes. */
+const maxRequestMs = 2 ** 31 - 1;
+
+/**
+ * Runs a call of a collection within its time, on a cluster that has collections.
+ *
+ * @throws {TransactionError}
+ */
+export async function withinTime<Result>(
+  parts: ClientParts,
+  options: CollectionCallOptions | undefined,
+  work: (time: CallTime) => Promise<Result>,
+): Promise<Result> {
+  const { signal, timeoutMs } = options ?? {};
+  // Waits for the scheduler end by the client's default time, so only another time needs a timer of its own.
+  const late = timeoutMs === undefined || timeoutMs >= maxRequestMs ? undefined : new AbortController();
+  const timer = late && parts.runtime.timers.after((timeoutMs as number) + graceMs, () => late.abort());
+  try {
+    if (parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
+    const either = late && signal ? AbortSignal.any([late.signal, signal]) : (late?.signal ?? signal);
+    const time = new CallTime(parts, { signal: either, timeoutMs });
+    time.check();
+    const checking = parts.requireCollections(either);
+    if (checking !== undefined) await checking;
+    return await work(time);
+  } catch (cause) {
+    const error = toTransactionError(cause);
+    if (error.code !== 'cancelled' || signal?.aborted === true) throw error;
+    throw new TransactionError('unavailable', `the cluster did not answer within ${timeoutMs} ms`, { cause });
+  } finally {
+    timer?.cancel();
+  }
+}
+
+/** Lets a wait that knows why it has failed end first. */
+const graceMs = 50;
+
+/** A timestamp that is later than the call. */
+export function freshTimestamp(parts: ClientParts, { signal }: Pick<Patience, 'signal'>): Promise<bigint> {
+  return unlessCancelled(parts.timestamps.next(), signal);
+}
+
+/** A reader of the cluster as it is now. */
+export async function freshReader(parts: ClientParts, time: Pick<Patience, 'signal'>): Promise<SnapshotReader> {
+  return new SnapshotReader(await freshTimestamp(parts, time), parts);
+}

@@ -1,0 +1,159 @@
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
+import type { ClientParts } from '../client/client-parts.ts';
+import { sideBySide } from '../client/side-by-side.ts';
+import type { SnapshotReader } from '../client/snapshot-reader.ts';
+import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
+import { CallTime } from './call-time.ts';
+import type { StoredRange } from './collection-shape.ts';
+import { keyBehind } from './entry-ranges.ts';
+
+/** All changes of a range that were committed after `after` and up to `upTo`, in the order of their versions. */
+export interface ChangeBatch {
+  readonly after: bigint;
+  readonly upTo: bigint;
+  readonly changes: readonly kvrpcpb.EntryChange[];
+  readonly bytes: number;
+  /** Whether `upTo` was a fresh timestamp when the round began. */
+  readonly isWhole: boolean;
+}
+
+/** Keys of the cluster that lie in one region, as far as the client knows. */
+export interface Tile {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+}
+
+/** A round that gathers more than this keeps only the earlier half. */
+const maxRoundBytes = 32 * 1024 * 1024;
+/** What a change costs beside its key and value. */
+const changeBytes = 256;
+const regionsAtOnce = 16;
+
+/**
+ * Reads the changes of a range from all its regions, up to one timestamp. A round keeps nothing of regions for the next one, so that
+ * splits, merges, moves and elections can neither lose nor repeat a change.
+ */
+export class ChangeRound {
+  readonly #parts: ClientParts;
+  readonly #range: StoredRange;
+  readonly #after: bigint;
+  readonly #reader: SnapshotReader;
+  readonly #signal: AbortSignal;
+  #upTo: bigint;
+  #changes: kvrpcpb.EntryChange[] = [];
+  #bytes = 0;
+  #maxBytes = maxRoundBytes;
+
+  /** The round reaches up to the reader's version. */
+  constructor(parts: ClientParts, range: StoredRange, after: bigint, reader: SnapshotReader, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#range = range;
+    this.#after = after;
+    this.#reader = reader;
+    this.#signal = signal;
+    this.#upTo = reader.version;
+  }
+
+  /** @throws {TransactionError} with code `snapshotExpired` if the history is gone; or what a request failed of. */
+  async run(): Promise<ChangeBatch> {
+    await sideBySide(await tilesOf(this.#parts, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
+    this.#keepUpTo(this.#upTo);
+    // A region that has merged meanwhile may have answered for two tiles.
+    const changes = this.#changes.sort(byVersion).filter((change, at, all) => {
+      return at === 0 || byVersion(all[at - 1] as kvrpcpb.EntryChange, change) !== 0;
+    });
+    return {
+      after: this.#after,
+      upTo: this.#upTo,
+      changes,
+      bytes: this.#bytes,
+      isWhole: this.#upTo === this.#reader.version,
+    };
+  }
+
+  async #read(tile: Tile): Promise<void> {
+    const { requests } = this.#parts;
+    let firstAfter = 0n;
+    let time = new CallTime(this.#parts, { signal: this.#signal });
+    for (let from: Uint8Array | undefined = tile.from; from !== undefined && compareKeys(from, tile.to) < 0; ) {
+      const bounds = boundsOf({ from, to: tile.to }, this.#range);
+      const build = (context: kvrpcpb.Context) => {
+        const { passLocks } = this.#reader;
+        return kvrpcpb.ReadChangesRequest.create({
+          ...bounds,
+          context,
+          after: this.#after,
+          upTo: this.#upTo,
+          firstAfter,
+          passLocks,
+        });
+      };
+      const routed: Uint8Array = from;
+      const { region, response } = await requests.byClusterKey(
+        'watch',
+        routed,
+        flotillapb.Transactions.kvReadChanges,
+        build,
+        time.options,
+      );
+      if (response.errors.length > 0) {
+        await this.#reader.settle(response.errors, time);
+        continue;
+      }
+      this.#take(response);
+      time = new CallTime(this.#parts, { signal: this.#signal });
+      firstAfter = response.resumeAfter;
+      from = response.resumeKey.length > 0 ? clusterKeyOf(response.resumeKey) : keyBehind(region);
+    }
+  }
+
+  #take({ changes, upTo }: kvrpcpb.ReadChangesResponse): void {
+    if (upTo < this.#upTo) this.#upTo = upTo;
+    for (const change of changes) {
+      this.#changes.push(change);
+      this.#bytes += sizeOf(change);
+    }
+    if (this.#bytes <= this.#maxBytes) return;
+    const middle = this.#changes.sort(byVersion)[(this.#changes.length - 1) >> 1] as kvrpcpb.EntryChange;
+    if (middle.commitTs < this.#upTo) this.#upTo = middle.commitTs;
+    this.#keepUpTo(this.#upTo);
+    // One transaction may be larger than the limit, and stays together.
+    this.#maxBytes = Math.max(maxRoundBytes, 1.5 * this.#bytes);
+  }
+
+  #keepUpTo(upTo: bigint): void {
+    this.#upTo = upTo;
+    this.#changes = this.#changes.filter(({ commitTs }) => commitTs <= upTo);
+    this.#bytes = this.#changes.reduce((sum, change) => sum + sizeOf(change), 0);
+  }
+}
+
+/** Cuts a range at the bounds of its regions. */
+export async function tilesOf({ requests }: ClientParts, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
+  const end = clusterKeyOf(range.end);
+  const tiles: Tile[] = [];
+  for (let from = clusterKeyOf(range.start); compareKeys(from, end) < 0; ) {
+    const region = await requests.regionOf(from, signal);
+    const behind = region && keyBehind(region);
+    const to = behind !== undefined && compareKeys(behind, end) < 0 ? behind : end;
+    tiles.push({ from, to });
+    from = to;
+  }
+  return tiles;
+}
+
+/** A tile as transactional keys. A region's bound need not stand for one; the store reads no further than its region. */
+export function boundsOf({ from, to }: Tile, range: StoredRange): kvrpcpb.ReadRange {
+  return { startKey: userKeyOf(from) ?? range.start, endKey: userKeyOf(to) ?? range.end };
+}
+
+function sizeOf({ key, value }: kvrpcpb.EntryChange): number {
+  return changeBytes + key.length + value.length;
+}
+
+function byVersion(left: kvrpcpb.EntryChange, right: kvrpcpb.EntryChange): number {
+  if (left.commitTs !== right.commitTs) return left.commitTs < right.commitTs ? -1 : 1;
+  if (left.startTs !== right.startTs) return left.startTs < right.startTs ? -1 : 1;
+  return compareKeys(left.key, right.key);
+}

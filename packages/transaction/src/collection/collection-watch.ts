@@ -1,0 +1,175 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { successorOf } from '@flotilla/region';
+import { onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import type { ClientParts } from '../client/client-parts.ts';
+import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
+import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
+import { maxTimestamp } from '../timestamp.ts';
+import { invalid, shown } from './call-options.ts';
+import { CallTime } from './call-time.ts';
+import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
+import type { Change, WatchOptions } from './collection-calls.ts';
+import type { CollectionShape, StoredRange } from './collection-shape.ts';
+import { formatVersion, parseVersion, type Timestamps, versionBehind } from './version.ts';
+
+const { EntryChangeKind: Kind } = kvrpcpb;
+
+/** One watch. It fetches only when its reader asks, so that a slow reader costs a place in the history and one batch. */
+export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change<Value, Key>> {
+  readonly #parts: ClientParts;
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #range: StoredRange;
+  readonly #timeoutMs: number;
+  readonly #ending = new AbortController();
+  readonly #feed: ChangeFeed;
+  readonly #changes: AsyncGenerator<Change<Value, Key>>;
+
+  /** @throws {TransactionError} with code `invalidArgument` or `closed`. */
+  constructor(
+    parts: ClientParts,
+    feeds: ChangeFeeds,
+    shape: CollectionShape<Value, Key>,
+    range: StoredRange,
+    options: WatchOptions,
+  ) {
+    const { after, initial = false, signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+    if (typeof initial !== 'boolean') throw invalid(`initial: must be true or false, got ${shown(initial)}`);
+    if (initial && after !== undefined)
+      throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
+    if (parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
+    const resumed = after === undefined ? undefined : parseVersion('after', after);
+    this.#parts = parts;
+    this.#shape = shape;
+    this.#range = range;
+    this.#timeoutMs = timeoutMs;
+    const { feed, leave } = feeds.join(range);
+    this.#feed = feed;
+    const end = (): void => this.#ending.abort();
+    onceAborted(this.#ending.signal, () => {
+      for (const other of [signal, feeds.closed]) other?.removeEventListener('abort', end);
+      leave();
+    });
+    for (const other of [signal, feeds.closed]) onceAborted(other, end);
+    if (signal?.aborted === true) end();
+    // Asked for now, so that the watch sees every write that this client begins after the call.
+    const begun = this.#persist(() => parts.timestamps.next());
+    begun.catch(() => {});
+    this.#changes = this.#run(begun, resumed, initial);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<IteratorResult<Change<Value, Key>>> {
+    return this.#changes.next();
+  }
+
+  /** Ends the watch, also while `next` waits. */
+  return(): Promise<IteratorResult<Change<Value, Key>>> {
+    this.#ending.abort();
+    return this.#changes.return(undefined);
+  }
+
+  async *#run(
+    begun: Promise<bigint>,
+    resumed: Timestamps | undefined,
+    initial: boolean,
+  ): AsyncGenerator<Change<Value, Key>> {
+    const { signal } = this.#ending;
+    try {
+      let now = await begun;
+      await this.#persist(async () => this.#parts.requireCollections());
+      // A version of the future comes from another cluster.
+      let isReset = resumed !== undefined && resumed.commit > now;
+      while (true) {
+        try {
+          if (isReset) yield { type: 'reset', version: versionBehind(now) };
+          const changes = this.#follow(isReset ? undefined : resumed, now, isReset || initial);
+          for await (const change of changes) {
+            if (signal.aborted) return;
+            yield change;
+          }
+        } catch (error) {
+          if (!(error instanceof TransactionError) || error.code !== 'snapshotExpired') throw error;
+          isReset = true;
+          now = await this.#persist(() => this.#parts.timestamps.next());
+        }
+      }
+    } catch (error) {
+      if (!signal.aborted) throw toTransactionError(error);
+    } finally {
+      this.#ending.abort();
+    }
+  }
+
+  async *#follow(
+    resumed: Timestamps | undefined,
+    now: bigint,
+    withEntries: boolean,
+  ): AsyncGenerator<Change<Value, Key>> {
+    if (withEntries) yield* this.#entries(now);
+    const { commit: behind, start } = resumed ?? { commit: now, start: maxTimestamp };
+    // Other transactions may have been committed at the same timestamp as the last one that the watcher has seen.
+    let position = start === maxTimestamp || behind === 0n ? behind : behind - 1n;
+    let isCurrent = resumed === undefined;
+    if (isCurrent) {
+      // The watcher's permission is checked, and the leaders begin to remember changes, before the watch reports anything.
+      if (!withEntries) await this.#persist(() => this.#feed.read(position));
+      yield { type: 'current', version: versionBehind(now) };
+    }
+    while (true) {
+      const after = position;
+      const batch = await this.#persist(() => (isCurrent ? this.#feed.next(after) : this.#feed.read(after)));
+      for (const change of batch.changes) {
+        if (change.commitTs <= after || (change.commitTs === behind && change.startTs <= start)) continue;
+        yield this.#changeOf(change);
+      }
+      position = batch.upTo;
+      if (isCurrent || !batch.isWhole) continue;
+      isCurrent = true;
+      yield { type: 'current', version: versionBehind(position) };
+    }
+  }
+
+  async *#entries(version: bigint): AsyncGenerator<Change<Value, Key>> {
+    const reader = new SnapshotReader(version, this.#parts);
+    const noteUse = this.#parts.followUse(version);
+    const timeOfPage = () => new CallTime(this.#parts, { signal: this.#ending.signal });
+    for (let range = this.#range; ; ) {
+      const page = await this.#persist(() => reader.scan(range, timeOfPage, 1_024).next());
+      if (page.done === true) return;
+      for (const pair of page.value) {
+        const { key, value, version } = this.#shape.entryOf(pair);
+        noteUse();
+        yield { type: 'put', key, value, version };
+      }
+      range = { ...range, start: successorOf((page.value.at(-1) as BytePair).key) };
+    }
+  }
+
+  #changeOf({ commitTs, key: stored, kind, startTs, value }: kvrpcpb.EntryChange): Change<Value, Key> {
+    const [key, version] = [this.#shape.keyOf(stored), formatVersion(commitTs, startTs)];
+    if (kind === Kind.PUT) return { type: 'put', key, value: this.#shape.decode(value), version };
+    return { type: kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+  }
+
+  /** Tries again while the cluster is unavailable or a key stays locked. */
+  async #persist<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { config, runtime } = this.#parts;
+    const { signal } = this.#ending;
+    let failedAtMs: number | undefined;
+    for (let failures = 1; ; failures += 1) {
+      try {
+        signal.throwIfAborted();
+        return await untilAborted(work(), signal);
+      } catch (cause) {
+        const error = toTransactionError(cause);
+        failedAtMs ??= runtime.clock.monotonicMs();
+        const isPassing = error.code === 'unavailable' || error.code === 'lockTimeout';
+        if (signal.aborted || !isPassing || runtime.clock.monotonicMs() - failedAtMs >= this.#timeoutMs) throw error;
+        await runtime.timers.sleep(retryPauseMs(failures + 3, config, runtime.random), signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,20 @@
+import { TransactionError } from '../client/transaction-error.ts';
+import type { Entry } from './collection-calls.ts';
+
+/** A write whose `ifVersion` did not hold. Its code is `conflict`, and nothing was written. */
+export class ConditionError<Value = unknown, Key = unknown> extends TransactionError {
+  /** The entry as it is; `undefined` for an absent key. */
+  readonly entry: Entry<Value, Key> | undefined;
+
+  constructor(wanted: string | null, entry: Entry<Value, Key> | undefined) {
+    const state = (version: string | null | undefined) => (version ? `has the version ${version}` : 'is absent');
+    super('conflict', `the write asks that the key ${state(wanted)}, but the key ${state(entry?.version)}`);
+    this.name = 'ConditionError';
+    this.entry = entry;
+  }
+
+  /** The same write would fail again. */
+  override get isRetryable(): boolean {
+    return false;
+  }
+}

@@ -1,0 +1,106 @@
+// Calls on ranges of a collection, which go from region to region.
+import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import { collectionPrefix, compareKeys, entriesPrefix, prefixEnd, splitEntryKey, successorOf } from '@flotilla/region';
+import type { ClientParts } from '../client/client-parts.ts';
+import { byTransaction } from '../client/lock-resolver.ts';
+import { yieldTo } from '../client/lock-wait.ts';
+import type { BytePair, ByteRange, SnapshotReader } from '../client/snapshot-reader.ts';
+import { toTransactionError } from '../client/transaction-error.ts';
+import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
+import { type CollectionCallOptions, callOptions, checkOptions } from './call-options.ts';
+import { CallTime, freshReader, withinTime } from './call-time.ts';
+import type { StoredRange } from './collection-shape.ts';
+
+/** The pairs of a snapshot. The snapshot is kept from collection for as long as the caller reads on. */
+export async function* scanEntries(
+  parts: ClientParts,
+  reader: SnapshotReader,
+  range: ByteRange,
+  options: CollectionCallOptions & { readonly limit: number },
+): AsyncGenerator<BytePair> {
+  const noteUse = parts.followUse(reader.version);
+  const timeOfPage = () => new CallTime(parts, options);
+  let left = options.limit;
+  if (left === 0) return;
+  try {
+    for await (const page of reader.scan(range, timeOfPage, Number.isFinite(left) ? left : 128)) {
+      for (const pair of page) {
+        noteUse();
+        if (options.signal?.aborted === true) timeOfPage().check();
+        yield pair;
+        left -= 1;
+        if (left === 0) return;
+      }
+    }
+  } catch (error) {
+    throw toTransactionError(error);
+  }
+}
+
+/** Counts the entries of a range in one snapshot, or deletes them. */
+export async function visitEntries(
+  parts: ClientParts,
+  range: StoredRange,
+  deletes: boolean,
+  options: CollectionCallOptions,
+): Promise<number> {
+  const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
+  const { version } = reader;
+  const noteUse = parts.followUse(version);
+  const end = clusterKeyOf(range.end);
+  let count = 0;
+  let from: Uint8Array | undefined = clusterKeyOf(range.start);
+  while (from !== undefined && compareKeys(from, end) < 0) {
+    const routed: Uint8Array = from;
+    const bounds = { startKey: userKeyOf(routed) ?? range.start, endKey: range.end };
+    const build = (context: kvrpcpb.Context) => {
+      return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks: reader.passLocks });
+    };
+    noteUse();
+    from = await withinTime(parts, options, async (time) => {
+      while (true) {
+        const { kvVisitEntries } = flotillapb.Transactions;
+        const { region, response } = await parts.requests.byClusterKey(
+          deletes ? 'clear' : 'count',
+          routed,
+          kvVisitEntries,
+          build,
+          time.options,
+        );
+        const { errors, resumeKey } = response;
+        count += response.count;
+        if (errors.length === 0) return resumeKey.length > 0 ? clusterKeyOf(successorOf(resumeKey)) : keyBehind(region);
+        const locks = errors.flatMap(({ locked }) => locked ?? []);
+        if (!deletes || locks.length === 0) await reader.settle(errors, time);
+        else
+          for (const own of byTransaction(locks))
+            await yieldTo(own, { start: version, primary: undefined }, parts, time);
+      }
+    });
+  }
+  return count;
+}
+
+/** The names of the collections that hold keys. Each costs one scan for its first key. */
+export async function listCollections(parts: ClientParts, options: CollectionCallOptions = {}): Promise<string[]> {
+  checkOptions('collections', options, callOptions);
+  const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
+  const names: string[] = [];
+  for (let start: Uint8Array | undefined = entriesPrefix; start !== undefined; ) {
+    const range: ByteRange = { start, end: prefixEnd(entriesPrefix), isReverse: false, keysOnly: true };
+    start = undefined;
+    for await (const { key } of scanEntries(parts, reader, range, { ...options, limit: 1 })) {
+      const name = splitEntryKey(key)?.name;
+      const behind = name === undefined ? key : prefixEnd(collectionPrefix(name));
+      const isEntry = name !== undefined && compareKeys(behind, key) > 0;
+      if (isEntry) names.push(name);
+      start = isEntry ? behind : successorOf(key);
+    }
+  }
+  return names.sort();
+}
+
+/** The first key of the next region; `undefined` behind the last one. */
+export function keyBehind({ endKey }: metapb.Region): Uint8Array | undefined {
+  return endKey.length === 0 ? undefined : endKey;
+}

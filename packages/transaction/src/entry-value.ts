@@ -1,0 +1,52 @@
+// How a collection stores a value: one byte, for an entry that expires eight more, and then the value itself.
+//
+//   0               the entry does not expire
+//   1 MILLISECONDS  it expires at this Unix time
+//   2 MILLISECONDS  it lives so long. Clients send this form, and the leader turns it into the first by its own clock.
+
+const lasting = 0;
+const untilTime = 1;
+const forTime = 2;
+const longHeadBytes = 9;
+
+/** A value as a client sends it, with its time to live if it has one. */
+export function entryValue(content: Uint8Array | string, ttlMs: number | undefined): Uint8Array {
+  return withHead(content, ttlMs === undefined ? lasting : forTime, ttlMs ?? 0);
+}
+
+/** A value as it is stored, with its expiry if it has one. */
+export function storedValue(content: Uint8Array | string, expiresAtMs: number | undefined): Uint8Array {
+  return withHead(content, expiresAtMs === undefined ? lasting : untilTime, expiresAtMs ?? 0);
+}
+
+/** The user's part of a value, as a view. */
+export function contentOf(value: Uint8Array): Uint8Array {
+  return value.subarray(value[0] === lasting ? 1 : longHeadBytes);
+}
+
+/** When a stored value expires, as Unix time in milliseconds. */
+export function expiryOf(value: Uint8Array): number | undefined {
+  return timeOf(value, untilTime);
+}
+
+/** Turns a value's time to live into an expiry. */
+export function stamped(value: Uint8Array, nowMs: number): Uint8Array {
+  const ttlMs = timeOf(value, forTime);
+  return ttlMs === undefined ? value : storedValue(contentOf(value), nowMs + ttlMs);
+}
+
+function timeOf(value: Uint8Array, form: number): number | undefined {
+  if (value[0] !== form || value.length < longHeadBytes) return undefined;
+  const ms = new DataView(value.buffer, value.byteOffset).getFloat64(1);
+  return Number.isFinite(ms) ? ms : undefined;
+}
+
+function withHead(content: Uint8Array | string, form: number, ms: number): Uint8Array {
+  const headBytes = form === lasting ? 1 : longHeadBytes;
+  const bytes = Buffer.allocUnsafe(headBytes + Buffer.byteLength(content));
+  bytes[0] = form;
+  if (form !== lasting) bytes.writeDoubleBE(ms, 1);
+  if (typeof content === 'string') bytes.write(content, headBytes);
+  else bytes.set(content, headBytes);
+  return bytes;
+}

@@ -1,0 +1,226 @@
+import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { expiryOf } from '../entry-value.ts';
+import { type CommitQuestion, CommitSearches } from './commit-searches.ts';
+import { KnownKeys } from './known-keys.ts';
+import { type HeldKeys, Latches } from './latches.ts';
+import { LockWaiters } from './lock-waiters.ts';
+import { ReadHorizon } from './read-horizon.ts';
+import type { EntryEvent } from './record-changes.ts';
+import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './region-knowledge.ts';
+import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
+import { RequestScope, type SharedState } from './request-scope.ts';
+
+/** Every answer can tell that the region refused the request. */
+interface Answer {
+  readonly regionError: errorpb.Error | undefined;
+}
+
+/** How a request that may change records is answered. */
+interface Change<Response> {
+  /** Whether the step stores users' values. */
+  readonly addsData?: boolean;
+  readonly keys: readonly Uint8Array[];
+  /** Decides by the records as they are, and adds what is to change. Waits for nothing. */
+  readonly decide: (scope: RequestScope, view: RegionView) => Response;
+  /** The timestamp from which on readers are to wait for the changes; none unless given. */
+  readonly computed?: () => bigint;
+  /** Whether every later leader would give this answer too, so that no quorum has to confirm it. */
+  readonly isFinal?: (response: Response) => boolean;
+  /** Runs once the keys are latched, before the decision, and may wait. A region error ends the step. */
+  readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | undefined;
+  /** Whether the decision depends on the safe point. */
+  readonly needsSafePoint?: boolean;
+}
+
+const safePointUnknown = errorpb.Error.create({
+  message: 'the leader has not learned the safe point from the scheduler yet',
+  serverIsBusy: { reason: 'safe point unknown' },
+});
+
+interface RegionStepsOptions {
+  readonly storage: RegionStorage;
+  readonly runtime: Runtime;
+  readonly time: ClusterTime | undefined;
+  readonly maxWalkedVersions: number;
+}
+
+/** A region counts as watched for this long after a watcher's last request. */
+const watchedForMs = 60_000;
+
+/**
+ * Runs the reads and writes of transactions and collections on the regions that a store leads.
+ *
+ * Each decision is made in one turn, on the records that the leader has applied, and is written for the leader's term; a decision
+ * that changes nothing is confirmed by a quorum instead, unless it is a write conflict.
+ * Latches keep other requests from the same keys until the write is applied.
+ */
+export class RegionSteps {
+  readonly storage: RegionStorage;
+  readonly runtime: Runtime;
+  readonly time: ClusterTime | undefined;
+  readonly latches: Latches = new Latches();
+  readonly horizon: ReadHorizon = new ReadHorizon(this.latches);
+  readonly knowledge: RegionKnowledge;
+  readonly waiters: LockWaiters;
+  /** Hears of each entry that is given an expiry. */
+  onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
+  readonly #shared: SharedState;
+
+  constructor({ maxWalkedVersions, runtime, storage, time }: RegionStepsOptions) {
+    this.storage = storage;
+    this.runtime = runtime;
+    this.time = time;
+    this.#shared = { known: new KnownKeys(), searches: new CommitSearches(), maxWalkedVersions };
+    this.knowledge = new RegionKnowledge(time, this.horizon, runtime.timers, runtime.logger);
+    this.waiters = new LockWaiters(runtime.timers);
+  }
+
+  /** The time by which entries expire: the leader's wall clock, since timestamps run ahead of it after a restart. */
+  nowMs(): number {
+    return this.runtime.clock.wallMs();
+  }
+
+  /** Whether the stored value of an entry has expired. */
+  hasExpired(value: Uint8Array): boolean {
+    const expiresAtMs = expiryOf(value);
+    return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
+  }
+
+  scopeOf(view: RegionView): RequestScope {
+    return new RequestScope(view, this.knowledge.safePoint(view), this.#shared);
+  }
+
+  /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
+  withSafePoint(view: RegionOutcome<RegionView>): RegionOutcome<RegionView> {
+    if (view.type === 'refused' || this.knowledge.knowsSafePoint(view.value)) return view;
+    return { type: 'refused', error: safePointUnknown };
+  }
+
+  /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
+  prepared(context: kvrpcpb.Context): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
+    const view = this.storage.view(context);
+    if (view.type === 'refused') return view;
+    const preparing = this.knowledge.prepare(view.value);
+    return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
+  }
+
+  async change<Response extends Answer>(
+    request: { readonly context: kvrpcpb.Context | undefined },
+    create: (fields: Partial<Response>) => Response,
+    change: Change<Response>,
+  ): Promise<Response> {
+    const { computed, decide, isFinal, keys, needsSafePoint = false } = change;
+    const context = contextOf(request);
+    const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
+    const preparing = this.prepared(context);
+    const prepared = preparing instanceof Promise ? await preparing : preparing;
+    if (prepared.type === 'refused') return refuse(prepared.error);
+    const latched = this.latches.acquire(keys);
+    const held = latched instanceof Promise ? await latched : latched;
+    let settled: Promise<void> | undefined;
+    try {
+      const readying = change.whenLatched?.(held);
+      const obstacle = readying && (await readying);
+      if (obstacle !== undefined) return refuse(obstacle);
+      // A view is valid until the next wait.
+      let view =
+        prepared === preparing && held === latched && readying === undefined ? prepared : this.storage.view(context);
+      let scope: RequestScope;
+      let response: Response;
+      while (true) {
+        if (needsSafePoint) view = this.withSafePoint(view);
+        if (view.type === 'refused') return refuse(view.error);
+        scope = this.scopeOf(view.value);
+        response = decide(scope, view.value);
+        if (scope.unanswered === undefined) break;
+        view = await this.#search(context, scope.unanswered);
+      }
+      const changes = scope.changes.list;
+      if (changes.length === 0) {
+        if (isFinal?.(response) === true) return response;
+        // Not awaited here, so that the latches are free meanwhile: refusals on a busy key would each hold it for a round trip.
+        return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
+      }
+      this.knowledge.noteWrite(view.value.regionId);
+      for (const name of held.names) this.#shared.known.forget(name);
+      // Set in the turn in which the timestamp was computed, so that no read comes between.
+      held.visibleFrom = computed?.() ?? 0n;
+      const memory = this.knowledge.memory(view.value);
+      const { entries } = scope.changes;
+      const { addsData } = change;
+      if (entries.length > 0) this.#propose(context, memory, entries);
+      const outcome = await this.storage.write(context, view.value.term, changes, addsData);
+      const noteEnd = (): void => {
+        if (addsData === true) memory.dead.cut(held.names);
+        if (entries.length > 0) memory.recent.settle(entries, outcome.error === undefined);
+      };
+      this.knowledge.noteWrite(view.value.regionId);
+      settled = outcome.settled?.then(noteEnd);
+      if (settled === undefined) noteEnd();
+      if (outcome.error !== undefined) return refuse(outcome.error);
+      for (const state of scope.changes.states) this.#shared.known.note(state.name, view.value, state);
+      for (const { family, key, value } of changes)
+        if (family === 'lock' && value === undefined) this.waiters.wake(key);
+      return response;
+    } finally {
+      releaseAfter(settled, held);
+    }
+  }
+
+  /** Searches long histories for commits; returns a view of the region as it is afterwards. */
+  async #search(context: kvrpcpb.Context, questions: readonly CommitQuestion[]): Promise<RegionOutcome<RegionView>> {
+    const opened = await this.storage.snapshot(context);
+    if (opened.type === 'refused') return opened;
+    try {
+      await this.#shared.searches.search(opened.value, questions);
+    } finally {
+      await opened.value.close();
+    }
+    return this.storage.view(context);
+  }
+
+  async withSnapshot<Response extends Answer>(
+    request: { readonly context: kvrpcpb.Context | undefined },
+    create: (fields: Partial<Response>) => Response,
+    read: (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory) => Promise<Response>,
+  ): Promise<Response> {
+    const context = contextOf(request);
+    const prepared = await this.prepared(context);
+    if (prepared.type === 'refused') return create({ regionError: prepared.error } as Partial<Response>);
+    const opened = await this.storage.snapshot(context);
+    if (opened.type === 'refused') return create({ regionError: opened.error } as Partial<Response>);
+    const view = this.withSafePoint(this.storage.view(context));
+    try {
+      if (view.type === 'refused') return create({ regionError: view.error } as Partial<Response>);
+      return await read(opened.value, this.knowledge.safePoint(view.value), this.knowledge.memory(view.value));
+    } finally {
+      await opened.value.close();
+    }
+  }
+
+  #propose({ regionId }: kvrpcpb.Context, { recent }: LeaderMemory, events: readonly EntryEvent[]): void {
+    if (recent.locks !== undefined && this.runtime.clock.monotonicMs() - recent.watchedAtMs > watchedForMs) {
+      recent.unwatch();
+    }
+    recent.propose(events);
+    for (const event of events) {
+      if (event.type === 'changed' && event.expiresAtMs !== undefined)
+        this.onExpiry(regionId, event.name, event.expiresAtMs);
+    }
+  }
+}
+
+/** Keys of a write whose outcome is unknown stay held until it is known. */
+function releaseAfter(settled: Promise<void> | undefined, held: HeldKeys): void {
+  if (settled === undefined) held.release();
+  else void settled.then(() => held.release());
+}
+
+/** The context of a request. */
+export function contextOf({ context }: { readonly context: kvrpcpb.Context | undefined }): kvrpcpb.Context {
+  return context ?? emptyContext;
+}
+
+/** The context of a request that has none. */
+export const emptyContext: kvrpcpb.Context = kvrpcpb.Context.create();

@@ -1,0 +1,121 @@
+import type { kvrpcpb } from '@flotilla/protocol';
+import { entriesPrefix, keyText, prefixEnd } from '@flotilla/region';
+import type { TimerHandle } from '@flotilla/runtime';
+import { userKeyOf } from '../key-encoding.ts';
+import { expiryRule } from './entry-rules.ts';
+import type { EntryWriter } from './entry-writer.ts';
+import { decodeMark, isMarkKey } from './expiry-mark.ts';
+import { ExpirySchedule } from './expiry-schedule.ts';
+import { rangeWithin } from './live-walk.ts';
+import { RecordCursor } from './record-cursor.ts';
+import type { RegionSteps } from './region-steps.ts';
+
+const keysPerStep = 256;
+/** Entries that expire within this time of each other share a step. */
+const gatherMs = 20;
+/** The pause after a refusal, and before a locked entry is tried again. */
+const retryMs = 1_000;
+/** Timers run by the monotonic clock, and the wall clock may be set meanwhile. */
+const maxSleepMs = 60_000;
+
+/** Commits the expiry of the entries of one region, for one term of its leader and one version of its range. */
+export class RegionSweeper {
+  readonly #context: kvrpcpb.Context;
+  readonly #steps: RegionSteps;
+  readonly #writer: EntryWriter;
+  readonly #schedule = new ExpirySchedule();
+  #timer: TimerHandle | undefined;
+  #wakesAtMs = Number.POSITIVE_INFINITY;
+  #isBusy = false;
+  #isClosed = false;
+
+  constructor(context: kvrpcpb.Context, steps: RegionSteps, writer: EntryWriter) {
+    this.#context = context;
+    this.#steps = steps;
+    this.#writer = writer;
+    this.#arm(0);
+  }
+
+  add(name: string, atMs: number): void {
+    this.#schedule.add(name, atMs);
+    if (atMs < this.#wakesAtMs && !this.#isBusy) this.#arm(0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #arm(leastMs: number): void {
+    this.#timer?.cancel();
+    this.#wakesAtMs = this.#schedule.nextMs;
+    if (this.#isClosed || this.#wakesAtMs === Number.POSITIVE_INFINITY) return;
+    const delayMs = Math.min(maxSleepMs, Math.max(leastMs, this.#wakesAtMs - this.#steps.nowMs()) + gatherMs);
+    this.#timer = this.#steps.runtime.timers.after(delayMs, () => void this.#work());
+  }
+
+  async #work(): Promise<void> {
+    this.#isBusy = true;
+    const isDone = await this.#sweep().catch((error: unknown) => {
+      this.#steps.runtime.logger.debug('expired keys could not be removed', {
+        regionId: this.#context.regionId,
+        error,
+      });
+      return undefined;
+    });
+    if (isDone !== true) this.#schedule.reloadAtMs = Number.NEGATIVE_INFINITY;
+    this.#isBusy = false;
+    // A failure, unlike a refusal, is damage that will not pass soon.
+    this.#arm(isDone === undefined ? maxSleepMs : isDone ? 0 : retryMs);
+  }
+
+  /** Returns whether the region has taken every request. */
+  async #sweep(): Promise<boolean> {
+    const nowMs = this.#steps.nowMs();
+    if (this.#schedule.reloadAtMs <= nowMs) return this.#load();
+    for (
+      let due = this.#schedule.takeDue(nowMs, keysPerStep);
+      due.length > 0;
+      due = this.#schedule.takeDue(nowMs, keysPerStep)
+    ) {
+      if (!(await this.#expire(due.map((name) => Buffer.from(name, 'latin1'))))) return false;
+    }
+    return true;
+  }
+
+  /** Reads the region's marks. Entries that are due are removed on the way, so that any number of them takes one pass. */
+  async #load(): Promise<boolean> {
+    const { latches, storage } = this.#steps;
+    this.#schedule.beginLoad();
+    // The writes under way were added before, and the snapshot has to have them instead.
+    await Promise.all(latches.firsts().map((held) => held.released()));
+    const opened = await storage.snapshot(this.#context);
+    if (opened.type === 'refused') return false;
+    try {
+      const range = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
+      const marks = new RecordCursor(opened.value, 'lock', { ...range, isReverse: false, pagePairs: 256 });
+      const due: Uint8Array[] = [];
+      for (; !this.#isClosed; marks.advance()) {
+        if (marks.needsLoad) await marks.load();
+        if (marks.current === undefined) return await this.#expire(due);
+        const key = isMarkKey(marks.current.key) ? userKeyOf(marks.current.key) : undefined;
+        if (key === undefined) continue;
+        const atMs = decodeMark(marks.current.value);
+        if (atMs > this.#steps.nowMs()) this.#schedule.add(keyText(key), atMs);
+        else if (due.push(key) === keysPerStep && !(await this.#expire(due.splice(0)))) return false;
+      }
+      return false;
+    } finally {
+      await opened.value.close();
+    }
+  }
+
+  async #expire(keys: readonly Uint8Array[]): Promise<boolean> {
+    if (this.#isClosed) return false;
+    const responses = await this.#writer.removeBy(expiryRule, this.#context, keys);
+    for (const { error } of responses) {
+      if (error?.locked !== undefined) this.#schedule.add(keyText(error.locked.key), this.#steps.nowMs() + retryMs);
+    }
+    return responses.at(-1)?.regionError === undefined;
+  }
+}
