@@ -476,3 +476,21 @@ test("a user's watch ends when the user is removed", async () => {
   await root.call(etcdserverpb.Auth.userDelete, { name: 'alice' });
   await ended;
 });
+
+test('a collection is granted apart from other collections and from the other transactional keys', async () => {
+  const [orders, salaries] = ['orders', 'salaries'].map((name) => alice.transactions.collection(name));
+  await root.transactions.collection('salaries').put('ada', 'SECRET');
+  await flotilla('role grant shop read transactions --all');
+  for (const access of ['read', 'write']) await flotilla(`role grant shop ${access} collection orders`);
+  await waitUntil('the grant is known', () => orders?.put('1', 'mine').then(Boolean, () => false) ?? false);
+  expect(await orders?.get('1')).toBe('mine');
+  const refused = [
+    salaries?.get('ada'),
+    salaries?.count(),
+    salaries?.increment('ada'),
+    salaries?.scan().next(),
+    salaries?.watch().next(),
+  ];
+  expect(await Promise.allSettled(refused)).toMatchObject(refused.map(() => ({ reason: { code: 'rejected' } })));
+  for await (const { key } of (await alice.transactions.snapshot()).scan()) expect(key).not.toContain('salaries');
+});

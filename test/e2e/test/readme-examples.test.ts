@@ -27,7 +27,9 @@ const compilerOptions = {
 
 /** What programs print, by the README and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
-  'README.md 1': 'Endurance\nship Endurance\n',
+  'README.md 1': "1042 { ship: 'Endurance' }\n",
+  'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
+  'packages/flotilla/docs/collections.md 2': 'rope 2\n',
   'packages/flotilla/README.md 1': 'Endurance\nship Endurance\n',
   'packages/client/README.md 1': 'found Endurance\nship = Endurance\n',
   'packages/coordination/README.md 1': 'the lock is released, or lost\n',

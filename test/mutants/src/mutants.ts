@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 import { applyMutants } from './mutants/apply-mutants.ts';
 import { clientMutants } from './mutants/client-mutants.ts';
+import { collectionMutants } from './mutants/collection-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
@@ -27,6 +28,7 @@ export const mutants: readonly Mutant[] = [
   ...healingMutants,
   ...schedulingMutants,
   ...transactionMutants,
+  ...collectionMutants,
   ...memberMutants,
   ...clientMutants,
   ...recoveryMutants,

@@ -50,6 +50,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   upheaval: ['ambushes', 'rivals', 'members', 'loss', 'crashes'],
   /** Many transactions, while their regions split, merge and move, leaders are lost and clocks are apart. */
   transactions: ['transfers', 'splits', 'merges', 'members', 'crashes', 'clockJumps', 'clockDrift', 'clientLoss'],
+  /** Collections with counters, expiry and watches, under the same faults and partitions. */
+  collections: ['transfers', 'splits', 'merges', 'members', 'crashes', 'partitions', 'clientLoss'],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
   /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */
@@ -76,6 +78,8 @@ export interface SimulationPlan {
   readonly txnClients: number;
   /** Small in some seeds, so that stores search the short histories of a simulation as they search long ones. */
   readonly maxWalkedVersions?: number | undefined;
+  /** Whether leaders remove expired keys of collections. */
+  readonly sweepsExpiredKeys?: boolean | undefined;
   /** How slow the cluster's own time is: ticks of 100 ms, elections of a second, and all else, times this. */
   readonly timeScale: number;
   /** Virtual time for which clients work and faults happen. */

@@ -1,5 +1,6 @@
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
+import { simulateCollections } from './collections/collection-simulation.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
@@ -52,6 +53,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === lifeProfile) return simulateLife(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
+  if (profile === 'collections') return simulateCollections(seed);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

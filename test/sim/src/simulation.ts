@@ -1,4 +1,4 @@
-import { isForTransactions } from '@flotilla/region';
+import { isForTransactions, splitEntryKey } from '@flotilla/region';
 import {
   awaitEqualReplicas,
   ClusterObserver,
@@ -18,7 +18,7 @@ import {
   type TestNode,
   type Verdict,
 } from '@flotilla/test-harness';
-import { type TransactionClient, TransactionError, userKeyOf } from '@flotilla/transaction';
+import { TransactionError, userKeyOf, type WholeTransactionClient } from '@flotilla/transaction';
 import type { Ambushes } from './ambushes.ts';
 import { bank } from './bank.ts';
 import { createFaultContext } from './create-fault-context.ts';
@@ -123,10 +123,18 @@ class Simulation {
   }
 
   static async create(plan: SimulationPlan): Promise<Simulation> {
-    const { seed, config, maxWalkedVersions, syncMs } = plan;
+    const { seed, config, maxWalkedVersions, sweepsExpiredKeys, syncMs } = plan;
     return new Simulation(
       plan,
-      new TestCluster({ seed, config, maxWalkedVersions, syncMs, marksDatabases: true, slowReads: true }),
+      new TestCluster({
+        seed,
+        config,
+        maxWalkedVersions,
+        sweepsExpiredKeys,
+        syncMs,
+        marksDatabases: true,
+        slowReads: true,
+      }),
     );
   }
 
@@ -328,13 +336,18 @@ class Simulation {
 
 /** Writes one key, again while nobody can tell whether the transaction took effect. */
 async function putForCertain(
-  transactions: TransactionClient<Uint8Array>,
+  transactions: WholeTransactionClient<Uint8Array>,
   key: Uint8Array,
   value: Uint8Array,
 ): Promise<void> {
   for (;;) {
     try {
-      await transactions.transaction(async (transaction) => transaction.put(key, value));
+      const entry = splitEntryKey(key);
+      if (entry === undefined) await transactions.transaction(async (transaction) => transaction.put(key, value));
+      else
+        await transactions
+          .collection(entry.name, { keys: 'bytes', values: 'bytes' })
+          .put(entry.key, value, { timeoutMs: 600_000 });
       return;
     } catch (error) {
       if (!(error instanceof TransactionError && error.code === 'outcomeUnknown')) throw error;

@@ -1,4 +1,5 @@
 import { runClusterSuite } from './cluster/suite.ts';
+import { runCollectionsSuite } from './collections/suite.ts';
 import { runConsoleSuite } from './console/suite.ts';
 import { runCoordinationSuite } from './coordination/suite.ts';
 import { runDiscoverySuite } from './discovery/suite.ts';
@@ -16,6 +17,7 @@ export type Suite = (print: (line: string) => void, args: readonly string[]) => 
 /** Every suite, by the name it is asked for. */
 export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['cluster', runClusterSuite],
+  ['collections', runCollectionsSuite],
   ['console', runConsoleSuite],
   ['coordination', runCoordinationSuite],
   ['etcd', runEtcdSuite],

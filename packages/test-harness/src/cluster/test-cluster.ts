@@ -22,9 +22,9 @@ import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client'
 import { createLocalStore } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
-  type TransactionClient,
   type TransactionClientOptions,
   type TransactionConfig,
+  type WholeTransactionClient,
 } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
@@ -272,7 +272,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
-  createTransactionClient(name: string, plan: TransactionClientPlan = {}): TransactionClient<Uint8Array> {
+  createTransactionClient(name: string, plan: TransactionClientPlan = {}): WholeTransactionClient<Uint8Array> {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 

@@ -53,6 +53,7 @@ export class RecordCursor {
     if (this.#isReverse) this.#end = start;
     else this.#start = end;
     this.#page = [];
+    this.#isLast = false;
     this.#pagePairs = pagePairs;
   }
 

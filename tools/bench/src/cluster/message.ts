@@ -53,6 +53,8 @@ export type BenchRequest =
   /** Has a storage node hand leadership of what it leads to another store. */
   | { readonly type: 'handOver'; readonly toStoreId: number }
   | { readonly type: 'split'; readonly position: number }
+  /** Splits at a transactional key, given as hexadecimal digits. */
+  | { readonly type: 'splitAt'; readonly hexKey: string }
   /** Has the driver of the large suite begin a phase, and asks how far that phase has come. */
   | { readonly type: 'beginPhase'; readonly plan: PhasePlan }
   | { readonly type: 'progress' }

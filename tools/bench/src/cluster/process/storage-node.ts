@@ -55,6 +55,10 @@ serveRequests(async (request, reply) => {
       await splitAt(clusterKeyOf(keyOf(request.position)));
       reply({ type: 'split' });
       return;
+    case 'splitAt':
+      await splitAt(clusterKeyOf(Buffer.from(request.hexKey, 'hex')));
+      reply({ type: 'split' });
+      return;
     case 'probe':
       throw new Error('failover cannot be measured from inside the node that is killed');
     case 'beginPhase':

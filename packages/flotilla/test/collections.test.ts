@@ -1,0 +1,128 @@
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import * as z from 'zod';
+import { ConditionError, type Database, FlotillaError, open } from '../src/index.ts';
+
+let db: Database;
+beforeAll(async () => {
+  db = await open();
+});
+afterAll(() => db.close());
+
+async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const list: Item[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
+
+test('a value that JSON would change is refused with its path, and an unknown option by its name', async () => {
+  const orders = db.collection('refusals');
+  const cycle: Record<string, unknown> = {};
+  cycle['self'] = [cycle];
+  for (const [value, message] of [
+    [{ lines: [{ price: Number.NaN }] }, 'value.lines[0].price: NaN'],
+    [{ 'a b': 1n }, 'value["a b"]: a bigint'],
+    [{ note: undefined }, 'value.note: undefined'],
+    [{ at: new Date(0) }, 'value.at: an instance of Date'],
+    [cycle, 'value.self[0]: a cycle'],
+  ] as const) {
+    await expect(orders.put('a', value)).rejects.toThrow(message);
+  }
+  await expect(orders.put('a', 1, { ttl: 5 } as never)).rejects.toThrow("unknown option 'ttl'");
+  await expect(all(orders.scan({ gte: 'a' } as never))).rejects.toThrow("unknown option 'gte'");
+  await expect(
+    orders.batch([
+      { type: 'put', key: 'a', value: 1 },
+      { type: 'put', key: 'b', value: undefined },
+    ]),
+  ).rejects.toThrow('batch[1]');
+  expect(() => db.collection('')).toThrow(FlotillaError);
+  expect(await orders.count()).toBe(0);
+});
+
+test('a schema checks values on the way in, also an asynchronous one in a transaction', async () => {
+  const ships = db.collection('ships', { values: z.object({ crew: z.number().refine(async (crew) => crew > 0) }) });
+  await expect(ships.put('a', { crew: 0 })).rejects.toThrow('value.crew');
+  await expect(db.transaction(async (tx) => tx.in(ships).put('a', { crew: 0 }))).rejects.toThrow('value.crew');
+  await db.transaction(async (tx) => {
+    tx.in(ships).put('a', { crew: 28 });
+    expect(await tx.in(ships).get('a')).toEqual({ crew: 28 });
+  });
+  expect((await ships.get('a'))?.crew).toBe(28);
+});
+
+test('tuples come back as they are and sort part by part, and a prefix matches whole parts', async () => {
+  const events = db.collection('events', { keys: 'tuple' });
+  const ordered = [
+    [Buffer.of(0)],
+    ['a'],
+    ['a', -1.5],
+    ['a', 2],
+    ['a', 10],
+    ['a', -256n],
+    ['a', -1n],
+    ['a', 256n],
+    ['a', true],
+    ['a\0'],
+    ['ab'],
+  ];
+  await events.batch(ordered.toReversed().map((key) => ({ type: 'put', key, value: 1 })));
+  expect(await all(events.keys())).toEqual(ordered);
+  expect(await all(events.keys({ prefix: ['a'], after: ['a', 2], limit: 2 }))).toEqual(ordered.slice(4, 6));
+  expect(await events.count({ prefix: ['a'] })).toBe(8);
+  const numbers = fc
+    .sample(fc.double({ noNaN: true }), { seed: 1, numRuns: 200 })
+    .map((number) => (number === 0 ? 0 : number));
+  await events.batch(numbers.map((number) => ({ type: 'put', key: ['n', number], value: 1 })));
+  expect((await all(events.keys({ prefix: ['n'] }))).map(([, number]) => number)).toEqual(
+    [...new Set(numbers)].sort((a, b) => a - b),
+  );
+});
+
+test('concurrent writes all count, and each has a version of its own from which a watch resumes', async () => {
+  const hits = db.collection<number>('hits');
+  await Promise.all(
+    Array.from({ length: 200 }, (_, at) => (at < 150 ? hits.increment('a') : hits.update('b', (n = 0) => n + 1))),
+  );
+  expect(await hits.getMany(['a', 'b'])).toEqual([150, 50]);
+  const versions = (await Promise.all(Array.from({ length: 50 }, (_, at) => hits.put(`k${at % 20}`, at)))).sort();
+  const seen: string[] = [];
+  for await (const { type, version } of hits.watch({}, { after: versions[9] })) {
+    if (type === 'current') break;
+    seen.push(version);
+  }
+  expect(seen).toEqual(versions.slice(10));
+  await expect(hits.put('a', 0, { ifVersion: versions[0] })).rejects.toBeInstanceOf(ConditionError);
+});
+
+test('other scans never meet a collection, in either direction', async () => {
+  const edges = [Buffer.of(0), Buffer.alloc(9, 0xff)];
+  await db.bytes.transaction(async (tx) => {
+    for (const key of edges) tx.put(key, 'x');
+    tx.in(db.collection('hidden')).put('a', 1);
+  });
+  const snapshot = await db.bytes.snapshot();
+  expect((await all(snapshot.scan())).map(({ key }) => key)).toEqual(edges);
+  expect((await all(snapshot.scan({ reverse: true }))).map(({ key }) => key)).toEqual(edges.toReversed());
+  expect(await all(db.bytes.scan())).toEqual([]);
+  expect(await db.collections()).toContain('hidden');
+});
+
+test('a former holder of a lock cannot commit once its successor has, even if it began first', async () => {
+  const jobs = db.collection('jobs');
+  const first = await db.locks.acquire('worker');
+  const write = (holder: typeof first, key: string) =>
+    db.transaction(async (tx) => {
+      tx.fence(holder);
+      tx.in(jobs).put(key, 1);
+    });
+  await write(first, 'a');
+  const slow = await db.begin();
+  slow.fence(first);
+  slow.in(jobs).put('b', 1);
+  await first.release();
+  await write(await db.locks.acquire('worker'), 'c');
+  await expect(slow.commit()).rejects.toMatchObject({ code: 'conflict' });
+  await expect(write(first, 'd')).rejects.toMatchObject({ code: 'fenced' });
+  expect(await all(jobs.keys())).toEqual(['a', 'c']);
+});

@@ -1,0 +1,154 @@
+import { parseArgs } from 'node:util';
+import { collectionPrefix } from '@flotilla/region';
+import { type Collection, connect, type Database } from 'flotilla';
+import { type FlotillaCluster, startFlotilla } from '../cluster/flotilla-cluster.ts';
+import { measure } from '../cluster/measure.ts';
+import { UsageError } from '../cluster/options.ts';
+import { median } from '../cluster/statistics.ts';
+import { type ClusterBenchParts, startSystems } from '../cluster/system.ts';
+import { runInWorkshop } from '../cluster/workshop-run.ts';
+import { rateOf, sweepOf, watchDelayOf, whileWatched } from './loads.ts';
+
+interface Options {
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly expiring: number;
+}
+
+interface Stage extends Options {
+  readonly db: Database;
+  readonly items: Collection<Uint8Array>;
+  readonly print: (line: string) => void;
+}
+
+const keys = 10_000;
+const value = Buffer.alloc(256, 'x');
+const keyAt = (at: number): string => `key/${String(at).padStart(5, '0')}`;
+const anyKey = (): string => keyAt(Math.floor(Math.random() * keys));
+
+/**
+ * Measures a collection on three nodes, with raw keys and etcd in the same rounds.
+ *
+ * @throws {UsageError} for arguments that it does not know.
+ */
+export async function runCollectionsSuite(print: (line: string) => void, args: readonly string[]): Promise<void> {
+  const options = optionsOf(args);
+  await runInWorkshop(async (parts) => {
+    const cluster = await startFlotilla(parts.workshop, parts.timers, { profileDirectory: undefined });
+    await using db = await connect(cluster.addresses, { timeoutMs: 60_000 });
+    const stage = { ...options, db, items: db.collection('bench', { values: 'bytes' }), print };
+    for (let first = 0; first < keys; first += 500) {
+      const some = Array.from({ length: 500 }, (_, at) => keyAt(first + at));
+      await Promise.all(some.flatMap((key) => [db.put(key, value), stage.items.put(key, value)]));
+    }
+    await compareRates(stage, parts);
+    await compareWatchers(stage);
+    await splitCollection(cluster, 16);
+    const delays: number[] = [];
+    for (let round = 0; round < options.rounds; round += 1)
+      delays.push(await watchDelayOf(stage.items, anyKey, options.seconds));
+    print(`from the call of a put to its watcher, over 16 regions: p99 ${median(delays).toFixed(1)} ms`);
+    const { pauseMs, seconds } = await sweepOf(stage.items, options.expiring);
+    print(
+      `${options.expiring} keys that expire together: swept in ${seconds.toFixed(1)} s, longest get ${pauseMs.toFixed(0)} ms`,
+    );
+  });
+}
+
+async function compareRates({ db, items, print, rounds, seconds }: Stage, parts: ClusterBenchParts): Promise<void> {
+  const plan = {
+    connections: 1,
+    keys,
+    valueBytes: value.length,
+    warmUpMs: seconds * 250,
+    measureMs: seconds * 1_000,
+    operations: 0,
+    seed: 1,
+  };
+  const [etcd] = await startSystems({ systems: ['etcd'], profileDirectory: undefined }, parts, {
+    ...plan,
+    operation: 'put',
+    clients: 1,
+  });
+  for (const clients of [100, 1_000]) {
+    const etcdRate = (operation: 'put' | 'get') => async () => {
+      const result = etcd && (await measure(etcd, { ...plan, operation, clients })).result;
+      return result === undefined ? Number.NaN : result.operations / result.seconds;
+    };
+    const own = (call: () => Promise<unknown>) => () => rateOf(clients, seconds, call);
+    const [put, rawPut, etcdPut, increment, get, rawGet, etcdGet] = await mediansOf(rounds, [
+      own(() => items.put(anyKey(), value)),
+      own(() => db.put(anyKey(), value)),
+      etcdRate('put'),
+      own(() => items.increment('counter')),
+      own(() => items.get(anyKey())),
+      own(() => db.bytes.get(anyKey())),
+      etcdRate('get'),
+    ]);
+    print(`${clients} clients, put: ${compared(put, rawPut, 'raw keys')}, ${compared(put, etcdPut, 'etcd')}`);
+    print(`${clients} clients, get: ${compared(get, rawGet, 'raw keys')}, ${compared(get, etcdGet, 'etcd')}`);
+    print(`${clients} clients, increment of one key: ${compared(increment, put, 'put')}`);
+  }
+}
+
+async function compareWatchers({ items, print, rounds, seconds }: Stage): Promise<void> {
+  const write = () => rateOf(100, seconds, () => items.put(anyKey(), value));
+  const watchers = Array.from({ length: 1_000 }, (_, at) => at);
+  const [alone, ofAll, ofOne] = await mediansOf(rounds, [
+    write,
+    () =>
+      whileWatched(
+        items,
+        watchers.map(() => ({})),
+        write,
+      ),
+    () =>
+      whileWatched(
+        items,
+        watchers.map((at) => ({ key: keyAt(at * 10) })),
+        write,
+      ),
+  ]);
+  print(`100 clients, put beside 1,000 watchers of all keys: ${compared(ofAll, alone, 'none')}`);
+  print(`100 clients, put beside 1,000 watchers of one key each: ${compared(ofOne, alone, 'none')}`);
+}
+
+async function splitCollection(cluster: FlotillaCluster, regions: number): Promise<void> {
+  for (let part = 1; part < regions; part += 1) {
+    const key = Buffer.concat([collectionPrefix('bench'), Buffer.from(keyAt((part * keys) / regions))]);
+    cluster.first.send({ type: 'splitAt', hexKey: key.toString('hex') });
+    await cluster.first.reply('split');
+    await cluster.settle();
+  }
+}
+
+/** Runs all loads once in each round. */
+async function mediansOf(rounds: number, loads: readonly (() => Promise<number>)[]): Promise<number[]> {
+  const rates = loads.map((): number[] => []);
+  for (let round = 0; round < rounds; round += 1)
+    for (const [at, load] of loads.entries()) rates[at]?.push(await load());
+  return rates.map(median);
+}
+
+function compared(rate = 0, other = 0, name = ''): string {
+  return Number.isNaN(other)
+    ? `no ${name}`
+    : `${Math.round(rate)}/s is ${(rate / other).toFixed(2)} × ${name} (${Math.round(other)}/s)`;
+}
+
+function optionsOf(args: readonly string[]): Options {
+  try {
+    const number = { type: 'string' } as const;
+    const { values } = parseArgs({ args: [...args], options: { rounds: number, seconds: number, expiring: number } });
+    const options = {
+      rounds: Number(values.rounds ?? 5),
+      seconds: Number(values.seconds ?? 3),
+      expiring: Number(values.expiring ?? 1_000_000),
+    };
+    for (const [name, given] of Object.entries(options))
+      if (!(Number.isInteger(given) && given > 0)) throw new Error(`--${name} needs a whole number above 0`);
+    return options;
+  } catch (error) {
+    throw new UsageError((error as Error).message);
+  }
+}
