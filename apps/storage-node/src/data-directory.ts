@@ -69,9 +69,9 @@ export async function openDataDirectory(dataDir: string): Promise<DataDirectory>
   };
 }
 
-/** Records whose the directory is, durably. The caller holds the databases' locks. */
+/** Records whose the directory is, durably; one of `open()` is a node's from then on. The caller holds the databases' locks. */
 export async function recordIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
-  await updateMarker(directory.path, identity);
+  await updateMarker(directory.path, { ...identity, isEmbedded: undefined });
 }
 
 /**
@@ -90,12 +90,6 @@ export function checkCluster({ path, identity }: DataDirectory, clusterId: numbe
 
 async function writeFirstMarker(path: string): Promise<Marker> {
   const names = await readdir(path);
-  if (names.includes('COORDINATION')) {
-    throw new NodeError(
-      'damagedData',
-      `${path} is the directory of a program that calls open(), which a node cannot use; give the node a --data-dir of its own`,
-    );
-  }
   const found = ['kv', 'log', 'raft'].filter((name) => names.includes(name));
   if (found.length > 0) {
     throw new NodeError(

@@ -35,7 +35,7 @@ export async function openDatabases(
   { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
   signal?: AbortSignal,
 ): Promise<Databases> {
-  const mayBeNew = directory.identity.storeId === undefined;
+  const mayBeNew = directory.identity.storeId === undefined && directory.marker.isEmbedded !== true;
   const open = async (name: string, openEngine: () => Promise<Engine>): Promise<Engine> => {
     try {
       const engine = await openEngine();

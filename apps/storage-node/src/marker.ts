@@ -35,6 +35,8 @@ export interface Marker extends DirectoryIdentity {
   readonly format: number;
   /** Whether the raft logs are still in the LevelDB database of format 2. */
   readonly hasFormerLog?: boolean | undefined;
+  /** Set in a directory of `open()` until a node has started on it. Its databases exist, although no store is named. */
+  readonly isEmbedded?: boolean | undefined;
   readonly renewal?: StoreRenewal | undefined;
   /** Set once the directory must never serve again. */
   readonly retirement?: Retirement | undefined;

@@ -20,6 +20,7 @@ import { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
+import { refuseJoining, takeOverEmbedded } from './embedded-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { damageReportOf } from './healing/damage-report.ts';
 import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
@@ -176,7 +177,9 @@ async function openDirectory(
   context: StartContext,
 ): Promise<{ guard: ClusterGuard; members: RememberedMembers; steps: RenewalSteps }> {
   const { config, healing, registry, runtime } = context;
+  await takeOverEmbedded(config.dataDir, runtime.clock);
   const directory = await resumeSettingAside(await openDataDirectory(config.dataDir));
+  refuseJoining(directory, config);
   const guard = new ClusterGuard(directory, runtime, context.cleanup, context.halt);
   if (directory.isMarkerFromCopy) {
     const file = markerPath(directory.path);

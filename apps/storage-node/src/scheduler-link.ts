@@ -28,6 +28,7 @@ import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
+import { raiseReplicas } from './embedded-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import type { DamageWatch } from './healing/damage-watch.ts';
 import { FoundDamage } from './healing/found-damage.ts';
@@ -84,6 +85,9 @@ export interface SchedulerLinkOptions {
 export async function linkScheduler(parts: SchedulerLinkOptions): Promise<SchedulerLink> {
   const { address, cleanup, config, directory, guard, host, members, runtime, signal } = parts;
   const isMember = config.scheduler === undefined && (await hasMember(parts));
+  if (!isMember && directory.marker.isEmbedded === true) {
+    throw new FoundDamage('member', `the scheduler's database in ${directory.schedulerPath} is missing or empty`);
+  }
   const closing = new AbortController();
   cleanup.push('the survey of other nodes', async () => closing.abort());
   host.onStranger = (clusterId) => guard.stranger(clusterId, host.member);
@@ -191,7 +195,8 @@ async function runMember(
       return await reachScheduler([...memberAddresses(member.members), ...endpoints], options);
     }
     const isAlone = member.members.length === 1;
-    if (isAlone) await member.whenLeading();
+    const core = isAlone ? await member.whenLeading() : undefined;
+    if (core !== undefined && options.directory.marker.isEmbedded === true) await raiseReplicas(core, config);
     const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
     const listen = ownPort ? await serveApart(options) : undefined;
     const client = withReportThread(new MemberSchedulerClient(member, runtime, [address, ...endpoints]), runtime);

@@ -39,12 +39,6 @@ test('refuses databases without a marker', async () => {
   });
 });
 
-test('names the directory of an embedded database as such', async () => {
-  await mkdir(join(root, 'kv'));
-  await writeFile(join(root, 'COORDINATION'), '{"format":2}');
-  await expect(openDataDirectory(root)).rejects.toThrow('is the directory of a program that calls open()');
-});
-
 test('refuses another format', async () => {
   await writeFile(join(root, 'FLOTILLA'), '{"format":9}');
   await expect(openDataDirectory(root)).rejects.toMatchObject({

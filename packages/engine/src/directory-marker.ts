@@ -17,10 +17,10 @@ export interface DirectoryFormats {
   readonly latest: number;
 }
 
-/** The directory of a storage node. */
+/** The directory of a storage node, which `open()` writes too. */
 export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 4 };
 
-/** The directory of a program that calls `open()`. */
+/** The directory that earlier versions of `open()` wrote. It is read only to be taken over. */
 export const embeddedFormats: DirectoryFormats = { markerName: 'COORDINATION', oldest: 1, firstChecked: 3, latest: 3 };
 
 /** A marker as it was read. */

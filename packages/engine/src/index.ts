@@ -14,6 +14,7 @@ export {
   readDirectoryMarker,
   writeDirectoryMarker,
 } from './directory-marker.ts';
+export { embeddedMarkerFields, hasFormerMarker, takeOverDirectory } from './directory-takeover.ts';
 export type {
   Engine,
   EngineReader,

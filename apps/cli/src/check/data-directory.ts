@@ -6,13 +6,14 @@ import {
   type DirectoryMarker,
   EngineError,
   embeddedFormats,
+  hasFormerMarker,
   nodeFormats,
   readDirectoryMarker,
 } from '@flotilla/engine';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
-/** Whose a directory is: a storage node's, that of a program that calls `open()`, or a standalone scheduler's. */
+/** Whose a directory is: a storage node's, that of `open()` until a node has started on it, or a standalone scheduler's. */
 export type DirectoryKind = 'node' | 'embedded' | 'scheduler';
 
 /** A data directory, as far as its names and its marker tell. */
@@ -27,21 +28,26 @@ export interface DataDirectory {
   readonly hasLevelLog: boolean;
 }
 
-/** The formats of the directories that hold a store. */
-export const formatsOfKind = { node: nodeFormats, embedded: embeddedFormats } as const;
-
 /** Tells the kind and the format of a directory. @throws {CommandError} when it is no data directory that this version reads. */
 export async function identifyDirectory(given: string): Promise<DataDirectory> {
   const { names, path } = await list(given);
   const has = (name: string): boolean => names.includes(name);
   const plain = { path, names, marker: undefined, markerDamage: [], hasLevelLog: has('raft') && !has('log') };
-  for (const kind of ['node', 'embedded'] as const) {
-    const formats = formatsOfKind[kind];
-    if (!has(formats.markerName) && !has(`${formats.markerName}.copy`)) continue;
-    return { ...plain, kind, ...(await readMarker(path, formats)) };
+  // A takeover counts once the node's marker itself is written, which is after its copy.
+  if (hasFormerMarker(path) && !has(nodeFormats.markerName)) {
+    return { ...plain, kind: 'embedded', ...(await readMarker(path, embeddedFormats)) };
+  }
+  if (has(nodeFormats.markerName) || has(`${nodeFormats.markerName}.copy`)) {
+    const found = await readMarker(path, nodeFormats);
+    // Without a whole marker, the files that only a node writes have to tell.
+    const isEmbedded =
+      found.marker === undefined
+        ? has('scheduler') && !['MEMBERS', 'MEMBERS.copy', 'history'].some(has)
+        : found.marker.fields['isEmbedded'] === true;
+    return { ...plain, kind: isEmbedded ? 'embedded' : 'node', ...found };
   }
   if (has('kv')) {
-    const reason = `it has neither the marker ${nodeFormats.markerName} of a node nor the marker ${embeddedFormats.markerName} of open()`;
+    const reason = `it has neither the marker ${nodeFormats.markerName} nor the marker ${embeddedFormats.markerName} of an earlier open()`;
     return { ...plain, kind: undefined, markerDamage: [{ file: path, reason, range: undefined }] };
   }
   if (names.some((name) => /^(CURRENT|MANIFEST-\d+|\d+\.ldb)$/.test(name))) return { ...plain, kind: 'scheduler' };

@@ -6,6 +6,9 @@ import {
   checkDatabaseMark,
   databaseMarkKey,
   type Engine,
+  embeddedFormats,
+  embeddedMarkerFields,
+  nodeFormats,
   restoreDatabaseMark,
   writeDirectoryMarker,
 } from '@flotilla/engine';
@@ -14,7 +17,7 @@ import { checkMachineData, checkStoreRecords } from '@flotilla/raftstore';
 import { renameFile, syncDirectory, syncFile } from '@flotilla/runtime';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { type DataDirectory, formatsOfKind } from './data-directory.ts';
+import type { DataDirectory } from './data-directory.ts';
 import type { Examination } from './examine.ts';
 
 /** Refuses a user whose new files the directory's owner could not open. `action` is what the user has asked for. */
@@ -49,16 +52,15 @@ export async function replaceDirectory(
   await checkStart(context, kv, await copy.open('log'));
   await kv.write(kv.batch(), { sync: true });
   await copy.closeAll();
-  const kind = directory.kind === 'node' ? 'node' : 'embedded';
   const identity = {
     clusterId: ident?.clusterId,
     storeId: ident?.storeId,
     address: directory.marker?.fields['address'],
   };
-  await writeDirectoryMarker(copy.path, formatsOfKind[kind], kind === 'node' ? identity : {});
+  await writeDirectoryMarker(copy.path, nodeFormats, directory.kind === 'node' ? identity : embeddedMarkerFields);
   context.interrupt.throwIfAborted();
-  const { markerName } = formatsOfKind[kind];
-  const replaced = ['kv', 'log', 'raft', markerName, `${markerName}.copy`];
+  const markers = [nodeFormats, embeddedFormats].flatMap(({ markerName }) => [markerName, `${markerName}.copy`]);
+  const replaced = ['kv', 'log', 'raft', ...markers];
   if (isNewCluster) replaced.push('scheduler', 'MEMBERS', 'MEMBERS.copy');
   if (isNewCluster || examination.has('snapshots')) replaced.push('snapshots');
   await copy.discard('raft');

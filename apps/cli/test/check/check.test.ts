@@ -108,7 +108,7 @@ function servedKeys(): Promise<Record<string, string>> {
 it('calls a whole directory whole, also with --accept-loss, and changes nothing', async () => {
   const before = await filesOf(directory);
   expect(await bench.run('check', '--data-dir', directory)).toBe(0);
-  expect(bench.terminal.output).toBe(`${directory} is whole (directory of open(), format 3)\n`);
+  expect(bench.terminal.output).toBe(`${directory} is whole (directory of open(), format 4)\n`);
   expect(await check('--accept-loss')).toMatchObject({ code: 0, isWhole: true });
   expect(await filesOf(directory)).toEqual(before);
 });
@@ -117,7 +117,7 @@ it('refuses what is no data directory, and a directory in use', async () => {
   await withStore(directory, async () => {
     expect(await check()).toEqual({ code: 73, errors: `${directory} is in use\n` });
   });
-  const refusals = { missing: 'does not exist', COORDINATION: 'is not a directory', empty: 'is not a data directory' };
+  const refusals = { missing: 'does not exist', FLOTILLA: 'is not a directory', empty: 'is not a data directory' };
   await mkdir(inside('empty'));
   for (const [name, text] of Object.entries(refusals)) {
     expect(await bench.run('check', '--data-dir', inside(name))).toBe(64);

@@ -8,11 +8,12 @@ import {
   type Transport,
 } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
-import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
+import { LocalSchedulerClient } from '@flotilla/scheduler';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
+import { noAddress, openLocalScheduler } from './local-scheduler.ts';
 
 /** The options of a node inside this process. */
 export interface LocalNodeOptions {
@@ -55,12 +56,10 @@ async function openParts(
   closing: (() => Promise<void>)[],
   close: () => Promise<void>,
 ): Promise<LocalNode> {
+  const onOpen = (part: { close(): Promise<void> }): void => void closing.push(() => part.close());
   const { schedulerEngine, ...storage } =
-    dataDirectory === undefined
-      ? memoryStorage(runtime)
-      : await openLocalDirectory(dataDirectory, runtime, (engine) => closing.push(() => engine.close()));
-  const core = await SchedulerCore.open({ engine: schedulerEngine, runtime, config: { maxPeerCount: 1 } });
-  closing.push(() => core.close());
+    dataDirectory === undefined ? memoryStorage(runtime) : await openLocalDirectory(dataDirectory, runtime, onOpen);
+  const core = await openLocalScheduler(schedulerEngine, runtime, onOpen, dataDirectory);
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
   closing.push(() => schedulerClient.close());
   const store = await openRaftStore({
@@ -68,7 +67,7 @@ async function openParts(
     ...storage,
     transport: alone,
     schedulerClient,
-    storeAddress: '127.0.0.1:1',
+    storeAddress: noAddress,
     config: storeConfig,
     taskWorkers: 'inline',
     machines,

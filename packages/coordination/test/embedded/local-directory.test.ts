@@ -38,7 +38,7 @@ it('has one opener, by whatever name and in whichever thread', async () => {
   expect(await openInThread()).toBe('opened');
 });
 
-it("refuses a storage node's directory and a damaged marker, and changes nothing", async () => {
+it("refuses an earlier storage node's directory and a damaged marker, and changes nothing", async () => {
   for (const [marker, text, code] of [
     ['FLOTILLA', '{"format":2}', 'formatVersionMismatch'],
     ['COORDINATION', '{"format":3}', 'engineCorrupted'],
@@ -60,19 +60,19 @@ it('refuses a later format', async () => {
 
 it('believes no flipped bit of the marker: the copy repairs it, and without a copy the directory is refused', async () => {
   await (await openEmbeddedCoordination({ dataDirectory })).close();
-  const whole = await readFile(inside('COORDINATION'));
-  await writeFile(inside('COORDINATION'), whole.toString().replace('"format":3', '"format":2'));
+  const whole = await readFile(inside('FLOTILLA'));
+  await writeFile(inside('FLOTILLA'), whole.toString().replace('"format":4', '"format":2'));
   await (await openEmbeddedCoordination({ dataDirectory })).close();
-  expect(await readFile(inside('COORDINATION'))).toEqual(whole);
-  await rm(inside('COORDINATION.copy'));
+  expect(await readFile(inside('FLOTILLA'))).toEqual(whole);
+  await rm(inside('FLOTILLA.copy'));
   for (let bit = 0; bit < whole.length * 8; bit += 1) {
     await writeFile(
-      inside('COORDINATION'),
+      inside('FLOTILLA'),
       whole.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte)),
     );
     await expect(openEmbeddedCoordination({ dataDirectory })).rejects.toMatchObject({
       code: 'engineCorrupted',
-      message: expect.stringMatching(/COORDINATION is damaged.*flotilla check --data-dir/),
+      message: expect.stringMatching(/FLOTILLA is damaged.*flotilla check --data-dir/),
     });
   }
 });
@@ -103,8 +103,8 @@ async function expectMigrated(modRevision: bigint): Promise<void> {
   await using backend = await openEmbeddedCoordination({ dataDirectory });
   expect((await backend.range({ key })).kvs).toMatchObject([{ modRevision }]);
   expect(await backend.put({ key, value: Buffer.from('Aurora') })).toEqual({ revision: modRevision + 1n });
-  expect(JSON.parse(await readFile(inside('COORDINATION'), 'utf8'))).toMatchObject({ format: 3 });
-  expect(existsSync(inside('raft'))).toBe(false);
+  expect(JSON.parse(await readFile(inside('FLOTILLA'), 'utf8'))).toMatchObject({ format: 4, isEmbedded: true });
+  expect((await readdir(dataDirectory)).filter((name) => /^(raft|COORDINATION)/.test(name))).toEqual([]);
 }
 
 it('migrates a directory of format 2, whose values have no checksums', async () => {
@@ -112,6 +112,31 @@ it('migrates a directory of format 2, whose values have no checksums', async () 
   await writeFile(inside('COORDINATION'), '{"format":2}\n');
   await expectMigrated(revision);
   await expectMigrated(revision + 1n);
+});
+
+it.each([
+  ['as it is', ['FLOTILLA', 'FLOTILLA.copy']],
+  ['after a crash between the new marker and its copy', ['FLOTILLA']],
+  ['after a crash that left both markers', []],
+])('takes over a directory of format 3 %s', async (_, missing) => {
+  const backend = await openEmbeddedCoordination({ dataDirectory });
+  const { revision } = await backend.put({ key, value: Buffer.from('Endurance') });
+  await backend.close();
+  await writeCheckedFile(inside('COORDINATION'), { format: 3 });
+  for (const name of missing) await rm(inside(name));
+  await expectMigrated(revision);
+});
+
+it('refuses the directory of a retired node, and of one whose scheduler is elsewhere', async () => {
+  await mkdir(dataDirectory);
+  for (const [retirement, text] of [
+    ['givenUp', 'was given up'],
+    [undefined, 'one node of a larger cluster'],
+  ]) {
+    await writeCheckedFile(inside('FLOTILLA'), { format: 4, clusterId: 1, storeId: 1, retirement });
+    await expect(openEmbeddedCoordination({ dataDirectory })).rejects.toThrow(text);
+    expect((await readdir(dataDirectory)).sort()).toEqual(['FLOTILLA', 'FLOTILLA.copy']);
+  }
 });
 
 describe('a directory of format 1, whose raft logs are in a LevelDB database,', () => {
