@@ -9,6 +9,8 @@ export const home = dirname(fileURLToPath(import.meta.url));
 
 /** Names of entries that are not those of their packages. */
 const entryNames = { 'test-harness': 'test' };
+/** The programs that are libraries too, and so have entries. */
+const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
 const pinned = { '@types/node': '~20.19.0' };
 
@@ -35,8 +37,8 @@ export function derivedFields(parts, at) {
   const commands = {};
   const dependencies = { ...pinned };
   for (const { name, directory, manifest } of parts) {
-    const isPackage = directory.includes(join('packages', name));
-    for (const [subpath, { default: file }] of Object.entries(isPackage ? manifest.exports : {})) {
+    const hasEntries = directory.includes(join('packages', name)) || importedPrograms.includes(name);
+    for (const [subpath, { default: file }] of Object.entries(hasEntries ? manifest.exports : {})) {
       const entry = `./${entryNames[name] ?? name}${subpath.slice(1)}`;
       entries[entry] = target(`${name}/${file.slice(2, -3)}`);
     }

@@ -5,7 +5,6 @@ import {
   createLocalStore,
   defaultServerConfig,
   formatListenAddress,
-  type HttpServer,
   RememberedMembers,
   registerCallMetrics,
   SchedulerHost,
@@ -47,6 +46,8 @@ export interface RunOptions {
   readonly runtime: Runtime;
   readonly version: string;
   readonly playground?: PlaygroundLink | undefined;
+  readonly withoutHttp?: boolean | undefined;
+  readonly withoutSchedulerPort?: boolean | undefined;
   /** Gives up starting. */
   readonly signal: AbortSignal;
   readonly probe: ReadinessProbe;
@@ -135,11 +136,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   await refuseTwin(steps.directory, address, runtime);
   const opened: { store?: ServingStore } = {};
   const nodeConsole = new NodeConsole({ ...context, playground: context.playground });
-  const http = await attempt(
-    'cannot serve HTTP',
-    serveHttp(context, nodeConsole, () => opened.store),
-  );
-  cleanup.push('the HTTP server', () => http.close());
+  const http = context.withoutHttp === true ? '' : await serveHttp(context, nodeConsole, () => opened.store);
   await steps.renewMember(address);
   const link = await linkScheduler({ ...context, directory: steps.directory, guard, members, host, address });
   await steps.renewStore(address, link);
@@ -170,7 +167,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   watch.watchStore(databases.kv);
   probe.watch(serving.store);
   probe.phase = 'serving';
-  return runOf({ ...context, host }, serving, link, { grpc: listen, http: formatListenAddress(http.address) });
+  return runOf({ ...context, host }, serving, link, { grpc: listen, http });
 }
 
 async function openDirectory(
@@ -243,13 +240,14 @@ async function stop(
   await cleanup.run();
 }
 
-function serveHttp(
+/** Resolves with the address that is served. */
+async function serveHttp(
   context: StartContext,
   { pages }: NodeConsole,
   opened: () => ServingStore | undefined,
-): Promise<HttpServer> {
+): Promise<string> {
   const { access, config, runtime, registry, probe, version } = context;
-  return startHttpServer({
+  const starting = startHttpServer({
     access,
     trusted: trustedSitesOfNode(config),
     listen: config.http,
@@ -270,6 +268,9 @@ function serveHttp(
     addRoutes: config.console === 'off' ? undefined : (app, refusalOf) => pages.addRoutes(app, refusalOf),
     runtime,
   });
+  const server = await attempt('cannot serve HTTP', starting);
+  context.cleanup.push('the HTTP server', () => server.close());
+  return formatListenAddress(server.address);
 }
 
 async function attempt<T>(doing: string, task: Promise<T>): Promise<T> {

@@ -10,7 +10,9 @@ import { type NodeError, toNodeError } from './node-error.ts';
 import { type NodeRun, type RunOptions, startRun } from './node-run.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
 
-type SupervisorOptions = Pick<RunOptions, 'version' | 'playground'> & { readonly signal?: AbortSignal | undefined };
+type SupervisorOptions = Pick<RunOptions, 'version' | 'playground' | 'withoutHttp' | 'withoutSchedulerPort'> & {
+  readonly signal?: AbortSignal | undefined;
+};
 type LastingParts = Omit<RunOptions, 'signal'>;
 
 /** Runs a node, and starts it again on the same addresses whenever damage ends a run. */
@@ -35,14 +37,14 @@ export class NodeSupervisor {
 
   /** @throws {NodeError}; what had been opened by then is closed again. Rejects with the signal's reason when it aborts. */
   static async start(config: StorageNodeConfig, world: Runtime, options: SupervisorOptions): Promise<NodeSupervisor> {
-    const { playground, signal = new AbortController().signal, version } = options;
+    const { signal = new AbortController().signal, ...lasting } = options;
     const cleanup = new CleanupStack((name, error) => world.logger.error(`${name} could not be closed`, { error }));
     try {
       const runtime = await protect(config, world, cleanup);
       const processMetrics = new Registry();
       collectDefaultMetrics({ register: processMetrics });
       const [probe, healing] = [new ReadinessProbe(runtime.clock), new HealingState(runtime.clock)];
-      const parts = { config, runtime, version, playground, processMetrics, probe, healing };
+      const parts = { ...lasting, config, runtime, processMetrics, probe, healing };
       return new NodeSupervisor(parts, await startHealedRun({ ...parts, signal }), cleanup);
     } catch (error) {
       await cleanup.run();
@@ -138,7 +140,7 @@ function withBoundAddresses(config: StorageNodeConfig, { addresses, link }: Node
   return {
     ...config,
     listen: bound(config.listen, addresses.grpc),
-    http: bound(config.http, addresses.http),
+    http: bound(config.http, addresses.http || config.http),
     schedulerListen: bound(config.schedulerListen, link.listen ?? config.schedulerListen),
   };
 }

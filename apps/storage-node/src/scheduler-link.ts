@@ -72,6 +72,8 @@ export interface SchedulerLinkOptions {
   readonly host: SchedulerHost;
   /** Where the other nodes reach this one, as host:port. */
   readonly address: string;
+  /** Whether the scheduler is served at `address` alone. */
+  readonly withoutSchedulerPort?: boolean | undefined;
   /** The users' permissions. */
   readonly access?: AccessList | undefined;
 }
@@ -174,7 +176,7 @@ async function joinScheduler(endpoints: readonly string[], options: SurveyedOpti
   // Callers may know only the scheduler's own port of the cluster's first node, whose place another node has taken.
   if (options.config.join === undefined && options.members.record.renewal !== undefined) {
     const listen = await serveApart(options);
-    return { ...link, address: listen, listen };
+    return { ...link, address: listen ?? address, listen };
   }
   // This node's port leads to the scheduler too, also when the one that it joined through is gone.
   return { ...link, address };
@@ -232,8 +234,10 @@ export async function openMember(options: SchedulerLinkOptions, invitation?: Inv
   return { member, close };
 }
 
-/** Also serves the scheduler on its own address, where the command line and older nodes expect it. */
-async function serveApart({ access, cleanup, config, host, runtime }: SchedulerLinkOptions): Promise<string> {
+/** Also serves the scheduler on its own address, where the command line and older nodes expect it, unless the node has no such port. */
+async function serveApart(options: SchedulerLinkOptions): Promise<string | undefined> {
+  if (options.withoutSchedulerPort === true) return undefined;
+  const { access, cleanup, config, host, runtime } = options;
   const { services } = host;
   const server = await startGrpcServer({
     services,

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { createRawClient, type LocalStore } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
@@ -9,8 +10,12 @@ import type { StorageNode } from './storage-node.ts';
 
 /** Options of `startStorageNode` other than the configuration and the runtime. */
 export interface StartOptions {
-  /** The program's version, reported in the store's status. */
-  readonly version: string;
+  /** The program's version, reported in the store's status. Defaults to that of Flotilla. */
+  readonly version?: string | undefined;
+  /** Leaves the address `http` of the configuration unused: the node has no health checks, metrics or console. */
+  readonly withoutHttp?: boolean | undefined;
+  /** Leaves the address `schedulerListen` unused. Callers reach the scheduler at `listen`, as they always can. */
+  readonly withoutSchedulerPort?: boolean | undefined;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
   /** Where the node was started by a playground. */
@@ -26,9 +31,10 @@ export interface StartOptions {
 export async function startStorageNode(
   config: StorageNodeConfig,
   runtime: Runtime,
-  options: StartOptions,
+  options: StartOptions = {},
 ): Promise<StorageNode> {
-  const supervisor = await NodeSupervisor.start(config, runtime, options);
+  const version = options.version ?? (await ownVersion());
+  const supervisor = await NodeSupervisor.start(config, runtime, { ...options, version });
   const clientParts = {
     schedulerClient: currentSchedulerClient(supervisor),
     runtime: supervisor.runtime,
@@ -48,12 +54,18 @@ export async function startStorageNode(
     get store() {
       return supervisor.run.store;
     },
+    clientParts,
     createClient: (clientConfig = {}) => createRawClient({ ...clientParts, config: clientConfig }),
     createTransactionClient: (clientOptions) => createTransactionClient({ ...clientParts, ...clientOptions }),
     readiness: () => supervisor.probe.read(),
     failed: supervisor.failed,
     close: () => supervisor.close(),
   };
+}
+
+async function ownVersion(): Promise<string> {
+  const manifest = await readFile(new URL('../package.json', import.meta.url), 'utf8');
+  return (JSON.parse(manifest) as { readonly version: string }).version;
 }
 
 /** The scheduler client of the latest run, so that the node's clients outlast a restart. */

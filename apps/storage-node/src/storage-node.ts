@@ -1,5 +1,7 @@
-import type { RawClient, RawClientConfig } from '@flotilla/client';
+import type { LocalStore, RawClient, RawClientConfig } from '@flotilla/client';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
+import type { Runtime } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { Readiness } from '@flotilla/server';
 import type { DataOf, TransactionClient, TransactionConfig, TransactionEncoding } from '@flotilla/transaction';
 import type { NodeError } from './node-error.ts';
@@ -7,6 +9,7 @@ import type { NodeError } from './node-error.ts';
 /** Where a node can be reached; each host:port with the real port. */
 export interface NodeAddresses {
   readonly grpc: string;
+  /** Empty for a node that was started without HTTP. */
   readonly http: string;
   /** The cluster's scheduler. */
   readonly scheduler: string;
@@ -15,6 +18,14 @@ export interface NodeAddresses {
 /** How transactions of a client in the node's process behave. */
 export interface NodeTransactionOptions {
   readonly config?: Partial<TransactionConfig> | undefined;
+}
+
+/** What a client in the node's process is made from. The parts outlast the node's restarts, and the node closes them. */
+export interface NodeClientParts {
+  readonly schedulerClient: SchedulerClient;
+  /** The runtime with the node's certificates. */
+  readonly runtime: Runtime;
+  readonly localStore: LocalStore;
 }
 
 /** A storage node that runs. After damage it starts again by itself, on the same addresses. */
@@ -27,6 +38,8 @@ export interface StorageNode {
   readonly hasScheduler: boolean;
   /** The node's store, for a program that runs the node inside itself. A restart closes it, and this property then has the next one. */
   readonly store: Required<RaftStoreHandle>;
+  /** For clients other than the two below, such as a coordinator. */
+  readonly clientParts: NodeClientParts;
   /**
    * A client of the whole cluster that calls this node's store directly, and others over the network. It outlasts the node's
    * restarts. The caller closes it before the node.

@@ -21,6 +21,7 @@ import type {
   TransactionOptions,
 } from '@flotilla/transaction';
 import { NotTextError } from './not-text-error.ts';
+import type { ReadyOptions } from './ready.ts';
 
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
@@ -83,6 +84,8 @@ export interface DatabaseParts {
   readonly coordinate: () => Coordinator;
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
   readonly transact: <Encoding extends TransactionEncoding>(encoding: Encoding) => TransactionClient<DataOf<Encoding>>;
+  /** Waits for the cluster's replicas; `closed` aborts when the database closes. */
+  readonly ready: (options: ReadyOptions, closed: AbortSignal) => Promise<void>;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -102,6 +105,7 @@ export class Database implements AsyncDisposable {
   /** The same data as bytes. */
   readonly bytes: ByteView;
   readonly #parts: DatabaseParts;
+  readonly #closing = new AbortController();
   #coordinator: Coordinator | undefined;
   #textTransactions: TransactionClient<string> | undefined;
   #byteTransactions: TransactionClient<Uint8Array> | undefined;
@@ -215,6 +219,14 @@ export class Database implements AsyncDisposable {
     return this.coordinator.ping(options);
   }
 
+  /**
+   * Resolves when every region has a leader and `replicas` voters. For three or more the scheduler must have three voting members too,
+   * so that any one process may then be killed.
+   */
+  ready(options: ReadyOptions = {}): Promise<void> {
+    return this.#parts.ready(options, this.#closing.signal);
+  }
+
   /** Releases locks, takes registrations out and lets go of the data; idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -242,6 +254,7 @@ export class Database implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#closing.abort();
     try {
       await this.#coordinator?.close();
     } finally {

@@ -6,21 +6,29 @@ import { createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { Database } from './database.ts';
 import { startLocalCollection } from './local-collection.ts';
+import { type NodeOptions, openNode } from './open-node.ts';
+import { untilReady } from './ready.ts';
 
 /** How a database is opened. */
-export interface OpenOptions {
+export interface OpenOptions extends NodeOptions {
   /** The default timeout of calls. Defaults to 10,000 ms. */
   readonly timeoutMs?: number | undefined;
 }
 
-const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true });
+const needingListen = { advertise: true, join: true, certs: true, insecure: true, http: true } as const;
+const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true, listen: true, ...needingListen });
 
 /**
  * Opens a database inside this process, without a socket: the same engine as a cluster's, alone. Its directory is made if need be, and is
  * this process's alone until the database is closed. Without one it lives in memory.
  *
+ * With `listen` it runs a whole storage node on the directory, which other nodes can join. The calls of the database then go to the
+ * whole cluster, and reach this node's store without a socket.
+ *
  * @throws {EngineError} when the directory is in use or cannot be written to; with the code `engineCorrupted` when it is so damaged that
  * nothing can be served.
+ * @throws {NodeError} or {StorageNodeConfigError} of `flotilla/storage-node` instead, with `listen`.
+ * @throws {TypeError} for an option of a node without `listen`, and for `listen` without a directory.
  */
 export async function open(directory?: string, options: OpenOptions = {}): Promise<Database> {
   if (directory !== undefined && typeof directory !== 'string') {
@@ -28,6 +36,24 @@ export async function open(directory?: string, options: OpenOptions = {}): Promi
   }
   checkOptions(options);
   const { timeoutMs = 10_000 } = options;
+  if (options.listen === undefined) {
+    refuseNodeOptions(options);
+    return openAlone(directory, timeoutMs);
+  }
+  if (directory === undefined) {
+    throw new TypeError("listen needs a directory, as in open('./data', { listen }): a node cannot live in memory");
+  }
+  return openNode(directory, options, timeoutMs);
+}
+
+function refuseNodeOptions(options: NodeOptions): void {
+  for (const name of Object.keys(needingListen) as (keyof typeof needingListen)[]) {
+    if (options[name] === undefined || options[name] === false) continue;
+    throw new TypeError(`${name} needs listen, the address of this node, as in { listen: '127.0.0.1:7410' }`);
+  }
+}
+
+async function openAlone(directory: string | undefined, timeoutMs: number): Promise<Database> {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const node = await openLocalNode({
     runtime,
@@ -48,6 +74,7 @@ export async function open(directory?: string, options: OpenOptions = {}): Promi
       return client;
     },
     coordinate: () => coordinatorOver({ runtime, schedulerClient, localStore }),
+    ready: (wish, closed) => untilReady({ runtime, schedulerClient }, wish, closed),
     async close() {
       // From now on none begins.
       stopCollection ??= () => {};

@@ -58,9 +58,9 @@ beforeAll(async () => {
 });
 afterAll(() => rm(project, { recursive: true, force: true }));
 
-/** An example with the imports of the installed package. The package does not export the node, so its example keeps the checkout's. */
+/** An example with the imports of the installed package. */
 function asInstalled(code: string): string {
-  return code.includes('@flotilla/storage-node') ? code : code.replace(/(?<=from ')@flotilla\/[^']+/g, installedName);
+  return code.replace(/(?<=from ')@flotilla\/[^']+/g, installedName);
 }
 
 function folderOf(name: string): string {

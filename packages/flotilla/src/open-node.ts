@@ -1,0 +1,60 @@
+import { createRawClient } from '@flotilla/client';
+import { coordinatorOver } from '@flotilla/coordination';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createTransactionClient } from '@flotilla/transaction';
+import { Database } from './database.ts';
+import { untilReady } from './ready.ts';
+
+/** The options with which `open` runs a storage node inside the program. All others need `listen`. */
+export interface NodeOptions {
+  /** The one port, as `host:port`, at which other nodes, `connect` and the command line reach this node. It needs a directory. */
+  readonly listen?: string | undefined;
+  /** Where the others reach `listen`, if elsewhere. It is needed when `listen` names all interfaces. */
+  readonly advertise?: string | undefined;
+  /** Addresses of nodes of the cluster that an empty directory joins. `open` waits until one of them answers. */
+  readonly join?: string | readonly string[] | undefined;
+  /** The directory of the node's certificates: `ca.crt`, `node.crt` and `node.key`. */
+  readonly certs?: string | undefined;
+  /** Lets other machines connect without certificates. */
+  readonly insecure?: boolean | undefined;
+  /** Where health checks, metrics and the console are served, as `host:port`. Without it they are not. */
+  readonly http?: string | undefined;
+}
+
+/** Stands for an address that the node does not listen on. */
+const unused = '127.0.0.1:0';
+
+/** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
+export async function openNode(dataDir: string, options: NodeOptions, timeoutMs: number): Promise<Database> {
+  const { advertise, certs, http, insecure = false, join, listen } = options;
+  const { resolveStorageNodeConfig, startStorageNode } = await loadUnbundled('@flotilla/storage-node');
+  const config = resolveStorageNodeConfig({
+    ...{ dataDir, listen, advertise, certs, insecure },
+    join: Array.isArray(join) ? join.join(',') || undefined : join,
+    http: http ?? unused,
+    schedulerListen: unused,
+  });
+  const node = await startStorageNode(config, createSystemRuntime({ logger: silentLogger }), {
+    withoutHttp: http === undefined,
+    withoutSchedulerPort: true,
+  });
+  // A program need not have a logger, and its calls would fail without telling why.
+  void node.failed.then(({ message }) => {
+    const text = `The node of ${dataDir} has stopped: ${message}`;
+    process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
+    return node.close().catch(() => {});
+  });
+  const parts = node.clientParts;
+  return new Database({
+    client: createRawClient({ ...parts, config: { requestTimeoutMs: timeoutMs } }),
+    transact: (encoding) => createTransactionClient({ ...parts, encoding, config: { timeoutMs } }),
+    coordinate: () => coordinatorOver(parts),
+    ready: (wish, closed) => untilReady(parts, wish, closed),
+    close: () => node.close(),
+  });
+}
+
+/** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */
+function loadUnbundled(name: string): Promise<typeof import('@flotilla/storage-node')> {
+  return import(/* webpackIgnore: true */ /* @vite-ignore */ name);
+}
