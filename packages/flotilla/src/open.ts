@@ -47,6 +47,8 @@ export async function open(directory?: string, options: OpenOptions = {}): Promi
 }
 
 function refuseNodeOptions(options: NodeOptions): void {
+  // An array in the place of the options has a method `join`, and was warned of already.
+  if (Array.isArray(options)) return;
   for (const name of Object.keys(needingListen) as (keyof typeof needingListen)[]) {
     if (options[name] === undefined || options[name] === false) continue;
     throw new TypeError(`${name} needs listen, the address of this node, as in { listen: '127.0.0.1:7410' }`);

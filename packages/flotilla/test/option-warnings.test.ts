@@ -89,13 +89,13 @@ test('an unknown option gets one warning, from the call that it was given to', a
 
 test('the usual mistakes of plain JavaScript are accepted, and each is named once', async () => {
   // biome-ignore lint/suspicious/noExplicitAny: a program without types.
-  const db: any = closedAfterTest(await open(undefined, { join: 'db1:7400' } as object));
+  const db: any = closedAfterTest(await open(undefined, { peers: 'db1:7400' } as object));
   for (const value of ['1', '2']) await db.put('k', value, { ttlMs: 5 });
   expect(await collect(db.scan('x'))).toEqual([{ key: 'k', value: '2' }]);
   expect((await db.locks.acquire('job', () => {})).isHeld).toBe(true);
   await db.transaction(async (tx: typeof db) => tx.put('k', 'v', { ttlMs: 5 }));
   expect(warnings).toEqual([
-    "open() ignores the unknown option 'join'. Known options: timeoutMs.",
+    "open() ignores the unknown option 'peers'. Known options: advertise, certs, http, insecure, join, listen, timeoutMs.",
     expect.stringMatching(/^put\(\) ignores the unknown option 'ttlMs'/),
     expect.stringMatching(/^scan\(\) ignores a string .* end, limit, prefix, reverse, start\.$/),
     expect.stringMatching(/^locks\.acquire\(\) ignores a function .* locks\.withLock\(name, fn\)/),
