@@ -28,6 +28,7 @@ import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
+import { raiseReplicas } from './embedded-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import type { DamageWatch } from './healing/damage-watch.ts';
 import { FoundDamage } from './healing/found-damage.ts';
@@ -71,6 +72,8 @@ export interface SchedulerLinkOptions {
   readonly host: SchedulerHost;
   /** Where the other nodes reach this one, as host:port. */
   readonly address: string;
+  /** Whether the scheduler is served at `address` alone. */
+  readonly withoutSchedulerPort?: boolean | undefined;
   /** The users' permissions. */
   readonly access?: AccessList | undefined;
 }
@@ -84,6 +87,9 @@ export interface SchedulerLinkOptions {
 export async function linkScheduler(parts: SchedulerLinkOptions): Promise<SchedulerLink> {
   const { address, cleanup, config, directory, guard, host, members, runtime, signal } = parts;
   const isMember = config.scheduler === undefined && (await hasMember(parts));
+  if (!isMember && directory.marker.isEmbedded === true) {
+    throw new FoundDamage('member', `the scheduler's database in ${directory.schedulerPath} is missing or empty`);
+  }
   const closing = new AbortController();
   cleanup.push('the survey of other nodes', async () => closing.abort());
   host.onStranger = (clusterId) => guard.stranger(clusterId, host.member);
@@ -170,7 +176,7 @@ async function joinScheduler(endpoints: readonly string[], options: SurveyedOpti
   // Callers may know only the scheduler's own port of the cluster's first node, whose place another node has taken.
   if (options.config.join === undefined && options.members.record.renewal !== undefined) {
     const listen = await serveApart(options);
-    return { ...link, address: listen, listen };
+    return { ...link, address: listen ?? address, listen };
   }
   // This node's port leads to the scheduler too, also when the one that it joined through is gone.
   return { ...link, address };
@@ -191,7 +197,8 @@ async function runMember(
       return await reachScheduler([...memberAddresses(member.members), ...endpoints], options);
     }
     const isAlone = member.members.length === 1;
-    if (isAlone) await member.whenLeading();
+    const core = isAlone ? await member.whenLeading() : undefined;
+    if (core !== undefined && options.directory.marker.isEmbedded === true) await raiseReplicas(core, config);
     const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
     const listen = ownPort ? await serveApart(options) : undefined;
     const client = withReportThread(new MemberSchedulerClient(member, runtime, [address, ...endpoints]), runtime);
@@ -227,8 +234,10 @@ export async function openMember(options: SchedulerLinkOptions, invitation?: Inv
   return { member, close };
 }
 
-/** Also serves the scheduler on its own address, where the command line and older nodes expect it. */
-async function serveApart({ access, cleanup, config, host, runtime }: SchedulerLinkOptions): Promise<string> {
+/** Also serves the scheduler on its own address, where the command line and older nodes expect it, unless the node has no such port. */
+async function serveApart(options: SchedulerLinkOptions): Promise<string | undefined> {
+  if (options.withoutSchedulerPort === true) return undefined;
+  const { access, cleanup, config, host, runtime } = options;
   const { services } = host;
   const server = await startGrpcServer({
     services,

@@ -25,6 +25,7 @@ import type {
   WholeTransactionClient,
 } from '@flotilla/transaction';
 import { NotTextError } from './not-text-error.ts';
+import type { ReadyOptions } from './ready.ts';
 
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
@@ -89,6 +90,8 @@ export interface DatabaseParts {
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
   ) => WholeTransactionClient<DataOf<Encoding>>;
+  /** Waits for the cluster's replicas; `closed` aborts when the database closes. */
+  readonly ready: (options: ReadyOptions, closed: AbortSignal) => Promise<void>;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -116,6 +119,7 @@ export class Database implements AsyncDisposable {
     return this.#transact().collection(name, options as undefined);
   }) as CollectionFactory;
   readonly #parts: DatabaseParts;
+  readonly #closing = new AbortController();
   #coordinator: Coordinator | undefined;
   #textTransactions: WholeTransactionClient<string> | undefined;
   #byteTransactions: WholeTransactionClient<Uint8Array> | undefined;
@@ -234,6 +238,14 @@ export class Database implements AsyncDisposable {
     return this.coordinator.ping(options);
   }
 
+  /**
+   * Resolves when every region has a leader and `replicas` voters. For three or more the scheduler must have three voting members too,
+   * so that any one process may then be killed.
+   */
+  ready(options: ReadyOptions = {}): Promise<void> {
+    return this.#parts.ready(options, this.#closing.signal);
+  }
+
   /** Releases locks, takes registrations out and lets go of the data; idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -261,6 +273,7 @@ export class Database implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
+    this.#closing.abort();
     try {
       await this.#coordinator?.close();
     } finally {
