@@ -126,7 +126,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
-  const description = metapb.Store.create({ id: store.storeId, address });
+  const description = metapb.Store.create({ id: store.storeId, address, hasCollections: true });
   registerStoreMetrics(parts.registry, store);
   const transactions = openTransactionStore({ store, schedulerClient: scheduler, runtime });
   cleanup.push('the transactions', async () => transactions.close());

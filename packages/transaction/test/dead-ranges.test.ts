@@ -53,6 +53,8 @@ test.each([false, true])(
     expect(await first(15n)).toEqual(keyOf(1_999 - left));
     await write(40n, kvrpcpb.Op.Put, [700]);
     expect(await first(50n)).toEqual(keyOf(700));
+    await write(60n, kvrpcpb.Op.Del, [700]);
+    expect(await first(70n)).toEqual(keyOf(left));
   },
 );
 

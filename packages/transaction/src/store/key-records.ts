@@ -246,6 +246,7 @@ export class KeyRecords {
       this.#putNewest(changes, committed);
       changes.states.push(committed);
     }
+    if (kind === 'delete') changes.deleted.push(this.name);
     const write = { kind, start, hidesRollback, previous, value, lastData, isExpiry };
     changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));
   }

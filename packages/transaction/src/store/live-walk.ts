@@ -107,9 +107,9 @@ class DeadRun {
     this.forget(live);
   }
 
-  /** Reports the run up to `edge`, and begins the next at `next`. Even a short run counts if it leads to a known one. */
+  /** Reports the run up to `edge`, and begins the next at `next`. Even an empty run counts if it leads to a known one. */
   end(edge: string, next: string, leadsOn = false): void {
-    if (this.#keys >= (leadsOn ? 1 : minDeadKeys)) {
+    if (this.#keys >= (leadsOn ? 0 : minDeadKeys) && !(this.#isReverse && this.#edge === '')) {
       const near = typeof this.#edge === 'string' ? this.#edge : edgeBefore(this.#edge, !this.#isReverse);
       const [from, to] = this.#isReverse ? [edge, near] : [near, edge];
       for (const range of withoutReserved({ from, to, since: this.#since })) this.#survey?.add(range);

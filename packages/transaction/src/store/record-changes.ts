@@ -22,6 +22,9 @@ export class RecordChanges {
   /** What the changes do to entries of collections. */
   readonly entries: EntryEvent[] = [];
 
+  /** The `keyText` of the keys whose deletion the changes commit. */
+  readonly deleted: string[] = [];
+
   put(family: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     this.list.push({ family, key, value });
   }

@@ -65,6 +65,8 @@ export class RegionSteps {
   readonly waiters: LockWaiters;
   /** Hears of each entry that is given an expiry. */
   onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
+  /** Hears of the keys whose deletion a step has committed. */
+  onDeleted: (context: kvrpcpb.Context, names: readonly string[]) => void = () => {};
   readonly #shared: SharedState;
 
   constructor({ maxWalkedVersions, runtime, storage, time }: RegionStepsOptions) {
@@ -159,6 +161,7 @@ export class RegionSteps {
       settled = outcome.settled?.then(noteEnd);
       if (settled === undefined) noteEnd();
       if (outcome.error !== undefined) return refuse(outcome.error);
+      if (scope.changes.deleted.length > 0) this.onDeleted(context, scope.changes.deleted);
       for (const state of scope.changes.states) this.#shared.known.note(state.name, view.value, state);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.waiters.wake(key);

@@ -7,6 +7,7 @@ import { stamped } from '../entry-value.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
 import { commit, resolveKey } from './commit.ts';
+import { DeletionSurveys } from './deletion-surveys.ts';
 import { EntryStore } from './entry-store.ts';
 import { EntryWriter } from './entry-writer.ts';
 import { lockedError } from './key-error.ts';
@@ -54,6 +55,7 @@ export class TransactionStore {
   readonly #collections: Collections;
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
+  readonly #surveys: DeletionSurveys;
   readonly #waits: WaitTable;
   readonly #counts = new TransactionCounts();
 
@@ -63,6 +65,8 @@ export class TransactionStore {
     this.#steps = new RegionSteps({ maxWalkedVersions, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
+    this.#surveys = new DeletionSurveys(this.#reads, runtime);
+    this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
     this.entries = new EntryStore(this.#steps, writer, this.#reads);
     this.#collections = new Collections(this.#steps.knowledge, () => this.#counts.add('collectedKeys'));
     this.#waits = new WaitTable(runtime.clock);
@@ -72,6 +76,7 @@ export class TransactionStore {
   close(): void {
     this.#steps.waiters.close();
     this.entries.close();
+    this.#surveys.close();
     this.#arbiter?.close();
   }
 
