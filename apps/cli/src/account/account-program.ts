@@ -1,17 +1,19 @@
 import { Argument, type Command, Option } from 'commander';
+import { collectionName } from '../collection/collection-option.ts';
 import type { Run } from '../region/region-program.ts';
 import { areas, type RightArguments, rights } from './right-name.ts';
 import type { PasswordArguments, UserAddArguments } from './user-commands.ts';
 
 const roleHelp = `
-Rights: read or write keys, which are raw (put, get, scan), of transactions, or
-of coordination (locks, services, configuration, and all keys of etcd's
-clients); monitor: monitor the cluster; admin: do everything.
+Rights: read or write keys, which are raw (put, get, scan), of transactions, of
+coordination (locks, services, configuration, and all keys of etcd's clients),
+or of a collection; monitor: monitor the cluster; admin: do everything.
 
 Examples:
   flotilla role add shop
   flotilla role grant shop read raw --prefix orders/
   flotilla role grant shop write transactions --all
+  flotilla role grant shop write collection orders
   flotilla role add watchers
   flotilla role grant watchers monitor
   flotilla user grant alice shop`;
@@ -120,6 +122,7 @@ function addRoles(program: Command, run: Run): void {
       .argument('<role>')
       .addArgument(new Argument('<right>').choices(rights))
       .addArgument(new Argument('[area]', 'whose keys may be read or written').choices(areas))
+      .argument('[name]', 'the collection; all its keys unless options say which', collectionName)
       .option('--prefix <text>', 'all keys that begin with it')
       .option('--key <key>', 'one key')
       .option('--from <key>', 'keys from this one on')
@@ -132,11 +135,12 @@ function addRoles(program: Command, run: Run): void {
           roleName: string,
           right: RightArguments['right'],
           area: RightArguments['area'],
-          options: Omit<RightArguments, 'role' | 'right' | 'area'>,
+          collection: string | undefined,
+          options: Omit<RightArguments, 'role' | 'right' | 'area' | 'collection'>,
           command: Command,
         ) =>
           run(command, async () => (await import('./role-commands.ts'))[change], {
-            ...{ ...options, role: roleName, right, area },
+            ...{ ...options, role: roleName, right, area, collection },
           }),
       );
   }

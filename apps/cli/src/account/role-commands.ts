@@ -3,6 +3,7 @@ import { type Command, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 import { AccountsClient } from './accounts-client.ts';
+import { grantedEntriesOf, splitGrantedEntries } from './collection-grant.ts';
 import { type GrantedKeys, grantedKeysOf, keysText } from './granted-keys.ts';
 import { areas, type RightArguments } from './right-name.ts';
 import { tell } from './tell.ts';
@@ -66,8 +67,8 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
   const table = new TextTable(context.terminal, ['role', 'may', 'of', 'keys'], { freeText: ['keys'] });
   for (const { rights: granted, role } of roles) {
     if (granted.length === 0) table.push(role, 'do nothing');
-    for (const [position, { area = '', keys = '', right }] of granted.entries()) {
-      table.push(position === 0 ? role : '', right, area, keys);
+    for (const [position, { area = '', collection, keys = '', right }] of granted.entries()) {
+      table.push(position === 0 ? role : '', right, collection === undefined ? area : `${area} ${collection}`, keys);
     }
   }
   await context.terminal.write(table.toString());
@@ -79,9 +80,10 @@ type KeyRight = 'read' | 'write';
 /** Changes a role's permission on exactly the named keys, or a right that has no keys. */
 async function changeRight(
   accounts: AccountsClient,
-  { area, right, role, ...options }: RightArguments,
+  args: RightArguments,
   change: <Right>(granted: ReadonlySet<Right>, right: Right) => ReadonlySet<Right>,
 ): Promise<void> {
+  const { area, right, role } = args;
   const known = await accounts.call(Auth.roleGet, { role });
   if (right === 'monitor' || right === 'admin') {
     if (area !== undefined) throw new CommandError(`${right} is a right without keys`, exitCode.usage);
@@ -92,12 +94,25 @@ async function changeRight(
   if (area === undefined) {
     throw new CommandError(`${right}: of which keys? Expected one of ${areas.join(', ')}`, exitCode.usage);
   }
-  const keys = grantedKeysOf(options);
+  const keys = keysOf(args);
   const granted = permissionsIn(area, known).find((one) => isSame(one, keys));
   const wanted = change<KeyRight>(new Set(granted === undefined ? [] : keyRightsOf(granted)), right);
   const perm = { permType: permTypeOf(wanted), ...keys };
   const what = area === 'coordination' ? { perm } : { grant: { area: grantAreas[area], permission: perm } };
   return settle(accounts, role, what, wanted.size > 0);
+}
+
+/** The range that the arguments name, as the cluster keeps it. @throws {CommandError} */
+function keysOf(args: RightArguments): GrantedKeys {
+  const { area, collection, right, role } = args;
+  if (area === 'collection') {
+    if (collection !== undefined) return grantedEntriesOf(collection, args);
+    throw new CommandError('say which collection is meant', exitCode.usage, {
+      hint: `its name comes last: ${role} ${right} collection NAME`,
+    });
+  }
+  if (collection === undefined) return grantedKeysOf(args);
+  throw new CommandError(`too many arguments: only a collection has a name, and ${area} has none`, exitCode.usage);
 }
 
 /** Gives a role a permission, or takes it away. */
@@ -118,7 +133,11 @@ async function settle(
 }
 
 const noKey = new Uint8Array(0);
-const grantAreas = { raw: GrantArea.RAW, transactions: GrantArea.TRANSACTIONS } as const;
+const grantAreas = {
+  raw: GrantArea.RAW,
+  transactions: GrantArea.TRANSACTIONS,
+  collection: GrantArea.COLLECTIONS,
+} as const;
 
 function permissionsIn(area: (typeof areas)[number], { grants, perm }: Known): readonly authpb.Permission[] {
   if (area === 'coordination') return perm;
@@ -141,22 +160,41 @@ function permTypeOf(wanted: ReadonlySet<KeyRight>): authpb.PermissionType {
   return wanted.has('write') ? PermissionType.WRITE : PermissionType.READ;
 }
 
+/** One line of `role list`. */
+interface ListedRight {
+  readonly right: string;
+  readonly area?: string;
+  readonly collection?: string;
+  readonly keys?: string;
+}
+
 /** A role's rights, one for each line of output. */
-function rightsOf(known: Known): { readonly right: string; readonly area?: string; readonly keys?: string }[] {
+function rightsOf(known: Known): ListedRight[] {
   const without = known.grants.flatMap(({ area }) => {
     if (area === GrantArea.ADMIN) return { right: 'admin' };
     return area === GrantArea.MONITOR ? { right: 'monitor' } : [];
   });
   const withKeys = areas.flatMap((area) =>
     permissionsIn(area, known).map((permission) => {
-      return { right: keyRightsOf(permission).join(', '), area, keys: keysText(permission) };
+      return { right: keyRightsOf(permission).join(', '), area, ...shownKeys(area, permission) };
     }),
   );
   return [...without, ...withKeys];
 }
 
-function describeRight({ area, right, role: _, ...options }: RightArguments): string {
+/** A granted range as users wrote it, with its collection if it has one. */
+function shownKeys(
+  area: RightArguments['area'],
+  keys: GrantedKeys,
+): { readonly collection?: string; readonly keys: string } {
+  const inside = area === 'collection' ? splitGrantedEntries(keys) : undefined;
+  return inside === undefined ? { keys: keysText(keys) } : { collection: inside.name, keys: keysText(inside.keys) };
+}
+
+function describeRight(args: RightArguments): string {
+  const { area = 'raw', right } = args;
   if (right === 'monitor') return 'monitor the cluster';
   if (right === 'admin') return 'do everything';
-  return `${right} ${keysText(grantedKeysOf(options))} of ${area ?? 'raw'}`;
+  const { collection, keys } = shownKeys(area, keysOf(args));
+  return `${right} ${keys} of ${collection === undefined ? area : `${area} ${collection}`}`;
 }

@@ -11,9 +11,11 @@ export const accountCases: CommandCases<{ readonly node: string }> = {
   },
   async 'role grant'(command) {
     await command.run('shop read raw --prefix orders/', /^role shop may read .*orders\//);
+    await command.run('shop write collection orders', /^role shop may write all keys of collection orders\n$/);
   },
   async 'role list'(command) {
-    await command.run('', row('shop', 'read', 'raw', 'orders/…'));
+    const text = await command.run('', row('shop', 'read', 'raw', 'orders/…'));
+    expect(text).toMatch(row('write', 'collection orders', 'all keys'));
   },
   async 'role revoke'(command) {
     await command.run('shop read raw --prefix orders/', /^role shop may not read .*orders\//);
