@@ -1,5 +1,5 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { transactionalKeyPrefix } from '@flotilla/region';
+import { splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
 import { shortened } from './text-width.ts';
 import { escapeTsvField } from './tsv-field.ts';
@@ -28,7 +28,13 @@ function transactionalRangeText(range: {
   if (inside === undefined) return undefined;
   const start = userKeyOf(range.startKey) ?? noKey;
   const end = userKeyOf(range.endKey) ?? noKey;
-  return start.length === 0 && end.length === 0 ? 'txn all' : `txn ${keyText(start)} – ${keyText(end)}`;
+  return start.length === 0 && end.length === 0 ? 'txn all' : `txn ${boundText(start)} – ${boundText(end)}`;
+}
+
+/** A transactional key, or `NAME/key` for one that lies in a collection. */
+function boundText(key: Uint8Array): string {
+  const entry = splitEntryKey(key);
+  return keyText(entry === undefined ? key : Buffer.concat([Buffer.from(`${entry.name}/`), entry.key]));
 }
 
 const transactionalKeys = new KeySpace(transactionalKeyPrefix);
