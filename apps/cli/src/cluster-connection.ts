@@ -1,7 +1,7 @@
 import type { ClusterCut, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
-import type { TransactionClient } from '@flotilla/transaction';
+import type { WholeTransactionClient } from '@flotilla/transaction';
 import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { RecordLimits } from './load/record-line.ts';
 
@@ -37,27 +37,31 @@ export type ClusterOperators = Pick<
   | 'removeMember'
 >;
 
-/** A cluster as the commands see it: the routing client, the scheduler and the stores' own reports. */
-export interface ClusterConnection {
+/** The keys that a command reads and writes: the raw keys of a cluster, or those of one collection. */
+export interface KeyAccess {
   readonly clusterId: number;
   readonly limits: RecordLimits;
   get(key: Uint8Array, signal?: AbortSignal): Promise<Uint8Array | undefined>;
   put(key: Uint8Array, value: Uint8Array, signal?: AbortSignal): Promise<void>;
-  /** Puts pairs in batches. @throws {BatchIncompleteError} that tells which failed. */
+  /** Puts pairs in batches. @throws {BatchIncompleteError} that tells which failed; after another error any may have. */
   putMany(pairs: readonly Pair[], signal?: AbortSignal): Promise<unknown>;
   delete(key: Uint8Array, signal?: AbortSignal): Promise<void>;
   /** Deletes the keys of the range, also of one without bounds; `onProgress` hears how many so far. */
   deleteRange(range: KeyRange, onProgress: (deleted: number) => void, signal?: AbortSignal): Promise<unknown>;
   /** Pairs of the range in key order, at most `limit` of them, page after page. */
   scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
+}
+
+/** A cluster as the commands see it: its raw keys, the scheduler and the stores' own reports. */
+export interface ClusterConnection extends KeyAccess {
   /** Each store's status, or the reason why it did not answer. */
   storeReports(signal?: AbortSignal): Promise<readonly StoreReport[]>;
   /** Every region, in key order, as the scheduler knows it. */
   regions(signal?: AbortSignal): Promise<readonly RegionWithLeader[]>;
   /** The scheduler's administration client, connected on first use. */
   operators(signal?: AbortSignal): Promise<ClusterOperators>;
-  /** Transactions over any keys; connected when first asked for. */
-  transactions(): Promise<TransactionClient<Uint8Array>>;
+  /** Transactions over any keys, and collections; connected when first asked for. */
+  transactions(): Promise<WholeTransactionClient<Uint8Array>>;
   /** Asks one store for the hash of its replica of a region. */
   regionHash(storeId: number, request: flotillapb.RegionHashRequest, signal?: AbortSignal): Promise<RegionHashReport>;
   /** Takes a consistent snapshot of the whole cluster. The caller must close it. */

@@ -6,7 +6,7 @@ import {
   OperatorClient,
   type RegionWithLeader,
 } from '@flotilla/scheduler-client';
-import type { TransactionClient } from '@flotilla/transaction';
+import type { WholeTransactionClient } from '@flotilla/transaction';
 import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError, type GlobalOptions } from './command-context.ts';
@@ -37,7 +37,7 @@ export async function connectCluster(
     return bulk;
   };
   const operators = lazyOperators(scheduler, timeoutMs, runtime);
-  let transactions: TransactionClient<Uint8Array> | undefined;
+  let transactions: WholeTransactionClient<Uint8Array> | undefined;
   let records: ClusterRecords | undefined;
   const { maxKeyBytes, maxValueBytes } = defaultRawClientConfig;
   return {

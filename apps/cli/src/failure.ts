@@ -37,6 +37,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['deadlock', exitCode.notDone],
   ['lockTimeout', exitCode.notDone],
   ['transactionTooLarge', exitCode.badData],
+  ['unsupported', exitCode.notDone],
 ]);
 
 const hintOfExitCode = new Map<ExitCode, string>([
@@ -66,7 +67,8 @@ function isDenied(error: Error): boolean {
 /** Whether a put that failed is worth repeating. Only what the cluster refuses for good is not. */
 export function classifyPutFailure(error: unknown): FailureKind {
   const code = error instanceof Error ? codeOf(error) : undefined;
-  if (code === 'denied') return { type: 'denied' };
+  // A collection reports a missing right as `rejected`, with the denial as its cause.
+  if (code === 'denied' || (code === 'rejected' && isDenied(error as Error))) return { type: 'denied' };
   const isFinal = code === 'invalidArgument' || code === 'rejected';
   return isFinal ? { type: 'refused', reason: describeFailure(error).message } : { type: 'retry' };
 }

@@ -3,6 +3,8 @@ import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import type { CheckArguments } from './check/check.ts';
+import { inOption } from './collection/collection-option.ts';
+import { addCollectionCommands } from './collection/collection-program.ts';
 import type { BackupArguments } from './command/backup.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import type { DeleteArguments } from './command/delete.ts';
@@ -13,6 +15,7 @@ import type { ScanArguments } from './command/scan.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
 import { addCoordinationCommands } from './coordination/coordination-program.ts';
 import { addDiscoveryCommands } from './discovery/discovery-program.ts';
+import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
 import { wholeNumber } from './option-number.ts';
 import type { PlaygroundOptions } from './playground/plan.ts';
@@ -41,6 +44,7 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
   addTransaction(program, run);
   addLoad(program, run);
   addExport(program, run);
+  addCollectionCommands(program, run);
   addBackups(program, run);
   addCheck(program, run);
   program
@@ -135,14 +139,9 @@ Exit codes: 0 done · 1 key not found · 64 wrong usage ·
 75 outcome of a write unknown · 76 lock lost ·
 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
 
-function withEncoding(command: Command): Command {
-  return command
-    .option('--hex', 'keys and values are written in hexadecimal')
-    .option('--base64', 'keys and values are written in base64');
-}
-
 function addDataCommands(program: Command, run: Run): void {
   withEncoding(program.command('put'))
+    .addOption(inOption())
     .description('write a value')
     .argument('<key>', 'key, at least one byte')
     .argument('<value>', 'value; - reads it from standard input')
@@ -150,20 +149,23 @@ function addDataCommands(program: Command, run: Run): void {
       run(command, async () => (await import('./command/put.ts')).put, { ...options, key, value }),
     );
   withEncoding(program.command('get'))
+    .addOption(inOption())
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
     .action((key: string, options: EncodingOptions, command: Command) =>
       run(command, async () => (await import('./command/get.ts')).get, { ...options, key }),
     );
   withEncoding(program.command('delete'))
+    .addOption(inOption())
     .description('remove a key, or all keys with a prefix')
     .argument('[key]')
-    .option('--prefix <text>', 'remove every raw key that begins with this text')
-    .option('--all', 'remove every raw key')
+    .option('--prefix <text>', 'remove every key that begins with this text')
+    .option('--all', 'remove every raw key, or with --in every key of the collection')
     .action((key: string | undefined, options: DeleteArguments, command: Command) =>
       run(command, async () => (await import('./command/delete.ts')).deleteKeys, { ...options, key }),
     );
   withEncoding(program.command('scan'))
+    .addOption(inOption())
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
@@ -180,6 +182,7 @@ const charsetHelp = 'how the file is saved, unless as UTF-8 or with a byte order
 
 function addTransaction(program: Command, run: Run): void {
   withEncoding(program.command('txn'))
+    .addOption(inOption())
     .description('apply operations, one a line, all at once or none; keys of transactions are apart from those of put')
     .argument('[file]', 'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; standard input unless given', '-')
     .option('--charset <name>', charsetHelp)
@@ -192,6 +195,7 @@ const loadFormats = ['csv', 'tsv', 'json', 'ndjson'] as const;
 
 function addLoad(program: Command, run: Run): void {
   withEncoding(program.command('load'))
+    .addOption(inOption())
     .description('write the records of a file; run again after a stop, it goes on where it stopped')
     .addArgument(new Argument('<file>', 'CSV, TSV, JSON or NDJSON, as people save them; - reads standard input'))
     .addOption(
@@ -225,6 +229,7 @@ function addLoad(program: Command, run: Run): void {
 function addExport(program: Command, run: Run): void {
   program
     .command('export')
+    .addOption(inOption())
     .description(
       'write pairs to a file that load reads back, and that spreadsheets open without running anything in it',
     )

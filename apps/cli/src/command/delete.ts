@@ -1,5 +1,6 @@
 import { prefixEnd } from '@flotilla/region';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import type { InCollection } from '../collection/collection-option.ts';
+import { type Command, type CommandContext, CommandError, withKeys } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { grouped } from '../load/progress.ts';
@@ -7,7 +8,7 @@ import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 
 /** Arguments of `delete`: one of a key, a prefix and `all`. */
-export interface DeleteArguments extends EncodingOptions {
+export interface DeleteArguments extends EncodingOptions, InCollection {
   readonly key?: string | undefined;
   readonly prefix?: string | undefined;
   readonly all?: boolean | undefined;
@@ -20,38 +21,41 @@ export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
   if (given === 0) throw new CommandError('say what to delete: a KEY, --prefix or --all', exitCode.usage);
   if (given > 1) throw new CommandError('KEY, --prefix and --all exclude each other', exitCode.usage);
   const encoding = encodingOf(args);
-  if (key !== undefined) return deleteKey(context, keyFromArgument(key, encoding));
+  if (key !== undefined) return deleteKey(context, args, keyFromArgument(key, encoding));
   const start = bytesFromArgument('--prefix', prefix ?? '', encoding);
   if (start.length === 0 && all !== true) {
     throw new CommandError('--prefix is empty, and would match every key', exitCode.usage, {
-      hint: '`flotilla delete --all` deletes every raw key',
+      hint:
+        args.in === undefined
+          ? '`flotilla delete --all` deletes every raw key'
+          : '--all with --in deletes every key of the collection',
     });
   }
-  return deletePrefix(context, start);
+  return deletePrefix(context, args, start);
 };
 
-async function deleteKey(context: CommandContext, key: Uint8Array): Promise<number> {
+async function deleteKey(context: CommandContext, args: InCollection, key: Uint8Array): Promise<number> {
   const { terminal } = context;
-  await withConnection(context, (connection) => connection.delete(key, context.interrupt));
+  await withKeys(context, args, (keys) => keys.delete(key, context.interrupt));
   if (context.options.json) await terminal.write('{"ok":true}\n');
   else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
   return exitCode.ok;
 }
 
-async function deletePrefix(context: CommandContext, prefix: Uint8Array): Promise<number> {
+async function deletePrefix(context: CommandContext, args: InCollection, prefix: Uint8Array): Promise<number> {
   const { interrupt, options, runtime, terminal } = context;
   let deleted = 0;
   const counted = () => `${grouped(deleted)} key${deleted === 1 ? '' : 's'}`;
   const onProgress = (count: number): void => {
     deleted = count;
   };
-  await withConnection(context, async (connection) => {
+  await withKeys(context, args, async (keys) => {
     const display = new ProgressDisplay(terminal, runtime.timers, () => {
       const atMs = runtime.clock.monotonicMs();
       return { records: deleted, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined, atMs };
     });
     try {
-      await connection.deleteRange({ start: prefix, end: prefixEnd(prefix) }, onProgress, interrupt);
+      await keys.deleteRange({ start: prefix, end: prefixEnd(prefix) }, onProgress, interrupt);
     } catch (cause) {
       const hint = 'run the same command again to delete the rest';
       if (interrupt.aborted) display.note(`interrupted after deleting ${counted()}; ${hint}`);

@@ -1,7 +1,8 @@
 import { extname } from 'node:path';
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
+import type { InCollection } from '../collection/collection-option.ts';
+import { type Command, type CommandContext, withKeys } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
@@ -12,7 +13,7 @@ import { jsonPair } from './json-pair.ts';
 export type ExportFormat = 'csv' | 'tsv' | 'ndjson' | 'json';
 
 /** Arguments of `export`. */
-export interface ExportArguments {
+export interface ExportArguments extends InCollection {
   /** Path of the file, or `-` for standard output. */
   readonly file: string;
   /** Told from the file's name when absent; CSV where that tells nothing. */
@@ -28,10 +29,10 @@ export const exportPairs: Command<ExportArguments> = async (context, args) => {
   const { terminal } = context;
   const format = args.format ?? formatOf(args.file);
   if (isStandardOutput(args.file)) {
-    await exportTo((chunk) => terminal.write(chunk), context, format, args.prefix);
+    await exportTo((chunk) => terminal.write(chunk), context, format, args);
     return exitCode.ok;
   }
-  const count = await writeWholeFile(args.file, (write) => exportTo(write, context, format, args.prefix));
+  const count = await writeWholeFile(args.file, (write) => exportTo(write, context, format, args));
   terminal.writeError(`wrote ${grouped(count)} record${count === 1 ? '' : 's'} to ${args.file}\n`);
   return exitCode.ok;
 };
@@ -47,14 +48,14 @@ async function exportTo(
   write: FileWrite,
   context: CommandContext,
   format: ExportFormat,
-  prefixText: string | undefined,
+  args: ExportArguments,
 ): Promise<number> {
-  const prefix = Buffer.from(prefixText ?? '');
+  const prefix = Buffer.from(args.prefix ?? '');
   const range = { start: prefix, end: prefixEnd(prefix) };
-  return withConnection(context, async (connection) => {
+  return withKeys(context, args, async (keys) => {
     let count = 0;
     await write({ csv: tableHeading(','), tsv: tableHeading('\t'), ndjson: '', json: '[' }[format]);
-    for await (const page of connection.scanPages(range, undefined, context.interrupt)) {
+    for await (const page of keys.scanPages(range, undefined, context.interrupt)) {
       const lines = page.map((pair, position) => lineOf(pair, format, count + position === 0));
       await write(Buffer.concat(lines));
       count += page.length;

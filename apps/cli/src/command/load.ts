@@ -1,6 +1,6 @@
-import type { Pair } from '@flotilla/client';
-import type { ClusterConnection } from '../cluster-connection.ts';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
+import type { KeyAccess } from '../cluster-connection.ts';
+import type { InCollection } from '../collection/collection-option.ts';
+import { type Command, type CommandContext, withKeys } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
 import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
@@ -17,7 +17,7 @@ import { type TextArguments, withText } from '../load/with-text.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
 
 /** Arguments of `load`. */
-export interface LoadArguments extends EncodingOptions, TextArguments, Omit<SourceOptions, 'encoding'> {
+export interface LoadArguments extends EncodingOptions, InCollection, TextArguments, Omit<SourceOptions, 'encoding'> {
   /** Goes on past lines that are no records. */
   readonly skipBad?: boolean | undefined;
   /** Begins at the first line even if an earlier load of the file can be resumed. */
@@ -39,12 +39,12 @@ const namedSkips = 20;
 export const load: Command<LoadArguments> = (context, args) =>
   withText(context, args, (text) => {
     const source = recordSource(text, { ...args, encoding: encodingOf(args) });
-    return withConnection(context, (connection) => run(context, connection, text, source, args));
+    return withKeys(context, args, (keys) => run(context, keys, text, source, args));
   });
 
 async function run(
   context: CommandContext,
-  connection: ClusterConnection,
+  keys: KeyAccess,
   input: TextInput,
   source: RecordSource,
   args: LoadArguments,
@@ -52,17 +52,17 @@ async function run(
   const { terminal, runtime, interrupt } = context;
   const note = (text: string): void => display.note(text);
   const fingerprint = input.isResumable ? new PrefixFingerprint(input) : undefined;
+  const target = { clusterId: keys.clusterId, collection: args.in };
   const start =
     fingerprint === undefined || args.restart === true
       ? freshStart
-      : await findResumePoint(input, connection.clusterId, fingerprint, (text) => terminal.writeError(`${text}\n`));
+      : await findResumePoint(input, target, fingerprint, (text) => terminal.writeError(`${text}\n`));
   const keeper =
     fingerprint &&
-    new CheckpointKeeper(input.name, connection.clusterId, fingerprint, (error) =>
+    new CheckpointKeeper(input.name, target, fingerprint, (error) =>
       note(`this load cannot be resumed if it stops: ${describeFailure(error).message}`),
     );
-  const putMany = (pairs: readonly Pair[]) => connection.putMany(pairs);
-  const batcher = new PutBatcher(putMany, runtime.timers, defaultPutBatcherConfig);
+  const batcher = new PutBatcher((pairs) => keys.putMany(pairs), runtime.timers, defaultPutBatcherConfig);
   const writer = new RecordWriter({
     put: (key, value) => batcher.put(key, value),
     classify: classifyPutFailure,
@@ -73,7 +73,7 @@ async function run(
   });
   const skips = new SkipReport(note);
   const loader = new Loader({
-    records: source(start, connection.limits)[Symbol.asyncIterator](),
+    records: source(start, keys.limits)[Symbol.asyncIterator](),
     start,
     write: (key, value) => writer.write(key, value),
     concurrency: args.concurrency,

@@ -1,19 +1,20 @@
 import { untilAborted } from '@flotilla/runtime';
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import type { InCollection } from '../collection/collection-option.ts';
+import { type Command, CommandError, withKeys } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 
 /** `put KEY VALUE`: writes one pair; the value `-` is read from standard input, byte for byte unless encoded. */
-export const put: Command<{ readonly key: string; readonly value: string } & EncodingOptions> = async (
+export const put: Command<{ readonly key: string; readonly value: string } & EncodingOptions & InCollection> = async (
   context,
   args,
 ) => {
   const { terminal } = context;
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);
-  return withConnection(context, async (connection) => {
-    const { maxKeyBytes, maxValueBytes } = connection.limits;
+  return withKeys(context, args, async (keys) => {
+    const { maxKeyBytes, maxValueBytes } = keys.limits;
     if (key.length > maxKeyBytes) throw new CommandError(tooLarge('key', key.length, maxKeyBytes), exitCode.badData);
     const decode = (text: string) => bytesFromArgument('VALUE', text, encoding);
     const value =
@@ -23,7 +24,7 @@ export const put: Command<{ readonly key: string; readonly value: string } & Enc
     if (value.length > maxValueBytes) {
       throw new CommandError(tooLarge('value', value.length, maxValueBytes), exitCode.badData);
     }
-    await connection.put(key, value, context.interrupt);
+    await keys.put(key, value, context.interrupt);
     if (context.options.json) await terminal.write('{"ok":true}\n');
     else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
     return exitCode.ok;

@@ -2,7 +2,8 @@ import type { Pair } from '@flotilla/client';
 import { asBuffer } from '@flotilla/protocol';
 import { prefixEnd } from '@flotilla/region';
 import type { KeyRange } from '../cluster-connection.ts';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import type { InCollection } from '../collection/collection-option.ts';
+import { type Command, type CommandContext, CommandError, withKeys } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
@@ -11,7 +12,7 @@ import { escapeTsvField } from '../tsv-field.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends EncodingOptions {
+export interface ScanArguments extends EncodingOptions, InCollection {
   readonly start?: string | undefined;
   readonly end?: string | undefined;
   readonly prefix?: string | undefined;
@@ -23,14 +24,14 @@ export interface ScanArguments extends EncodingOptions {
 
 /**
  * `scan [START] [END]`: prints pairs in key order, START included and END excluded, page after page: as TSV, or with
- * `--json` as NDJSON; `load` reads both. Each page is consistent in itself; the scan as a whole is not a snapshot.
+ * `--json` as NDJSON; `load` reads both. Each page is consistent in itself; only the scan of a collection is one snapshot.
  */
 export const scan: Command<ScanArguments> = async (context, args) => {
   const encoding = encodingOf(args);
   const range = { ...rangeOf(args, encoding), reverse: args.reverse };
-  return withConnection(context, async (connection) => {
+  return withKeys(context, args, async (keys) => {
     let printed = 0;
-    for await (const page of connection.scanPages(range, args.limit, context.interrupt)) {
+    for await (const page of keys.scanPages(range, args.limit, context.interrupt)) {
       await context.terminal.write(render(page, context, args, encoding));
       printed += page.length;
     }

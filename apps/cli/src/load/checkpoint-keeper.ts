@@ -1,20 +1,20 @@
 import type { PrefixState } from './acknowledged-prefix.ts';
-import { removeCheckpoint, writeCheckpoint } from './checkpoint.ts';
+import { type LoadTarget, removeCheckpoint, writeCheckpoint } from './checkpoint.ts';
 import type { PrefixFingerprint } from './prefix-fingerprint.ts';
 
 /** Keeps the checkpoint of one file up to date, one write at a time. */
 export class CheckpointKeeper {
   readonly #path: string;
-  readonly #clusterId: number;
+  readonly #target: LoadTarget;
   readonly #fingerprint: PrefixFingerprint;
   readonly #onFailure: (error: unknown) => void;
   #writing: Promise<void> = Promise.resolve();
   #isBusy = false;
   #hasFailed = false;
 
-  constructor(path: string, clusterId: number, fingerprint: PrefixFingerprint, onFailure: (error: unknown) => void) {
+  constructor(path: string, target: LoadTarget, fingerprint: PrefixFingerprint, onFailure: (error: unknown) => void) {
     this.#path = path;
-    this.#clusterId = clusterId;
+    this.#target = target;
     this.#fingerprint = fingerprint;
     this.#onFailure = onFailure;
   }
@@ -60,6 +60,6 @@ export class CheckpointKeeper {
     const fingerprint = await this.#fingerprint.advanceTo(state.offset);
     // Cut short under our feet: what was loaded is no longer what the file begins with, so there is nothing to resume.
     if (fingerprint === undefined) return;
-    await writeCheckpoint(this.#path, { version: 1, clusterId: this.#clusterId, ...state, fingerprint });
+    await writeCheckpoint(this.#path, { version: 1, ...this.#target, ...state, fingerprint });
   }
 }

@@ -1,10 +1,16 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { renameFile } from '@flotilla/runtime';
 
-/** How far a file has been loaded into a cluster: everything before `offset` is acknowledged. */
-export interface LoadCheckpoint {
-  readonly version: 1;
+/** Where a load writes. */
+export interface LoadTarget {
   readonly clusterId: number;
+  /** The name of the collection; absent for raw keys. */
+  readonly collection?: string | undefined;
+}
+
+/** How far a file has been loaded into a cluster: everything before `offset` is acknowledged. */
+export interface LoadCheckpoint extends LoadTarget {
+  readonly version: 1;
   /** Lines before `offset`. */
   readonly line: number;
   /** Bytes from the start of the file. */

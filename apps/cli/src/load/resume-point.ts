@@ -1,5 +1,5 @@
 import type { PrefixState } from './acknowledged-prefix.ts';
-import { readCheckpoint } from './checkpoint.ts';
+import { type LoadTarget, readCheckpoint } from './checkpoint.ts';
 import { PrefixFingerprint } from './prefix-fingerprint.ts';
 import { grouped } from './progress.ts';
 import type { TextInput } from './text-input.ts';
@@ -8,12 +8,12 @@ import type { TextInput } from './text-input.ts';
 export const freshStart: PrefixState = { line: 0, offset: 0, records: 0, skipped: 0 };
 
 /**
- * Finds the offset at which to resume a file in the cluster `clusterId`, and advances `fingerprint` to it. Reports the result
+ * Finds the offset at which to resume a file in its target, and advances `fingerprint` to it. Reports the result
  * through `note`, because a user must know why a load does not begin where they expect.
  */
 export async function findResumePoint(
   input: TextInput,
-  clusterId: number,
+  { clusterId, collection }: LoadTarget,
   fingerprint: PrefixFingerprint,
   note: (text: string) => void,
 ): Promise<PrefixState> {
@@ -22,6 +22,11 @@ export async function findResumePoint(
   if (checkpoint === undefined) return freshStart;
   if (checkpoint.clusterId !== clusterId) {
     note(`starting over: the earlier load of ${path} went into cluster ${checkpoint.clusterId}, this is ${clusterId}`);
+    return freshStart;
+  }
+  if (checkpoint.collection !== collection) {
+    const earlier = checkpoint.collection === undefined ? 'the raw keys' : `collection ${checkpoint.collection}`;
+    note(`starting over: the earlier load of ${path} went into ${earlier}`);
     return freshStart;
   }
   const { line, offset, records, skipped } = checkpoint;

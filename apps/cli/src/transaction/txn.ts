@@ -1,5 +1,7 @@
 import { untilAborted } from '@flotilla/runtime';
-import type { TransactionBody } from '@flotilla/transaction';
+import type { CollectionCalls, TransactionBody } from '@flotilla/transaction';
+import { byteCollection } from '../collection/byte-collection.ts';
+import type { InCollection } from '../collection/collection-option.ts';
 import { jsonPair } from '../command/json-pair.ts';
 import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -10,8 +12,16 @@ import { escapeTsvField } from '../tsv-field.ts';
 import type { TransactionOperation } from './operation-line.ts';
 import { readOperations } from './read-operations.ts';
 
-/** Where the operations come from. */
-export type TxnArguments = EncodingOptions & TextArguments;
+/** Where the operations come from, and whose keys they name. */
+export type TxnArguments = EncodingOptions & TextArguments & InCollection;
+
+/** The calls that the operations make, on transactional keys or on a collection. */
+interface TransactionKeys {
+  put(key: Uint8Array, value: Uint8Array): void;
+  delete(key: Uint8Array): void;
+  get(key: Uint8Array): Promise<Uint8Array | undefined>;
+  getForUpdate(key: Uint8Array): Promise<Uint8Array | undefined>;
+}
 
 /** The result of a `get`: the value, if the key has one. */
 interface Found {
@@ -30,12 +40,13 @@ export const txn: Command<TxnArguments> = async (context, args) => {
   }
   const operations = await withText(context, args, (text) => untilAborted(readOperations(text, encoding), interrupt));
   return withConnection(context, async (connection) => {
-    const apply = async (tx: TransactionBody<Uint8Array>): Promise<readonly Found[]> => {
+    const transactions = await connection.transactions();
+    const apply = async (tx: TransactionBody<Uint8Array> & CollectionCalls): Promise<readonly Found[]> => {
+      const keys = args.in === undefined ? tx : tx.in(byteCollection(transactions, args.in));
       const found: Found[] = [];
-      for (const operation of operations) await applyOne(tx, operation, found, encoding);
+      for (const operation of operations) await applyOne(keys, operation, found, encoding);
       return found;
     };
-    const transactions = await connection.transactions();
     const found = await transactions.transaction(apply, { signal: interrupt, timeoutMs: options.timeoutMs });
     for (const { key, value } of found) await terminal.write(`${resultLine(key, value, options.json, encoding)}\n`);
     const changes = operations.filter(({ type }) => type === 'put' || type === 'delete').length;
@@ -46,7 +57,7 @@ export const txn: Command<TxnArguments> = async (context, args) => {
 };
 
 async function applyOne(
-  tx: TransactionBody<Uint8Array>,
+  tx: TransactionKeys,
   operation: TransactionOperation,
   found: Found[],
   encoding: TextEncoding,

@@ -54,6 +54,16 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
     await command.run('ports.csv --prefix port/', /^wrote 1 record to ports.csv\n$/);
     expect(await readFile(join(directory, 'ports.csv'), 'utf8')).toContain('port/grytviken,54S');
   },
+  async 'collection import'(command) {
+    await command.other('put dog/shakespeare leader');
+    await command.run('dogs --from raw --prefix dog/', /copied 1 key into dogs\n$/);
+  },
+  async 'collection list'(command) {
+    await command.run('', /^dogs\n$/);
+  },
+  async watch(command) {
+    await command.interrupt('--in dogs --initial', /^put\t\w{32}\tdog\/shakespeare\tleader\ncurrent\t\w{32}\n/);
+  },
   async backup(command, { directory }) {
     await command.run('monday.backup', / in \d+ records, in .*: monday.backup\n$/);
     expect(existsSync(join(directory, 'monday.backup'))).toBe(true);

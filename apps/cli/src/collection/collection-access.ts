@@ -1,0 +1,54 @@
+import type { Pair } from '@flotilla/client';
+import type { ClusterConnection, KeyAccess, KeyRange } from '../cluster-connection.ts';
+import { byteCollection } from './byte-collection.ts';
+import { pairPages } from './pair-pages.ts';
+
+/** The limits of collections. `load` checks them itself, so that it can name the line that exceeds one. */
+const limits = { maxKeyBytes: 7 * 1024, maxValueBytes: 6 * 1024 * 1024 - 16 };
+const noValue = new Uint8Array(0);
+
+/** The keys of a collection behind the calls that commands make for raw keys. Rejects if the cluster cannot keep collections. */
+export async function collectionAccess(
+  connection: ClusterConnection,
+  name: string,
+  { interrupt, timeoutMs }: { readonly interrupt: AbortSignal; readonly timeoutMs: number },
+): Promise<KeyAccess> {
+  const collection = byteCollection(await connection.transactions(), name);
+  // A cluster with older nodes refuses even this read of no keys, which spares `load` a minute of retries.
+  await collection.getMany([], { signal: interrupt, timeoutMs });
+  return {
+    clusterId: connection.clusterId,
+    limits,
+    get: (key, signal) => collection.get(key, { signal, timeoutMs }),
+    put: async (key, value, signal) => {
+      await collection.put(key, value, { signal, timeoutMs });
+    },
+    putMany: async (pairs, signal) => {
+      for await (const page of pairPages(pairs)) {
+        const writes = page.map(({ key, value }) => ({ type: 'put' as const, key, value }));
+        await collection.batch(writes, { signal, timeoutMs });
+      }
+    },
+    delete: (key, signal) => collection.delete(key, { signal, timeoutMs }),
+    // `clear` would not tell how far it has come, nor how many keys are gone after a failure.
+    deleteRange: async (range, onProgress, signal) => {
+      let deleted = 0;
+      for await (const page of pairPages(withoutValues(collection.keys(boundsOf(range), { signal, timeoutMs })))) {
+        const writes = page.map(({ key }) => ({ type: 'delete' as const, key }));
+        await collection.batch(writes, { signal, timeoutMs });
+        deleted += page.length;
+        onProgress(deleted);
+      }
+    },
+    scanPages: (range, limit, signal) =>
+      pairPages(collection.scan({ ...boundsOf(range), limit, reverse: range.reverse }, { signal, timeoutMs })),
+  };
+}
+
+function boundsOf({ end, start }: KeyRange): { readonly start: Uint8Array; readonly end: Uint8Array | undefined } {
+  return { start, end: end.length === 0 ? undefined : end };
+}
+
+async function* withoutValues(keys: AsyncIterable<Uint8Array>): AsyncGenerator<Pair> {
+  for await (const key of keys) yield { key, value: noValue };
+}

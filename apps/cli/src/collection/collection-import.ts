@@ -1,0 +1,64 @@
+import type { Pair } from '@flotilla/client';
+import { prefixEnd } from '@flotilla/region';
+import type { ClusterConnection } from '../cluster-connection.ts';
+import { type Command, CommandError, withKeys } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { describeFailure } from '../failure.ts';
+import { grouped } from '../load/progress.ts';
+import { ProgressDisplay } from '../load/progress-display.ts';
+import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
+import { pairPages } from './pair-pages.ts';
+
+/** Arguments of `collection import`. */
+export interface ImportArguments extends EncodingOptions {
+  readonly name: string;
+  readonly from: 'raw' | 'transactions';
+  readonly prefix?: string | undefined;
+}
+
+/** `collection import NAME --from KEYS`: copies keys into a collection, page after page. It can be repeated after a stop. */
+export const importKeys: Command<ImportArguments> = async (context, args) => {
+  const { interrupt, options, runtime, terminal } = context;
+  const prefix = bytesFromArgument('--prefix', args.prefix ?? '', encodingOf(args));
+  let copied = 0;
+  const counted = () => `${grouped(copied)} key${copied === 1 ? '' : 's'}`;
+  await withKeys(context, { in: args.name }, async (collection, connection) => {
+    const display = new ProgressDisplay(terminal, runtime.timers, () => {
+      const atMs = runtime.clock.monotonicMs();
+      return { records: copied, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined, atMs };
+    });
+    try {
+      for await (const page of pairPages(pairsOf(connection, args.from, prefix, interrupt))) {
+        await collection.putMany(page, interrupt);
+        copied += page.length;
+      }
+    } catch (cause) {
+      const hint = 'the same command copies all keys again';
+      if (interrupt.aborted) display.note(`interrupted after copying ${counted()}; ${hint}`);
+      if (copied === 0) throw cause;
+      const { exitCode: code, message } = describeFailure(cause);
+      throw new CommandError(`stopped after copying ${counted()}: ${message}`, code, { cause, hint });
+    } finally {
+      display.close();
+    }
+  });
+  const result = options.json ? JSON.stringify({ ok: true, copied }) : `copied ${counted()} into ${args.name}`;
+  await terminal.write(`${result}\n`);
+  return exitCode.ok;
+};
+
+async function* pairsOf(
+  connection: ClusterConnection,
+  from: ImportArguments['from'],
+  prefix: Uint8Array,
+  signal: AbortSignal,
+): AsyncGenerator<Pair> {
+  if (from === 'raw') {
+    for await (const page of connection.scanPages({ start: prefix, end: prefixEnd(prefix) }, undefined, signal)) {
+      yield* page;
+    }
+    return;
+  }
+  const snapshot = await (await connection.transactions()).snapshot({ signal });
+  yield* snapshot.scan(prefix.length === 0 ? {} : { prefix });
+}

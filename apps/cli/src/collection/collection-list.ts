@@ -1,0 +1,19 @@
+import { type Command, withConnection } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { escapeTsvField } from '../tsv-field.ts';
+
+/** `collection list`: the names of the collections that hold keys, one a line. */
+export const collectionList: Command<Readonly<Record<never, never>>> = async (context) => {
+  const { interrupt, options, terminal } = context;
+  const collections = await withConnection(context, async (connection) =>
+    (await connection.transactions()).collections({ signal: interrupt, timeoutMs: options.timeoutMs }),
+  );
+  const lines = options.json
+    ? [JSON.stringify({ collections })]
+    : collections.map((name) => Buffer.from(escapeTsvField(Buffer.from(name))).toString());
+  for (const line of lines) await terminal.write(`${line}\n`);
+  if (lines.length === 0 && terminal.isErrorTty) {
+    terminal.writeError(`${terminal.style('error', 'dim', 'no collection holds keys')}\n`);
+  }
+  return exitCode.ok;
+};

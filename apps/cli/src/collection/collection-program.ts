@@ -1,0 +1,41 @@
+import { type Command, Option } from 'commander';
+import { withEncoding } from '../encoding-options.ts';
+import type { Run } from '../region/region-program.ts';
+import type { ImportArguments } from './collection-import.ts';
+import { collectionName, inOption } from './collection-option.ts';
+import type { WatchArguments } from './collection-watch.ts';
+
+const watchHelp = `
+Each line has a type and a version, and then the key and the value if there are
+any. The types are put, delete and expire; current, once the watch has caught
+up; and reset, when the history is gone and the present keys follow.`;
+
+/** Adds `watch` and `collection …`. */
+export function addCollectionCommands(program: Command, run: Run): void {
+  withEncoding(program.command('watch'))
+    .description('print the changes of a collection as they happen, until Ctrl-C')
+    .argument('[key]', 'only this key')
+    .addOption(inOption('the collection to watch').makeOptionMandatory())
+    .option('--prefix <text>', 'only keys that begin with it')
+    .option('--after <version>', 'resume behind a version that a watch has printed')
+    .addOption(new Option('--initial', 'first print the present keys, as puts').conflicts('after'))
+    .addHelpText('after', watchHelp)
+    .action((key: string | undefined, options: WatchArguments, command: Command) =>
+      run(command, async () => (await import('./collection-watch.ts')).watchCollection, { ...options, key }),
+    );
+  const collection = program.command('collection').description('list collections, and copy existing keys into one');
+  collection
+    .command('list')
+    .description('the names of the collections that hold keys')
+    .action((_options: unknown, command: Command) =>
+      run(command, async () => (await import('./collection-list.ts')).collectionList, {}),
+    );
+  withEncoding(collection.command('import'))
+    .description('copy raw keys or keys of transactions into a collection; the originals stay')
+    .argument('<name>', 'the collection; keys that it has already are overwritten', collectionName)
+    .addOption(new Option('--from <keys>', 'which keys to copy').choices(['raw', 'transactions']).makeOptionMandatory())
+    .option('--prefix <text>', 'only keys that begin with it; they keep the prefix')
+    .action((name: string, options: Omit<ImportArguments, 'name'>, command: Command) =>
+      run(command, async () => (await import('./collection-import.ts')).importKeys, { ...options, name }),
+    );
+}

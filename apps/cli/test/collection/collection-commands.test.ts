@@ -1,0 +1,99 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { TransactionError } from '@flotilla/transaction';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { classifyPutFailure } from '../../src/failure.ts';
+import { CommandBench } from '../run-command.ts';
+import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
+
+let transactions: Awaited<ReturnType<typeof openMemoryTransactions>>;
+let bench: CommandBench;
+beforeAll(async () => {
+  transactions = await openMemoryTransactions();
+});
+afterAll(() => transactions.close());
+beforeEach(() => {
+  bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+});
+
+/** Runs a command line, checks its exit code, and returns its output. */
+async function run(line: string, { code = 0, input = '' } = {}): Promise<string> {
+  bench.clear();
+  bench.terminal.type(input);
+  expect(await bench.run(...line.split(' ')), bench.terminal.errors).toBe(code);
+  return bench.terminal.output;
+}
+
+test('commands and programs see the same keys, apart from the raw ones', async () => {
+  const orders = transactions.client.collection('orders');
+  await orders.put('a1', { ship: 'Endurance' });
+  expect(await run('get a1 --in orders')).toBe('{"ship":"Endurance"}');
+  await run('put a2 2 --in orders');
+  await run('txn --in orders', { input: 'expect a2 2\nput b 3\nput c 4\n' });
+  expect(await orders.getMany(['a2', 'b'])).toEqual([2, 3]);
+  expect(await run('scan a2 c --in orders')).toBe('a2\t2\nb\t3\n');
+  expect(await run('scan --reverse --limit 2 --keys-only --in orders')).toBe('c\nb\n');
+  expect(await run('export - --format ndjson --prefix b --in orders')).toBe('{"key":"b","value":"3"}\n');
+  expect(await run('collection list')).toMatch(/^orders$/m);
+  await run('put a1 raw');
+  await run('delete c --in orders');
+  await run('get c --in orders', { code: 1 });
+  expect(await run('delete --prefix a --in orders')).toBe('deleted 2 keys\n');
+  expect(await run('delete --all --in orders')).toBe('deleted 1 key\n');
+  expect(await run('scan')).toBe('a1\traw\n');
+});
+
+test('an empty name is refused, and does not mean the raw keys', async () => {
+  await run('put a 1');
+  expect(await bench.run('delete', '--all', '--in', '')).toBe(64);
+  expect(bench.cluster.pairs.size).toBe(1);
+});
+
+test('a load resumes only in the collection in which it stopped', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'flotilla-collection-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, 'fruit.tsv');
+  await writeFile(file, `apple\tred\nplum\tblue\n${'k'.repeat(7 * 1024 + 1)}\tlong\n`);
+  const load = (...args: string[]) => bench.run('load', file, '--no-header', ...args);
+  expect(await load('--in', 'first')).toBe(65);
+  expect(await load('--in', 'first')).toBe(65);
+  expect(bench.terminal.errors).toContain('resuming behind line 2');
+  expect(await load('--in', 'second', '--skip-bad')).toBe(0);
+  expect(bench.terminal.errors).toContain('went into collection first');
+  expect(await run('scan --in second')).toBe('apple\tred\nplum\tblue\n');
+});
+
+test('a load does not take a missing right for a bad line', () => {
+  const cause = Object.assign(new Error('not permitted'), { code: 'denied' });
+  expect(classifyPutFailure(new TransactionError('rejected', cause.message, { cause }))).toEqual({ type: 'denied' });
+});
+
+test('import copies raw keys and keys of transactions, and leaves the originals', async () => {
+  await run('put crew/wild mate');
+  await run('put port/leith 54S');
+  await run('txn', { input: 'put crew/crean officer\n' });
+  expect(await run('collection import crew --from raw --prefix crew/')).toBe('copied 1 key into crew\n');
+  expect(await run('collection import crew --from transactions --json')).toBe('{"ok":true,"copied":1}\n');
+  expect(await run('scan --in crew')).toBe('crew/crean\tofficer\ncrew/wild\tmate\n');
+  expect(bench.cluster.pairs.size).toBe(2);
+});
+
+test('watch prints changes until Ctrl-C, and resumes behind a version', async () => {
+  const log = transactions.client.collection('log', { values: 'text' });
+  const version = await log.put('a', 'one\ttwo');
+  const shown = (text: string) => vi.waitFor(() => expect(bench.terminal.output).toContain(text), { timeout: 20_000 });
+  const watching = run('watch --in log --prefix a --initial', { code: 130 });
+  await shown('current');
+  await log.put('b', 'other');
+  await log.delete('a');
+  await shown('delete');
+  bench.interrupt.abort();
+  expect((await watching).replace(/\t[0-9a-f]{32}/g, '')).toBe('put\ta\tone\\ttwo\ncurrent\ndelete\ta\n');
+  const resumed = run(`watch b --in log --after ${version} --json`, { code: 130 });
+  await shown('"put"');
+  bench.interrupt.abort();
+  expect(await resumed).toMatch(/^\{"type":"put","version":"\w{32}","key":"b","value":"other"\}$/m);
+  await run('watch a --in log --prefix a', { code: 64 });
+});
