@@ -7,17 +7,25 @@ import { jsonPair } from './json-pair.ts';
 
 /**
  * `get KEY`: prints the value as it is stored, and nothing else; on a terminal a line end follows. An absent key prints
- * nothing on standard output and exits with 1.
+ * nothing on standard output and exits with 1. If a collection or the transactions have the key that the raw keys lack,
+ * standard error says so.
  */
 export const get: Command<{ readonly key: string } & EncodingOptions & InCollection> = async (context, args) => {
   const { terminal, options } = context;
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);
-  const value = await withKeys(context, args, (keys) => keys.get(key, context.interrupt));
-  if (value === undefined) {
-    if (terminal.isErrorTty) terminal.writeError(`${terminal.style('error', 'dim', 'not found')}\n`);
-    return exitCode.notFound;
-  }
+  const value = await withKeys(context, args, async (keys, connection) => {
+    const found = await keys.get(key, context.interrupt);
+    if (found !== undefined) return found;
+    const note = (text: string): void => terminal.writeError(`${terminal.style('error', 'dim', text)}\n`);
+    if (terminal.isErrorTty) note('not found');
+    if (args.in === undefined) {
+      const { hintsAboutKey } = await import('../collection/key-elsewhere.ts');
+      for (const hint of await hintsAboutKey(context, connection, key)) note(hint);
+    }
+    return undefined;
+  });
+  if (value === undefined) return exitCode.notFound;
   if (options.json) await terminal.write(`${jsonPair(key, value, encoding)}\n`);
   else if (encoding !== 'utf8') await terminal.write(`${textFromBytes(value, encoding)}\n`);
   else {
