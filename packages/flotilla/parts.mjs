@@ -11,6 +11,11 @@ export const home = dirname(fileURLToPath(import.meta.url));
 const entryNames = { 'test-harness': 'test' };
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
 const pinned = { '@types/node': '~20.19.0' };
+/**
+ * The libraries of the adapters, which users bring. The store for Keyv imports nothing of it, and with a narrower range npm would refuse
+ * the whole package in a project that has another Keyv.
+ */
+const peers = { 'abstract-level': '^3.1.0', keyv: '*' };
 
 export function readManifest(directory) {
   return JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
@@ -33,6 +38,7 @@ export function derivedFields(parts, at) {
   const target = (path) => ({ types: `${at}/${path}.d.ts`, default: `${at}/${path}.js` });
   const entries = { '.': target('main/index') };
   const commands = {};
+  for (const adapter of ['keyv', 'level']) entries[`./${adapter}`] = target(`main/${adapter}`);
   const dependencies = { ...pinned };
   for (const { name, directory, manifest } of parts) {
     const isPackage = directory.includes(join('packages', name));
@@ -52,5 +58,7 @@ export function derivedFields(parts, at) {
     bin: sorted(commands),
     exports: { ...sorted(entries), './package.json': './package.json' },
     dependencies: sorted(dependencies),
+    peerDependencies: peers,
+    peerDependenciesMeta: Object.fromEntries(Object.keys(peers).map((library) => [library, { optional: true }])),
   };
 }

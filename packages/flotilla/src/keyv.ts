@@ -1,0 +1,65 @@
+import { EventEmitter } from 'node:events';
+import type { KeyCollection } from '@flotilla/transaction';
+import type { Database } from './database.ts';
+
+/** A collection takes no expiry beyond a hundred years. */
+const longestTtlMs = 100 * 365 * 86_400_000;
+
+/** A store for Keyv 5 over a collection. Flotilla itself removes what has expired. `keyv.disconnect()` leaves the database open. */
+export class FlotillaKeyv extends EventEmitter {
+  /** Keyv offers `iterator` only for the dialects that it knows, so the store names one of them. */
+  readonly opts: Record<string, unknown> = { dialect: 'etcd' };
+  /** Set by Keyv, which begins each key with it and a colon. */
+  namespace: string | undefined;
+  readonly #collection: KeyCollection<string>;
+
+  /** @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters. */
+  constructor(database: Pick<Database, 'collection'>, name = 'keyv') {
+    super();
+    this.#collection = database.collection(name, { values: 'text' });
+  }
+
+  /** The text that Keyv has stored. */
+  get<Value = string>(key: string): Promise<Value | undefined> {
+    return this.#collection.get(key) as Promise<Value | undefined>;
+  }
+
+  /** Reads one snapshot. */
+  getMany<Value = string>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+    return this.#collection.getMany(keys) as Promise<(Value | undefined)[]>;
+  }
+
+  has(key: string): Promise<boolean> {
+    return this.#collection.has(key);
+  }
+
+  /** As in Keyv, a lifetime of 0 means no expiry, and a negative one has already ended. */
+  async set(key: string, value: string, ttlMs?: number): Promise<void> {
+    const lifeMs = ttlMs ?? 0;
+    if (lifeMs < 0) await this.#collection.delete(key);
+    else await this.#collection.put(key, value, lifeMs > 0 && lifeMs <= longestTtlMs ? { ttlMs: lifeMs } : {});
+  }
+
+  /** Resolves with whether the key existed. */
+  async delete(key: string): Promise<boolean> {
+    // Unlike `delete`, clearing the range of one key counts what it removes.
+    return (await this.#collection.clear({ start: key, end: `${key}\0` })) > 0;
+  }
+
+  /** Deletes the keys of the namespace, or all keys without one. */
+  async clear(): Promise<void> {
+    await this.#collection.clear(rangeOf(this.namespace));
+  }
+
+  /** The keys and values of a namespace in one snapshot, in the order of the keys. */
+  async *iterator<Value = string>(namespace?: string): AsyncGenerator<[string, Awaited<Value>], void> {
+    for await (const { key, value } of this.#collection.scan(rangeOf(namespace))) yield [key, value as Awaited<Value>];
+  }
+}
+
+function rangeOf(namespace: string | undefined): { readonly prefix?: string } {
+  return namespace ? { prefix: `${namespace}:` } : {};
+}
+
+/** Stores for Keyv are default exports by custom. */
+export default FlotillaKeyv;

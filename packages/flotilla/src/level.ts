@@ -1,0 +1,139 @@
+import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
+import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
+import type { Database } from './database.ts';
+import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
+import { boundsOf, type LevelRange, limitOf } from './level-range.ts';
+
+interface ReadOptions {
+  readonly snapshot?: LevelSnapshot | null;
+}
+
+type Operation =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'del'; readonly key: Uint8Array };
+
+const manifest = {
+  encodings: { view: true },
+  has: true,
+  implicitSnapshots: true,
+  explicitSnapshots: true,
+  createIfMissing: false,
+  errorIfExists: false,
+};
+
+/** How many keys `clear` deletes at a time when it has to list them. */
+const keysPerPiece = 1000;
+
+/** The declarations of abstract-level leave out the argument of this constructor. */
+const OwnedSnapshot = AbstractSnapshot as new (options: object) => AbstractSnapshot;
+
+class LevelSnapshot extends OwnedSnapshot {
+  readonly view: Promise<LevelView>;
+
+  constructor(options: object, view: Promise<LevelView>) {
+    super(options);
+    this.view = view;
+  }
+}
+
+/** An abstract-level 3 database over a collection. Closing it leaves the Flotilla database open. */
+export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<Uint8Array, Key, Value> {
+  readonly #database: Pick<Database, 'snapshot'>;
+  readonly #collection: KeyCollection<Uint8Array, Uint8Array>;
+  /** The snapshots that have no timestamp yet. Level takes a snapshot at the call, so later writes wait for these. */
+  readonly #snapshots = new Set<Promise<unknown>>();
+  /** The calls that `close` waits for. */
+  readonly #calls = new Set<Promise<unknown>>();
+
+  /** @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters. */
+  constructor(
+    database: Pick<Database, 'collection' | 'snapshot'>,
+    name: string,
+    options?: AbstractDatabaseOptions<Key, Value>,
+  ) {
+    const collection = database.collection(name, { keys: 'bytes', values: 'bytes' });
+    super(manifest, options);
+    this.#database = database;
+    this.#collection = collection;
+  }
+
+  protected async _close(): Promise<void> {
+    await Promise.allSettled([...this.#calls, ...this.#snapshots]);
+  }
+
+  protected _get(key: Uint8Array, { snapshot }: ReadOptions): Promise<Uint8Array | undefined> {
+    return keptIn(this.#calls, snapshot?.view.then((view) => view.get(key)) ?? this.#collection.get(key));
+  }
+
+  protected _getMany(keys: Uint8Array[], { snapshot }: ReadOptions): Promise<(Uint8Array | undefined)[]> {
+    return keptIn(this.#calls, snapshot?.view.then((view) => view.getMany(keys)) ?? this.#collection.getMany(keys));
+  }
+
+  protected async _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
+    return (await this._get(key, options)) !== undefined;
+  }
+
+  protected async _hasMany(keys: Uint8Array[], options: ReadOptions): Promise<boolean[]> {
+    return (await this._getMany(keys, options)).map((value) => value !== undefined);
+  }
+
+  protected _put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    return this.#write(() => this.#collection.put(key, value));
+  }
+
+  protected _del(key: Uint8Array): Promise<void> {
+    return this.#write(() => this.#collection.delete(key));
+  }
+
+  protected _batch(operations: readonly Operation[]): Promise<void> {
+    return this.#write(() => this.#collection.batch(operations.map(writeOf)));
+  }
+
+  protected _clear(options: LevelRange & ReadOptions): Promise<void> {
+    const bounds = boundsOf(options);
+    const limit = limitOf(options.limit);
+    return this.#write(async () => {
+      const view = await options.snapshot?.view;
+      if (view === undefined && limit === undefined) await this.#collection.clear(bounds);
+      else await this.#deleteAll((view ?? this.#collection).keys({ ...bounds, limit, reverse: options.reverse }));
+    });
+  }
+
+  protected _iterator(options: LevelIteratorOptions & ReadOptions): LevelIterator<this> {
+    return new LevelIterator(this, options, options.snapshot?.view ?? this.#takeView());
+  }
+
+  protected _snapshot(options: object): AbstractSnapshot {
+    return new LevelSnapshot(options, this.#takeView());
+  }
+
+  #takeView(): Promise<LevelView> {
+    const view = this.#database.snapshot().then((snapshot) => snapshot.in(this.#collection));
+    return keptIn(this.#snapshots, view);
+  }
+
+  async #write(write: () => Promise<unknown>): Promise<void> {
+    await keptIn(this.#calls, this.#snapshots.size === 0 ? write() : Promise.allSettled(this.#snapshots).then(write));
+  }
+
+  async #deleteAll(keys: AsyncIterable<Uint8Array>): Promise<void> {
+    const piece: BatchWrite<Uint8Array, Uint8Array>[] = [];
+    for await (const key of keys) {
+      if (piece.push({ type: 'delete', key }) === keysPerPiece) await this.#collection.batch(piece.splice(0));
+    }
+    if (piece.length > 0) await this.#collection.batch(piece);
+  }
+}
+
+function writeOf(operation: Operation): BatchWrite<Uint8Array, Uint8Array> {
+  const { key } = operation;
+  return operation.type === 'put' ? { type: 'put', key, value: operation.value } : { type: 'delete', key };
+}
+
+/** Keeps a promise in a set until it settles. Its failure then counts as handled: nobody may ever read a snapshot. */
+function keptIn<Result>(pending: Set<Promise<unknown>>, promise: Promise<Result>): Promise<Result> {
+  const forget = () => pending.delete(promise);
+  pending.add(promise);
+  promise.then(forget, forget);
+  return promise;
+}
