@@ -25,7 +25,11 @@ export function storeHandlers(
     entry(TinyKv.rawPut, (request) => raw.put(request)),
     entry(TinyKv.rawDelete, (request) => raw.delete(request)),
     entry(TinyKv.rawScan, (request) => raw.scan(request)),
-    entry(flotillapb.RawBatch.rawBatchWrite, (request) => batchWrite(store, config, request)),
+    entry(flotillapb.RawBatch.rawBatchWrite, (request) => {
+      const written = batchWrite(store, config, request);
+      if (request.areRecords !== true) return written;
+      return written.finally(() => transactions?.entries.noteRestored(request.context?.regionId ?? 0));
+    }),
     entry(flotillapb.Machines.call, (request) => machines.call(request)),
     ...(transactions === undefined ? [] : transactionHandlers(transactions, config)),
   ]);

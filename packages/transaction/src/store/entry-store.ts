@@ -62,6 +62,12 @@ export class EntryStore {
     return this.#changes.awaitChange(request);
   }
 
+  /** Takes in that a restore has written records into a region, so that what the leader remembers of it no longer holds. */
+  noteRestored(regionId: number): void {
+    this.#steps.knowledge.forget(regionId);
+    this.#sweepers.get(regionId)?.sweeper.reload();
+  }
+
   /** Takes in the store's regions as they are now, and removes expired entries from those that it leads. */
   sweepIn(regions: readonly flotillapb.RegionStatus[]): void {
     const led = new Set<number>();

@@ -102,7 +102,7 @@ export class RegionKnowledge {
     return this.#of(view);
   }
 
-  /** Frees what was remembered of a region that the store no longer leads. */
+  /** Forgets a region. Its next request learns everything anew, as after an election. */
   forget(regionId: number): void {
     this.#regions.delete(regionId);
   }

@@ -41,6 +41,12 @@ export class RegionSweeper {
     if (atMs < this.#wakesAtMs && !this.#isBusy) this.#arm(0);
   }
 
+  /** Reads the marks again soon, since some were written past this leader. */
+  reload(): void {
+    this.#schedule.reloadAtMs = Number.NEGATIVE_INFINITY;
+    if (!this.#isBusy) this.#arm(retryMs);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();

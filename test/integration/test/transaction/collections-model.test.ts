@@ -1,7 +1,9 @@
 // Random calls of a collection are compared with a plain map, in virtual time, over a cluster whose regions split meanwhile.
+import { dataRange, userKey } from '@flotilla/engine';
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
-import { TestCluster } from '@flotilla/test-harness';
+import { TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { losingFirstAnswer } from './faulty-channels.ts';
@@ -154,4 +156,28 @@ test('collections are refused while the cluster has a store of an earlier versio
   await expect(
     cluster.run(db.transaction(async (tx) => tx.in(db.collection('items')).put('a', 1))),
   ).rejects.toMatchObject(refusal);
+});
+
+test('a key whose records a restore has written expires without being read', async () => {
+  await using source = await TestCluster.start(1);
+  await source.run(source.createTransactionClient('client').collection('items').put('a', 1, { ttlMs: 20_000 }));
+  await using cluster = await TestCluster.start(1, { sweepsExpiredKeys: true });
+  await cluster.sleep(5_000);
+  const [node] = cluster.nodes as [TestNode];
+  const { peer, region } = cluster.statusOf(node) ?? {};
+  const context = kvrpcpb.Context.create({ regionId: region?.id ?? 0, regionEpoch: region?.regionEpoch, peer });
+  for (const cf of ['write', 'lock'] as const) {
+    const pairs = await source.run(
+      (source.nodes[0] as TestNode).kvEngine.scan(dataRange(cf, Buffer.from('t'), Buffer.from('u'))),
+    );
+    const writes = pairs.map(({ key, value }) => flotillapb.RawWrite.create({ key: userKey(cf, key), value }));
+    await cluster.run(
+      Promise.resolve(
+        node.calls?.call(flotillapb.RawBatch.rawBatchWrite.path, { context, cf, writes, areRecords: true }),
+      ),
+    );
+  }
+  const watch = cluster.createTransactionClient('watcher').collection('items').watch();
+  const changes = await cluster.run(Promise.all([watch.next(), watch.next()]));
+  expect(changes.map(({ value }) => value)).toMatchObject([{ type: 'current' }, { type: 'expire', key: 'a' }]);
 });
