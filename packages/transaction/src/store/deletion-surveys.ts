@@ -14,7 +14,8 @@ interface Deletions {
 
 /** Fewer deleted keys cost a scan little. */
 const minDeletions = 256;
-const gatherMs = 20;
+/** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
+const quietMs = 50;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys
@@ -48,7 +49,8 @@ export class DeletionSurveys {
       if (name > seen.highest) seen.highest = name;
     }
     if (seen.count < minDeletions || this.#isClosed) return;
-    seen.timer ??= this.#runtime.timers.after(gatherMs, () => {
+    seen.timer?.cancel();
+    seen.timer = this.#runtime.timers.after(quietMs, () => {
       this.#regions.delete(context.regionId);
       this.#survey(seen).catch((error: unknown) =>
         this.#runtime.logger.debug('deleted keys were not surveyed', { error }),
@@ -67,7 +69,7 @@ export class DeletionSurveys {
     if (isReservedKey(startKey) !== isReservedKey(endKey)) return;
     while (!this.#isClosed) {
       const scan = { context, startKey, endKey, limit: 1, version: maxTimestamp, keysOnly: true, mayStop: true };
-      const { resumeKey } = await this.#reads.scan(kvrpcpb.ScanRequest.create(scan));
+      const { resumeKey } = await this.#reads.scan(kvrpcpb.ScanRequest.create(scan), true);
       if (resumeKey.length === 0) return;
       startKey = successorOf(resumeKey);
     }

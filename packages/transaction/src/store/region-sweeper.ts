@@ -1,5 +1,6 @@
+import type { KeyValue } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
-import { entriesPrefix, keyText, prefixEnd } from '@flotilla/region';
+import { compareKeys, entriesPrefix, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { userKeyOf } from '../key-encoding.ts';
 import { expiryRule } from './entry-rules.ts';
@@ -7,10 +8,10 @@ import type { EntryWriter } from './entry-writer.ts';
 import { decodeMark, isMarkKey } from './expiry-mark.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
 import { rangeWithin } from './live-walk.ts';
-import { RecordCursor } from './record-cursor.ts';
 import type { RegionSteps } from './region-steps.ts';
 
 const keysPerStep = 256;
+const marksPerPage = 2_048;
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
 /** The pause after a refusal, and before a locked entry is tried again. */
@@ -91,26 +92,36 @@ export class RegionSweeper {
 
   /** Reads the region's marks. Entries that are due are removed on the way, so that any number of them takes one pass. */
   async #load(): Promise<boolean> {
-    const { latches, storage } = this.#steps;
     this.#schedule.beginLoad();
-    // The writes under way were added before, and the snapshot has to have them instead.
-    await Promise.all(latches.firsts().map((held) => held.released()));
-    const opened = await storage.snapshot(this.#context);
-    if (opened.type === 'refused') return false;
-    try {
-      const range = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
-      const marks = new RecordCursor(opened.value, 'lock', { ...range, isReverse: false, pagePairs: 256 });
+    // The writes under way were added before, and the marks have to tell of them instead.
+    await Promise.all(this.#steps.latches.firsts().map((held) => held.released()));
+    for (let after: Uint8Array | undefined; !this.#isClosed; ) {
+      const page = await this.#readMarks(after);
+      if (page === undefined) return false;
+      if (page.length === 0) return true;
       const due: Uint8Array[] = [];
-      for (; !this.#isClosed; marks.advance()) {
-        if (marks.needsLoad) await marks.load();
-        if (marks.current === undefined) return await this.#expire(due);
-        const key = isMarkKey(marks.current.key) ? userKeyOf(marks.current.key) : undefined;
+      for (const record of page) {
+        const key = isMarkKey(record.key) ? userKeyOf(record.key) : undefined;
         if (key === undefined) continue;
-        const atMs = decodeMark(marks.current.value);
+        const atMs = decodeMark(record.value);
         if (atMs > this.#steps.nowMs()) this.#schedule.add(keyText(key), atMs);
-        else if (due.push(key) === keysPerStep && !(await this.#expire(due.splice(0)))) return false;
+        else due.push(key);
       }
-      return false;
+      if (!(await this.#expire(due))) return false;
+      after = page.at(-1)?.key;
+    }
+    return false;
+  }
+
+  /** The next records of the lock family; `undefined` if the region refuses. Each page has a snapshot of its own, as an open one slows writes. */
+  async #readMarks(after: Uint8Array | undefined): Promise<readonly KeyValue[] | undefined> {
+    const opened = await this.#steps.storage.snapshot(this.#context);
+    if (opened.type === 'refused') return undefined;
+    try {
+      const { start: first, end } = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
+      const start = after === undefined ? first : successorOf(after);
+      if (compareKeys(start, end) >= 0) return [];
+      return await opened.value.scan('lock', { start, end, limit: marksPerPage, maxBytes: 1024 * 1024 });
     } finally {
       await opened.value.close();
     }

@@ -37,7 +37,8 @@ export class SnapshotReads {
     return create(refusal === undefined ? { notFound: true } : { regionError: refusal });
   }
 
-  async scan(request: kvrpcpb.WholeScanRequest): Promise<kvrpcpb.WholeScanResponse> {
+  /** With `seesExpired` the scan returns expired entries too, and leaves them to the sweeper. */
+  async scan(request: kvrpcpb.WholeScanRequest, seesExpired = false): Promise<kvrpcpb.WholeScanResponse> {
     const steps = this.#steps;
     const { create } = kvrpcpb.ScanResponse;
     const { endKey, startKey, version } = request;
@@ -48,7 +49,7 @@ export class SnapshotReads {
     const survey = view.type === 'done' ? steps.knowledge.memory(view.value).dead.survey() : undefined;
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
-      return isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
+      return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
     };
     const response = await steps
       .withSnapshot(request, create, async (snapshot, safePoint, { dead }) => {
