@@ -1,3 +1,4 @@
+import type { CollectionCalls, TransactionBody, TupleKey } from '@flotilla/transaction';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as z from 'zod';
@@ -74,7 +75,7 @@ test('tuples come back as they are and sort part by part, and a prefix matches w
     .sample(fc.double({ noNaN: true }), { seed: 1, numRuns: 200 })
     .map((number) => (number === 0 ? 0 : number));
   await events.batch(numbers.map((number) => ({ type: 'put', key: ['n', number], value: 1 })));
-  expect((await all(events.keys({ prefix: ['n'] }))).map(([, number]) => number)).toEqual(
+  expect((await all<TupleKey>(events.keys({ prefix: ['n'] }))).map(([, number]) => number)).toEqual(
     [...new Set(numbers)].sort((a, b) => a - b),
   );
 });
@@ -97,13 +98,15 @@ test('concurrent writes all count, and each has a version of its own from which 
 
 test('other scans never meet a collection, in either direction', async () => {
   const edges = [Buffer.of(0), Buffer.alloc(9, 0xff)];
-  await db.bytes.transaction(async (tx) => {
+  await db.bytes.transaction(async (tx: TransactionBody<Uint8Array> & CollectionCalls) => {
     for (const key of edges) tx.put(key, 'x');
     tx.in(db.collection('hidden')).put('a', 1);
   });
   const snapshot = await db.bytes.snapshot();
-  expect((await all(snapshot.scan())).map(({ key }) => key)).toEqual(edges);
-  expect((await all(snapshot.scan({ reverse: true }))).map(({ key }) => key)).toEqual(edges.toReversed());
+  expect((await all<{ key: Uint8Array }>(snapshot.scan())).map(({ key }) => key)).toEqual(edges);
+  expect((await all<{ key: Uint8Array }>(snapshot.scan({ reverse: true }))).map(({ key }) => key)).toEqual(
+    edges.toReversed(),
+  );
   expect(await all(db.bytes.scan())).toEqual([]);
   expect(await db.collections()).toContain('hidden');
 });

@@ -23,6 +23,8 @@ export interface ProcessOptions {
   readonly logPath?: string | undefined;
   /** Whether it gets a process group of its own, so that the Ctrl-C of a terminal passes it by. */
   readonly isDetached?: boolean | undefined;
+  /** The working directory; the test's own unless given. */
+  readonly cwd?: string | undefined;
 }
 
 /** Processes that run, so that none outlives the tests, whatever becomes of them. */
@@ -121,6 +123,7 @@ function start([command = '', ...args]: readonly string[], options: ProcessOptio
     env: { NO_COLOR: '1', ...options.environment },
     stdio: ['pipe', said, said],
     detached: options.isDetached ?? false,
+    cwd: options.cwd,
   };
   try {
     return spawn(command, args, spawnOptions);
