@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** One thing that is wrong with a configuration. */
 export interface OptionViolation {
   readonly option: string;
@@ -7,7 +9,7 @@ export interface OptionViolation {
 }
 
 /** A program's configuration that cannot be used, with everything that is wrong with it; each program has its own kind. */
-export class OptionsConfigError extends Error {
+export class OptionsConfigError extends FlotillaError {
   readonly code = 'invalidConfig';
   readonly violations: readonly OptionViolation[];
 

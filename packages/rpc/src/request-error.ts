@@ -1,4 +1,4 @@
-import { hasCode } from '@flotilla/runtime';
+import { FlotillaError, hasCode } from '@flotilla/runtime';
 import { grpcStatus as status } from './grpc/grpc-status.ts';
 
 /** Why a call was refused or given up; each has one gRPC status. */
@@ -14,7 +14,7 @@ export type RequestErrorCode =
   | 'internal';
 
 /** A call that ends with a status rather than with an answer. Its message goes to the caller as it is. */
-export class RequestError extends Error {
+export class RequestError extends FlotillaError {
   readonly code: RequestErrorCode;
 
   constructor(code: RequestErrorCode, message: string, options?: ErrorOptions) {

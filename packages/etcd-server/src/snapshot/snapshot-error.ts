@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * Why a snapshot cannot be read.
  *
@@ -8,7 +10,7 @@
 export type SnapshotErrorCode = 'notReadable' | 'notADatabase' | 'damaged';
 
 /** A snapshot that cannot be read. */
-export class SnapshotError extends Error {
+export class SnapshotError extends FlotillaError {
   readonly code: SnapshotErrorCode;
 
   constructor(code: SnapshotErrorCode, message: string, options?: ErrorOptions) {

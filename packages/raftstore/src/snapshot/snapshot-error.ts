@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /** Why a snapshot could not be received, sent or applied. */
 export type SnapshotErrorCode =
   /** As many as allowed are on their way. */
@@ -16,7 +18,7 @@ export type SnapshotErrorCode =
   | 'closed';
 
 /** A snapshot that could not be received, sent or applied. */
-export class SnapshotError extends Error {
+export class SnapshotError extends FlotillaError {
   readonly code: SnapshotErrorCode;
 
   constructor(code: SnapshotErrorCode, message: string, options?: ErrorOptions) {

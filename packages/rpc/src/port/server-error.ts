@@ -1,3 +1,5 @@
+import { FlotillaError } from '@flotilla/runtime';
+
 /**
  * Why a server cannot listen.
  *
@@ -17,7 +19,7 @@ export type ServerErrorCode =
   | 'closed';
 
 /** A server that could not be started. */
-export class ServerError extends Error {
+export class ServerError extends FlotillaError {
   readonly code: ServerErrorCode;
 
   constructor(code: ServerErrorCode, message: string, options?: ErrorOptions) {
