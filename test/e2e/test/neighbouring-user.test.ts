@@ -466,17 +466,6 @@ test("the console's cursor stays within the prefix, and other names are refused 
   }
 });
 
-test("a user's watch ends when the user is removed", async () => {
-  const { WatchCreateRequest } = etcdserverpb;
-  const pieces = (
-    await alice.subscribe(WatchCreateRequest.encode(WatchCreateRequest.create({ key: bytes('shop/quiet') })))
-  )[Symbol.asyncIterator]();
-  await pieces.next();
-  const ended = expect(pieces.next()).rejects.toMatchObject({ code: denied });
-  await root.call(etcdserverpb.Auth.userDelete, { name: 'alice' });
-  await ended;
-});
-
 test('a collection is granted apart from other collections and from the other transactional keys', async () => {
   const [orders, salaries] = ['orders', 'salaries'].map((name) => alice.transactions.collection(name));
   await root.transactions.collection('salaries').put('ada', 'SECRET');
@@ -493,4 +482,15 @@ test('a collection is granted apart from other collections and from the other tr
   ];
   expect(await Promise.allSettled(refused)).toMatchObject(refused.map(() => ({ reason: { code: 'rejected' } })));
   for await (const { key } of (await alice.transactions.snapshot()).scan()) expect(key).not.toContain('salaries');
+});
+
+test("a user's watch ends when the user is removed", async () => {
+  const { WatchCreateRequest } = etcdserverpb;
+  const pieces = (
+    await alice.subscribe(WatchCreateRequest.encode(WatchCreateRequest.create({ key: bytes('shop/quiet') })))
+  )[Symbol.asyncIterator]();
+  await pieces.next();
+  const ended = expect(pieces.next()).rejects.toMatchObject({ code: denied });
+  await root.call(etcdserverpb.Auth.userDelete, { name: 'alice' });
+  await ended;
 });

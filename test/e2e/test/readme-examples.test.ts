@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
+import { promisify, stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
 import { installedName } from '../src/installed-name.ts';
@@ -48,6 +48,7 @@ beforeAll(async () => {
   project = await mkdtemp(join(installedPackage().directory, 'examples-'));
   await mkdir(join(project, 'node_modules'));
   await symlink(join(root, 'node_modules', '@flotilla'), join(project, 'node_modules', '@flotilla'), 'junction');
+  await symlink(join(root, 'node_modules', 'keyv'), join(project, 'node_modules', 'keyv'), 'junction');
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*/*.ts'] }));
   const { stdout } = await run('git', ['ls-files', '*.md', ':!test/'], { cwd: root });
@@ -97,7 +98,7 @@ test(
         const code = await readFile(program, 'utf8');
         await writeFile(program, code.replaceAll('127.0.0.1:7400', cluster.schedulerAddress));
         const { stdout } = await run(process.execPath, [program], { cwd: join(project, folderOf(name)) });
-        return [name, stdout] as const;
+        return [name, stripVTControlCharacters(stdout)] as const;
       });
       expect(Object.fromEntries(await Promise.all(printed))).toEqual(outputs);
     } finally {

@@ -61,7 +61,7 @@ export class CommandUnderTest {
   /** Runs another command through pipes, to prepare a case or to see its effect. Returns the output. */
   async other(args: Arguments): Promise<string> {
     const { code, errors, output } = await this.startOther(args).ended;
-    expect({ args, code, errors }).toMatchObject({ args, code: 0 });
+    expect({ args, code }, errors).toEqual({ args, code: 0 });
     return output.toString();
   }
 
