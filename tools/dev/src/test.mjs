@@ -87,7 +87,8 @@ await Promise.all([
   step('unit and simulation tests', () => tests('test', '--parallel=2')),
   step('end-to-end tests', () => tests('e2e')),
 ]);
-await step('tests that run alone', () => tests('e2e-alone'));
+// One after the other, since `npm start` replaces the built files.
+await step('tests that run alone', () => tests('e2e-alone', '--parallel=1'));
 const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
 await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
 if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
