@@ -61,12 +61,12 @@ function grantsOf({ roles, users }: coordinationpb.AccountsPiece): ReadonlyMap<s
 
 /** The data needed to verify login tokens. */
 function loginsOf({ tokenKey, users }: coordinationpb.AccountsPiece): Logins {
-  const since = users.map(({ loginRevision, user }) => [textOfName(user?.name ?? noName), loginRevision] as const);
+  const since = users.map(({ loginRevision, user }) => [textOfName(user?.name ?? noBytes), loginRevision] as const);
   // What was received is a view into a larger message.
   return { key: Uint8Array.from(tokenKey), since: new Map(since) };
 }
 
-const noName = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 function grantsOfRole({ grants, keyPermission }: authpb.Role): readonly Grant[] {
   const own = grants.flatMap(({ area, permission }): readonly Grant[] => {
@@ -91,5 +91,9 @@ function usesOf(area: KeyArea, { permType, key, rangeEnd }: authpb.Permission): 
 /** A range as etcd's messages have it. */
 function spanOf(key: Uint8Array, rangeEnd: Uint8Array): KeySpan {
   if (rangeEnd.length === 0) return spanOfKey(key);
-  return { start: key, end: rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd };
+  // A zero byte stands for the first key, and a scan without a start begins at the empty one.
+  return {
+    start: key.length === 1 && key[0] === 0 ? noBytes : key,
+    end: rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd,
+  };
 }
