@@ -118,7 +118,6 @@ async function splitCollection(cluster: FlotillaCluster, regions: number): Promi
     const key = Buffer.concat([collectionPrefix('bench'), Buffer.from(keyAt((part * keys) / regions))]);
     cluster.first.send({ type: 'splitAt', hexKey: key.toString('hex') });
     await cluster.first.reply('split');
-    await cluster.settle();
   }
 }
 
