@@ -17,6 +17,7 @@ type Serve = <Request extends { readonly context: kvrpcpb.Context | undefined },
 
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
+const entryOps = new Set(Object.values(kvrpcpb.EntryOp));
 
 /**
  * The handlers of a store's transactions by path, with their input checked. What the region refuses is in the answer's `regionError`.
@@ -118,7 +119,7 @@ function serveCollectionCalls(serve: Serve, { entries }: TransactionStore, confi
     const refusal = [
       isEntryKey(key) ? undefined : 'key: belongs to no collection',
       startTs > 0n && startTs < maxTimestamp >> 1n ? undefined : 'start_ts: must be a timestamp of the scheduler',
-      Object.values(kvrpcpb.EntryOp).includes(op) ? undefined : `op: ${String(op)} is unknown`,
+      entryOps.has(op) ? undefined : `op: ${String(op)} is unknown`,
       Number.isFinite(increment) ? undefined : 'increment: must be a finite number',
     ].find((text) => text !== undefined);
     if (refusal !== undefined) throw new RequestError('invalidArgument', refusal);

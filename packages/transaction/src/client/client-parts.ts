@@ -24,7 +24,7 @@ export interface ClientParts {
   readonly isOwn: (start: bigint) => boolean;
   /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
   readonly requireCollections: (signal?: AbortSignal) => Promise<void> | undefined;
-  /** Keeps a snapshot from collection while it is used. The returned function tells of each use. */
+  /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */
   readonly followUse: (version: bigint) => () => void;
   /** Whether `close` was called. */
   readonly isClosed: () => boolean;

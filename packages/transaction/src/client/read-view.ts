@@ -75,7 +75,8 @@ const checkOptionsOf = {
 /** Pairs that the first request of a scan asks for, where the caller does not say how many it wants. */
 const firstPagePairs = 64;
 
-const maxReadsUnderWay = 256;
+/** The most keys that one call reads at a time. */
+export const maxReadsUnderWay = 256;
 
 /** Reads a snapshot together with the reader's own writes. */
 export class ViewReader<Data> implements Snapshot<Data> {
@@ -98,12 +99,8 @@ export class ViewReader<Data> implements Snapshot<Data> {
     checkOptionsOf.getMany(options);
     if (!Array.isArray(keys))
       throw new TransactionError('invalidArgument', `keys: must be an array, got ${typeof keys}`);
-    const lookups = Array.from(keys, (key) => this.#lookUp(key));
-    const values = new Array<Data | undefined>(keys.length);
-    await sideBySide(lookups, maxReadsUnderWay, async (lookup, position) => {
-      values[position] = await this.#read(lookup);
-    });
-    return values;
+    const pairs = await this.readPairs(Array.from(keys, (key) => this.#lookUp(key).key));
+    return pairs.map((pair) => pair && this.#codec.decode(pair.value));
   }
 
   scan(options?: ScanOptions): AsyncGenerator<Pair<Data>> {

@@ -11,7 +11,7 @@ import { type CollectionCallOptions, callOptions, checkOptions } from './call-op
 import { CallTime, freshReader, withinTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
 
-/** The pairs of a snapshot. The snapshot is kept from collection for as long as the caller reads on. */
+/** The pairs of a snapshot. Its versions are kept from garbage collection for as long as the caller reads on. */
 export async function* scanEntries(
   parts: ClientParts,
   reader: SnapshotReader,

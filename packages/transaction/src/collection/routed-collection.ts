@@ -3,6 +3,7 @@ import { successorOf } from '@flotilla/region';
 import { retryPauseMs } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
 import { unlessCancelled } from '../client/patience.ts';
+import { maxReadsUnderWay } from '../client/read-view.ts';
 import type { RetryQueue } from '../client/retry-queue.ts';
 import { sideBySide } from '../client/side-by-side.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
@@ -60,7 +61,6 @@ const known = {
   watch: { ...callOptions, after: true, initial: true },
   watched: { ...callOptions, ...boundOptions, key: true, initial: true },
 };
-const maxReadsUnderWay = 256;
 
 /** A collection whose calls go to the regions of their keys. */
 export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
