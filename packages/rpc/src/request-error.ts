@@ -1,4 +1,5 @@
 import { FlotillaError, hasCode } from '@flotilla/runtime';
+import type { Metadata } from '@grpc/grpc-js';
 import { grpcStatus as status } from './grpc/grpc-status.ts';
 
 /** Why a call was refused or given up; each has one gRPC status. */
@@ -16,11 +17,14 @@ export type RequestErrorCode =
 /** A call that ends with a status rather than with an answer. Its message goes to the caller as it is. */
 export class RequestError extends FlotillaError {
   readonly code: RequestErrorCode;
+  /** Trailers, which reach callers over gRPC only. */
+  readonly metadata: Metadata | undefined;
 
-  constructor(code: RequestErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: RequestErrorCode, message: string, options?: ErrorOptions & { readonly metadata?: Metadata }) {
     super(message, options);
     this.name = 'RequestError';
     this.code = code;
+    this.metadata = options?.metadata;
   }
 }
 
@@ -44,7 +48,10 @@ const statusOfCode: Readonly<Record<RequestErrorCode, number>> = {
 
 /** The gRPC status that tells a caller of `error`; an error that nobody foresaw is `INTERNAL` with its code, if it has one. */
 export function statusOf(error: unknown): CallStatus {
-  if (error instanceof RequestError) return { code: statusOfCode[error.code], details: error.message };
+  if (error instanceof RequestError) {
+    const { code, message, metadata } = error;
+    return { code: statusOfCode[code], details: message, ...(metadata === undefined ? {} : { metadata }) };
+  }
   if (error instanceof Error && hasCode(error, 'engineCorrupted'))
     return { code: status.DATA_LOSS, details: error.message };
   const code = (error as { readonly code?: unknown } | null)?.code;

@@ -80,7 +80,13 @@ export type {
   SchedulerClient,
   SchedulerWorkerStats,
 } from './scheduler-client.ts';
-export { isSchedulerError, refuseIfAborted, SchedulerError, type SchedulerErrorCode } from './scheduler-error.ts';
+export {
+  isSchedulerError,
+  NotLeadingError,
+  refuseIfAborted,
+  SchedulerError,
+  type SchedulerErrorCode,
+} from './scheduler-error.ts';
 export { withReportThread } from './scheduler-thread/report-thread.ts';
 export {
   type SchedulerThread,

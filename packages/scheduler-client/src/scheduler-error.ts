@@ -42,6 +42,13 @@ export class SchedulerError extends FlotillaError {
   }
 }
 
+/** A member cannot be sure that it leads, and refused a call before the call had any effect. So every call may be repeated. */
+export class NotLeadingError extends SchedulerError {
+  constructor(message: string) {
+    super('unavailable', message);
+  }
+}
+
 /** Whether `error` is a `SchedulerError` of this code. */
 export function isSchedulerError(error: unknown, code: SchedulerErrorCode): error is SchedulerError {
   return error instanceof SchedulerError && error.code === code;

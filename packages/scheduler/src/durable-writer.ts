@@ -1,6 +1,6 @@
 import type { WriteBatch } from '@flotilla/engine';
 import type { Logger } from '@flotilla/runtime';
-import { isSchedulerError, SchedulerError } from '@flotilla/scheduler-client';
+import { isSchedulerError, NotLeadingError, SchedulerError } from '@flotilla/scheduler-client';
 import type { StateStorage } from './state-storage.ts';
 
 /**
@@ -31,7 +31,7 @@ export class DurableWriter {
    */
   requireLeadership(): void {
     if (this.#engine.isLeading?.() !== false) return;
-    throw new SchedulerError('unavailable', 'another member of the scheduler may lead by now');
+    throw new NotLeadingError('another member of the scheduler may lead by now');
   }
 
   /**

@@ -1,9 +1,10 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
-import { metapb } from '@flotilla/protocol';
+import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Invitation, SchedulerMember } from '@flotilla/scheduler';
 import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client';
-import { afterEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { MemberRaft } from '../../scheduler/src/member/member-raft.ts';
 import { testServerConfig } from '../src/config.ts';
 import { startGrpcServer } from '../src/grpc-server.ts';
 import { SchedulerHost } from '../src/scheduler/scheduler-host.ts';
@@ -130,4 +131,38 @@ test('a process that comes back at once with an empty disk takes the place of it
   const ids = invitation?.members.map(({ memberId }) => memberId);
   expect(ids).toHaveLength(3);
   expect(ids).not.toContain(lost.member.memberId);
+});
+
+describe('a leader whose lease has lapsed', { timeout: 60_000 }, () => {
+  /** A sole member, which is all that its clients know. Its check of the lease fails as often as `lapse` says. */
+  async function startUnsure() {
+    const { address, member } = await start();
+    await member.whenLeading();
+    const options = { endpoints: [address], runtime, prefersFrames: true, config: { backoffMaxMs: 50 } };
+    const [client, people] = [await GrpcSchedulerClient.connect(options), await OperatorClient.connect(options)];
+    closing.push(client, people);
+    await client.bootstrap(metapb.Store.create({ id: 1000 }), firstRegion);
+    const check = vi.spyOn(MemberRaft.prototype, 'isLeading');
+    onTestFinished(() => check.mockRestore());
+    const lapse = (times: number): void => {
+      for (let count = 0; count < times; count += 1) check.mockReturnValueOnce(false);
+    };
+    return { client, people, lapse };
+  }
+
+  test('is waited for by a client that knows no other member', async () => {
+    const { client, lapse } = await startUnsure();
+    lapse(8);
+    expect((await client.allocateTimestamps(1)).physical).toBeGreaterThan(0);
+  });
+
+  test('takes an order once it is sure again, and only once', async () => {
+    const { client, people, lapse } = await startUnsure();
+    const heartbeat = { region: firstRegion, leader: firstRegion.peers[0], term: 1 };
+    client.regionHeartbeat(schedulerpb.RegionHeartbeatRequest.create(heartbeat));
+    await vi.waitFor(async () => expect((await people.getRegion(1001)).leader?.id).toBe(1002), 10_000);
+    lapse(2);
+    const { id } = await people.order(1001, { type: flotillapb.OrderType.SplitRegion, keys: [Buffer.from('m')] });
+    expect((await people.listOperators()).map((operator) => operator.id)).toEqual([id]);
+  });
 });

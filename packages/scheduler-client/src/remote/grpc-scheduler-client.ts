@@ -130,7 +130,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
           return failures === 0 ? 'alreadyBootstrapped' : this.#whoseCluster(region, signal);
         }
         failures += 1;
-        if (!isSchedulerError(error, 'unavailable') || !this.#connection.isWorthAnother(failures, startMs)) throw error;
+        if (!this.#connection.isWorthAnother(error, failures, startMs)) throw error;
         await this.#connection.pause(failures, signal);
       }
     }
@@ -151,7 +151,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
       try {
         return await this.#timestamps.allocate(count, signal);
       } catch (error) {
-        if (!isSchedulerError(error, 'unavailable') || !this.#connection.isWorthAnother(failures, startMs)) throw error;
+        if (!this.#connection.isWorthAnother(error, failures, startMs)) throw error;
         await this.#connection.pause(failures, signal);
       }
     }

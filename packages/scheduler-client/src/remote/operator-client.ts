@@ -71,6 +71,7 @@ export class OperatorClient {
     });
     const { operator } = await this.#connection.call(flotillapb.Operators.orderOperator, request, {
       signal,
+      overGrpc: true,
       clusterId: this.clusterId,
     });
     if (operator === undefined) throw new SchedulerError('unknown', 'OrderOperator: the answer names no operator');
@@ -141,7 +142,7 @@ export class OperatorClient {
    */
   async changeScheduler(fields: SchedulerChangeFields, signal?: AbortSignal): Promise<void> {
     const request = flotillapb.ChangeSchedulerRequest.create({ header: this.#header, ...fields });
-    const options = { signal, clusterId: this.clusterId };
+    const options = { signal, clusterId: this.clusterId, overGrpc: true };
     await this.#connection.call(flotillapb.Scheduling.changeScheduler, request, options);
   }
 

@@ -22,6 +22,8 @@ export interface CallOptions {
   readonly clusterId: number | undefined;
   /** Waits, within the deadline, for a connection that is being made again, instead of failing at once. */
   readonly waitForReady?: boolean;
+  /** Leaves frames aside. Only the trailers of gRPC tell that a refused call had no effect, which a call needs that must not run twice. */
+  readonly overGrpc?: boolean;
 }
 
 /** How one request is sent to one address. */
@@ -147,10 +149,15 @@ export class SchedulerConnection {
     }).catch(() => undefined);
   }
 
-  /** Whether a call that has failed so often since `startMs` is worth another attempt: several members may be electing a leader. */
-  isWorthAnother(failures: number, startMs: number): boolean {
+  /**
+   * Whether a call that has failed so often since `startMs`, last with `error`, is worth another attempt. Several members may be electing a
+   * leader. A member's refusal shows that too, where the client knows one address only: the others joined later, or stand behind a proxy.
+   */
+  isWorthAnother(error: unknown, failures: number, startMs: number): boolean {
+    if (!isSchedulerError(error, 'unavailable')) return false;
     if (failures < this.#config.maxAttempts) return true;
-    return this.#endpoints.hasSeveral && this.#runtime.clock.monotonicMs() - startMs < this.#config.electionTimeoutMs;
+    const mayElect = this.#endpoints.hasSeveral || memberRefusal(error) !== undefined;
+    return mayElect && this.#runtime.clock.monotonicMs() - startMs < this.#config.electionTimeoutMs;
   }
 
   /**
@@ -184,7 +191,7 @@ export class SchedulerConnection {
       try {
         return await this.call(method, request, { ...options, waitForReady: failures > 1 });
       } catch (error) {
-        if (!isSchedulerError(error, 'unavailable') || !this.isWorthAnother(failures, startMs)) throw error;
+        if (!this.isWorthAnother(error, failures, startMs)) throw error;
         await this.pause(failures, options.signal);
       }
     }
@@ -264,14 +271,14 @@ export class SchedulerConnection {
     request: Request,
     options: SendOptions,
   ): Promise<Response> {
-    const { address, isRefresh = false, signal } = options;
+    const { address, isRefresh = false, overGrpc = false, signal } = options;
     if (this.isClosed) throw this.#stopError(name, signal, undefined);
     const connection = this.#connectionTo(address);
     // Where there are other members, the next one is asked rather than waited for a connection.
     const waitForReady = options.waitForReady === true && !this.#endpoints.hasSeveral;
-    const wasFramed = connection.usesFrames;
+    const wasFramed = connection.usesFrames && !overGrpc;
     this.#underWay += 1;
-    const outcome = await connection.call(method, request, {
+    const outcome = await (overGrpc ? connection.grpc : connection).call(method, request, {
       signal,
       timeoutMs: this.#timeoutMs(options),
       waitForReady,

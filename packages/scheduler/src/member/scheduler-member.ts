@@ -2,7 +2,7 @@ import type { Engine } from '@flotilla/engine';
 import { flotillapb, metapb, type schedulerpb } from '@flotilla/protocol';
 import type { ConfChange, ConfChangeStep, Message, ProgressStatus } from '@flotilla/raft';
 import type { TimerHandle } from '@flotilla/runtime';
-import { isSchedulerError, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
+import { isSchedulerError, memberAddress, NotLeadingError, SchedulerError } from '@flotilla/scheduler-client';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { type Ancestry, decodeAncestry } from '../ancestry.ts';
 import {
@@ -465,7 +465,7 @@ export class SchedulerMember {
   #requireLead(): { readonly core: SchedulerCore; readonly term: number } {
     const term = this.#raft.leadingTerm;
     if (term === undefined || this.core === undefined || this.#failure !== undefined) {
-      throw new SchedulerError('unavailable', 'this member of the scheduler does not lead');
+      throw new NotLeadingError('this member of the scheduler does not lead');
     }
     return { core: this.core, term };
   }

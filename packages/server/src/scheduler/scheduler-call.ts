@@ -2,7 +2,7 @@ import { type Codec, type MethodDefinition, schedulerpb } from '@flotilla/protoc
 import { RequestError } from '@flotilla/rpc';
 import { type CallContext, serveUnary } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import { SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
+import { leaderHint, NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { handleUnaryCall } from '@grpc/grpc-js';
 
 /** Every request to the scheduler names the cluster that it is meant for. */
@@ -68,6 +68,9 @@ export function refuseOtherCluster(clusterId: number, header: schedulerpb.Reques
 export function failureHeader(clusterId: number, error: unknown): schedulerpb.ResponseHeader {
   if (!(error instanceof SchedulerError)) throw error;
   if (error.code === 'invalidArgument') throw new RequestError('invalidArgument', error.message, { cause: error });
+  if (error instanceof NotLeadingError) {
+    throw new RequestError('unavailable', error.message, { cause: error, metadata: leaderHint(undefined) });
+  }
   if (error.code === 'unavailable') throw new RequestError('unavailable', error.message, { cause: error });
   if (error.code === 'impossible') throw new RequestError('failedPrecondition', error.message, { cause: error });
   return { clusterId, error: { type: typeOf(error.code), message: error.message } };
