@@ -1,4 +1,4 @@
-import type { ClusterCut, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
+import type { BackupSource, Pair, RegionHashReport, StoreReport } from '@flotilla/client';
 import type { flotillapb } from '@flotilla/protocol';
 import type { OperatorClient, RegionWithLeader } from '@flotilla/scheduler-client';
 import type { WholeTransactionClient } from '@flotilla/transaction';
@@ -52,20 +52,27 @@ export interface KeyAccess {
   scanPages(range: KeyRange, limit: number | undefined, signal?: AbortSignal): AsyncIterable<readonly Pair[]>;
 }
 
-/** A cluster as the commands see it: its raw keys, the scheduler and the stores' own reports. */
-export interface ClusterConnection extends KeyAccess {
+/** The keys that a command reads: the raw keys, all collections, or one. */
+export type ReadKeys = 'raw' | 'collections' | { readonly collection: string };
+
+/** The data of a cluster or of a data directory: the raw keys, and the way to the others. */
+export interface DataAccess extends KeyAccess {
+  /** Transactions over any keys, and collections; connected when first asked for. */
+  transactions(): Promise<WholeTransactionClient<Uint8Array>>;
+}
+
+/** A cluster as the commands see it: its data, the scheduler and the stores' own reports. */
+export interface ClusterConnection extends DataAccess {
   /** Each store's status, or the reason why it did not answer. */
   storeReports(signal?: AbortSignal): Promise<readonly StoreReport[]>;
   /** Every region, in key order, as the scheduler knows it. */
   regions(signal?: AbortSignal): Promise<readonly RegionWithLeader[]>;
   /** The scheduler's administration client, connected on first use. */
   operators(signal?: AbortSignal): Promise<ClusterOperators>;
-  /** Transactions over any keys, and collections; connected when first asked for. */
-  transactions(): Promise<WholeTransactionClient<Uint8Array>>;
   /** Asks one store for the hash of its replica of a region. */
   regionHash(storeId: number, request: flotillapb.RegionHashRequest, signal?: AbortSignal): Promise<RegionHashReport>;
-  /** Takes a consistent snapshot of the whole cluster. The caller must close it. */
-  takeCut(signal?: AbortSignal): Promise<ClusterCut>;
+  /** The cluster as a backup reads it. */
+  backupSource(signal: AbortSignal): Promise<BackupSource>;
   /** The raw records that underlie keys, transactions and coordination. Connected on first use. */
   records(): Promise<ClusterRecords>;
   close(): Promise<void>;

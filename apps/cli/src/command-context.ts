@@ -1,7 +1,6 @@
 import type { Coordinator } from '@flotilla/coordination';
 import type { Runtime } from '@flotilla/runtime';
-import type { ClusterConnection, KeyAccess } from './cluster-connection.ts';
-import type { InCollection } from './collection/collection-option.ts';
+import type { ClusterConnection } from './cluster-connection.ts';
 import type { ExitCode } from './exit-code.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -57,20 +56,6 @@ export async function withConnection<T>(
   } finally {
     await connection.close();
   }
-}
-
-/** Runs `work` with the keys of the collection that `--in` names, or else with the raw keys. */
-export function withKeys<T>(
-  context: CommandContext,
-  { in: name }: InCollection,
-  work: (keys: KeyAccess, connection: ClusterConnection) => Promise<T>,
-): Promise<T> {
-  return withConnection(context, async (connection) => {
-    if (name === undefined) return work(connection, connection);
-    const { collectionAccess } = await import('./collection/collection-access.ts');
-    const { interrupt, options } = context;
-    return work(await collectionAccess(connection, name, { interrupt, timeoutMs: options.timeoutMs }), connection);
-  });
 }
 
 /** The command line or its input asks for something that cannot be; shown without a stack. */

@@ -1,4 +1,4 @@
-import { createRawClient, defaultRawClientConfig, FramedStoreChannels, type WholeRawClient } from '@flotilla/client';
+import { createRawClient, FramedStoreChannels, type WholeRawClient } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import {
   GrpcSchedulerClient,
@@ -11,6 +11,7 @@ import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError, type GlobalOptions } from './command-context.ts';
 import { exitCode } from './exit-code.ts';
+import { rawAccess } from './raw-access.ts';
 
 const noKey = new Uint8Array(0);
 const regionsPerPage = 1_024;
@@ -39,17 +40,8 @@ export async function connectCluster(
   const operators = lazyOperators(scheduler, timeoutMs, runtime);
   let transactions: WholeTransactionClient<Uint8Array> | undefined;
   let records: ClusterRecords | undefined;
-  const { maxKeyBytes, maxValueBytes } = defaultRawClientConfig;
   return {
-    clusterId: schedulerClient.clusterId,
-    limits: { maxKeyBytes, maxValueBytes },
-    get: (key, signal) => client.get(key, { signal }),
-    put: (key, value, signal) => client.put(key, value, { signal }),
-    putMany: (pairs, signal) => bulkClient().putMany(pairs, { signal }),
-    delete: (key, signal) => client.delete(key, { signal }),
-    deleteRange: ({ start, end }, onProgress, signal) =>
-      bulkClient().deleteRange({ start, end, all: true }, { onProgress, signal }),
-    scanPages: ({ start, end, reverse }, limit, signal) => client.scanPages({ start, end, limit, reverse }, { signal }),
+    ...rawAccess(schedulerClient.clusterId, client, bulkClient),
     storeReports: (signal) => client.storeReports({ signal }),
     regions: (signal) => allRegions(schedulerClient, signal),
     operators: (signal) => operators.get(signal),
@@ -59,7 +51,12 @@ export async function connectCluster(
       return transactions;
     },
     regionHash: (storeId, request, signal) => bulkClient().regionHash(storeId, request, { signal }),
-    takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, cutTimeoutMs) }),
+    backupSource: async (connecting) => ({
+      schedulerClient,
+      operators: await operators.get(connecting),
+      runtime,
+      takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, cutTimeoutMs) }),
+    }),
     records: async () => {
       const { ClusterRecords } = await import('./backup/cluster-records.ts');
       records ??= new ClusterRecords(schedulerClient, runtime);

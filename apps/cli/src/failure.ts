@@ -1,3 +1,5 @@
+import { HalfRestoredError } from '@flotilla/client';
+import { FileWriteError } from '@flotilla/runtime';
 import { CommanderError } from 'commander';
 import { CommandError } from './command-context.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
@@ -51,6 +53,14 @@ export function describeFailure(error: unknown): FailureReport {
   if (error instanceof CommanderError) return { message: error.message, exitCode: exitCode.usage };
   if (error instanceof OutputClosedError) return { message: error.message, exitCode: exitCode.ok };
   if (error instanceof OutputFailedError) return { message: error.message, exitCode: exitCode.outputFailed };
+  if (error instanceof FileWriteError) return { message: error.message, exitCode: exitCode.outputFailed };
+  if (error instanceof HalfRestoredError) {
+    return {
+      message: error.message,
+      exitCode: exitCode.notDone,
+      hint: 'run flotilla restore again with the same file',
+    };
+  }
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCode.internal };
   const code = isDenied(error) ? exitCode.notPermitted : exitCodeOfCode.get(codeOf(error) ?? '');
   if (code === undefined) return { message: withCauses(error), exitCode: exitCode.internal };

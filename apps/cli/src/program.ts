@@ -14,6 +14,7 @@ import type { RestoreArguments } from './command/restore.ts';
 import type { ScanArguments } from './command/scan.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
 import { addCoordinationCommands } from './coordination/coordination-program.ts';
+import { directoryOption, withDirectoriesLast } from './directory-option.ts';
 import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
@@ -68,7 +69,7 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
     .action((shell: CompletionArguments['shell'], _options: unknown, command: Command) =>
       run(command, async () => (await import('./command/completion.ts')).completion, { shell, program }),
     );
-  await program.parseAsync([...args], { from: 'user' });
+  await program.parseAsync(withDirectoriesLast(program, args), { from: 'user' });
   return code;
 }
 
@@ -150,6 +151,7 @@ function addDataCommands(program: Command, run: Run): void {
     );
   withEncoding(program.command('get'))
     .addOption(inOption())
+    .addOption(directoryOption())
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
     .action((key: string, options: EncodingOptions, command: Command) =>
@@ -166,6 +168,7 @@ function addDataCommands(program: Command, run: Run): void {
     );
   withEncoding(program.command('scan'))
     .addOption(inOption())
+    .addOption(directoryOption())
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
@@ -230,6 +233,7 @@ function addExport(program: Command, run: Run): void {
   program
     .command('export')
     .addOption(inOption())
+    .addOption(directoryOption())
     .description(
       'write pairs to a file that load reads back, and that spreadsheets open without running anything in it',
     )
@@ -246,7 +250,7 @@ function addBackups(program: Command, run: Run): void {
     .command('backup')
     .description('write everything that the cluster holds at one moment to a file')
     .argument('<file>', 'a file, which appears once it is whole; a pipe; or - for standard output')
-    .option('--data-dir <path>', 'read the directory of a stopped node instead; repeat it for several nodes', collect)
+    .addOption(directoryOption())
     .action((file: string, options: Omit<BackupArguments, 'file'>, command: Command) =>
       run(command, async () => (await import('./command/backup.ts')).backup, { ...options, file }),
     );
@@ -261,10 +265,8 @@ function addBackups(program: Command, run: Run): void {
   program
     .command('recover')
     .description('make a working cluster from the nodes that are left after a majority was lost for good')
-    .requiredOption(
-      '--data-dir <path>',
-      'the directory of a stopped node; repeat it for each node that is left',
-      collect,
+    .addOption(
+      directoryOption('the directory of a stopped node; repeat it for each node that is left').makeOptionMandatory(),
     )
     .option('--yes', 'do it; without this the command only says what it would do')
     .addHelpText('after', recoverHelp)
@@ -277,10 +279,6 @@ const recoverHelp = `
 Stop all nodes first. The first directory becomes a new cluster of one node,
 with the newest data of all directories. Start that node, and then the others
 with empty directories and --join.`;
-
-function collect(value: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, value];
-}
 
 function addCheck(program: Command, run: Run): void {
   program

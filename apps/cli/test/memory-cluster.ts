@@ -1,8 +1,8 @@
 import {
+  type BackupSource,
   type BatchFailure,
   BatchIncompleteError,
   type ClientError,
-  type ClusterCut,
   type Pair,
   type RegionHashReport,
   type StoreReport,
@@ -104,7 +104,7 @@ export class MemoryCluster implements ClusterConnection {
     return this.onHash(storeId, request);
   }
 
-  takeCut(): Promise<ClusterCut> {
+  backupSource(): Promise<BackupSource> {
     throw new Error('this cluster has no stores');
   }
 

@@ -1,3 +1,12 @@
+export { type BackupSize, BackupWriter, backupFormat, backupFraming, writeBackup } from './backup/backup-writer.ts';
+export {
+  type BackupProgress,
+  type BackupSource,
+  type BackupTarget,
+  backUpCluster,
+  HalfRestoredError,
+  restoreMarkKey,
+} from './backup/cluster-backup.ts';
 export type { Items } from './batch-cutter.ts';
 export type { CallOptions } from './call-deadline.ts';
 export {

@@ -5,7 +5,6 @@ import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla
 import { CertificateFiles, findUser } from '@flotilla/security';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Database } from './database.ts';
-import { untilReady } from './ready.ts';
 
 /** How a cluster is reached. */
 export interface ConnectOptions {
@@ -55,7 +54,7 @@ export async function connect(
     client,
     transact: (encoding) => createTransactionClient({ schedulerClient, runtime, encoding, config: { timeoutMs } }),
     coordinate: () => coordinatorOver({ runtime, schedulerClient, schedulers: endpoints }),
-    ready: (wish, closed) => untilReady({ runtime, schedulerClient }, wish, closed),
+    cluster: { runtime, schedulerClient },
     close: async () => {
       certificates?.close();
       await schedulerClient.close();

@@ -1,4 +1,4 @@
-import type { WholeRawClient } from '@flotilla/client';
+import type { BackupSize, WholeRawClient } from '@flotilla/client';
 import type {
   CallOptions as ClosingCall,
   ConfigCenter,
@@ -24,8 +24,10 @@ import type {
   TransactionOptions,
   WholeTransactionClient,
 } from '@flotilla/transaction';
+import { type BackupOptions, backUp } from './backup.ts';
+import type { ClusterAccess } from './cluster-access.ts';
 import { NotTextError } from './not-text-error.ts';
-import type { ReadyOptions } from './ready.ts';
+import { type ReadyOptions, untilReady } from './ready.ts';
 
 /** A key or a value: a text, which is stored as UTF-8, or any bytes. */
 export type TextOrBytes = string | Uint8Array;
@@ -90,8 +92,7 @@ export interface DatabaseParts {
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
   ) => WholeTransactionClient<DataOf<Encoding>>;
-  /** Waits for the cluster's replicas; `closed` aborts when the database closes. */
-  readonly ready: (options: ReadyOptions, closed: AbortSignal) => Promise<void>;
+  readonly cluster: ClusterAccess;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -243,7 +244,16 @@ export class Database implements AsyncDisposable {
    * so that any one process may then be killed.
    */
   ready(options: ReadyOptions = {}): Promise<void> {
-    return this.#parts.ready(options, this.#closing.signal);
+    return untilReady(this.#parts.cluster, options, this.#closing.signal);
+  }
+
+  /**
+   * Writes everything that the database holds at one moment to a file, which `flotilla restore` loads. Calls go on meanwhile. The file
+   * appears under its name once it is whole.
+   */
+  backup(file: string, options: BackupOptions = {}): Promise<BackupSize> {
+    const { client, cluster } = this.#parts;
+    return backUp({ client, cluster, closed: this.#closing.signal }, file, options);
   }
 
   /** Releases locks, takes registrations out and lets go of the data; idempotent. */

@@ -1,3 +1,4 @@
+export type { BackupProgress, BackupSize } from '@flotilla/client';
 export { FlotillaError } from '@flotilla/runtime';
 export {
   type BatchWrite,
@@ -11,6 +12,7 @@ export {
   type TupleKey,
   type WatchOptions,
 } from '@flotilla/transaction';
+export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export type { ByteView, CallOptions, Database, DeletePrefixOptions, Pair, ScanRange, TextOrBytes } from './database.ts';
 export { NotTextError } from './not-text-error.ts';

@@ -3,7 +3,6 @@ import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Database } from './database.ts';
-import { untilReady } from './ready.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
 export interface NodeOptions {
@@ -49,7 +48,7 @@ export async function openNode(dataDir: string, options: NodeOptions, timeoutMs:
     client: createRawClient({ ...parts, config: { requestTimeoutMs: timeoutMs } }),
     transact: (encoding) => createTransactionClient({ ...parts, encoding, config: { timeoutMs } }),
     coordinate: () => coordinatorOver(parts),
-    ready: (wish, closed) => untilReady(parts, wish, closed),
+    cluster: parts,
     close: () => node.close(),
   });
 }

@@ -7,7 +7,6 @@ import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/s
 import { Database } from './database.ts';
 import { startLocalCollection } from './local-collection.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
-import { untilReady } from './ready.ts';
 
 /** How a database is opened. */
 export interface OpenOptions extends NodeOptions {
@@ -65,7 +64,7 @@ async function openAlone(directory: string | undefined, timeoutMs: number): Prom
   });
   const { schedulerClient, store } = node;
   const transactions = openTransactionStore({ store, schedulerClient, runtime });
-  const localStore = createLocalStore(store, undefined, transactions);
+  const localStore = createLocalStore(store, undefined, transactions, runtime);
   let stopCollection: (() => void) | undefined;
   const client = createRawClient({ schedulerClient, runtime, localStore, config: { requestTimeoutMs: timeoutMs } });
   return new Database({
@@ -76,7 +75,7 @@ async function openAlone(directory: string | undefined, timeoutMs: number): Prom
       return client;
     },
     coordinate: () => coordinatorOver({ runtime, schedulerClient, localStore }),
-    ready: (wish, closed) => untilReady({ runtime, schedulerClient }, wish, closed),
+    cluster: { runtime, schedulerClient },
     async close() {
       // From now on none begins.
       stopCollection ??= () => {};

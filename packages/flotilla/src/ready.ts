@@ -1,7 +1,8 @@
 import { CancelledError, ClosedError, DeadlineExceededError, InvalidArgumentError } from '@flotilla/client';
 import { metapb } from '@flotilla/protocol';
-import { optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
+import { optionCheck, untilAborted } from '@flotilla/runtime';
 import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
+import type { ClusterAccess } from './cluster-access.ts';
 
 /** What `ready` waits for, and how long. */
 export interface ReadyOptions {
@@ -11,12 +12,6 @@ export interface ReadyOptions {
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the wait. Defaults to 60,000 ms, since replicas may have to be copied first. */
   readonly timeoutMs?: number | undefined;
-}
-
-/** The way to the cluster that is waited for. */
-export interface WatchedCluster {
-  readonly schedulerClient: SchedulerClient;
-  readonly runtime: Runtime;
 }
 
 const checkOptions = optionCheck<ReadyOptions>('ready', { replicas: true, signal: true, timeoutMs: true });
@@ -31,7 +26,7 @@ const safeVoters = 3;
  *
  * @throws {ClientError} `deadlineExceeded` with what is still lacking, `cancelled`, `closed` or `invalidArgument`; {SchedulerError} `denied`.
  */
-export async function untilReady(cluster: WatchedCluster, options: ReadyOptions, closed: AbortSignal): Promise<void> {
+export async function untilReady(cluster: ClusterAccess, options: ReadyOptions, closed: AbortSignal): Promise<void> {
   checkOptions(options);
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
@@ -59,7 +54,7 @@ export async function untilReady(cluster: WatchedCluster, options: ReadyOptions,
   }
 }
 
-function checkReplicas(replicas: number, { schedulerClient }: WatchedCluster): void {
+function checkReplicas(replicas: number, { schedulerClient }: ClusterAccess): void {
   if (!Number.isInteger(replicas) || replicas < 1) {
     throw new InvalidArgumentError(`replicas must be a whole number of at least 1; got ${replicas}`);
   }
@@ -69,7 +64,7 @@ function checkReplicas(replicas: number, { schedulerClient }: WatchedCluster): v
 }
 
 /** Says what the cluster lacks; `undefined` when it is ready. */
-async function findLack(cluster: WatchedCluster, replicas: number, signal: AbortSignal): Promise<string | undefined> {
+async function findLack(cluster: ClusterAccess, replicas: number, signal: AbortSignal): Promise<string | undefined> {
   try {
     const lack = await lackOfRegions(cluster.schedulerClient, replicas, signal);
     return lack ?? (replicas < safeVoters ? undefined : await lackOfMembers(cluster, signal));
@@ -101,7 +96,7 @@ async function lackOfRegions(
 }
 
 async function lackOfMembers(
-  { runtime, schedulerClient }: WatchedCluster,
+  { runtime, schedulerClient }: ClusterAccess,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const operator = await OperatorClient.connect({ endpoints: schedulerClient.endpoints ?? [], runtime, signal });

@@ -41,3 +41,4 @@ export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
 export type { TimerHandle, Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
+export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -17,6 +17,7 @@ const restrictions: readonly Restriction[] = [
     // These flush only handles through which they have written.
     allowedIn: [
       durableFiles,
+      'packages/runtime/src/whole-file.ts',
       'packages/engine/src/log/node-log-disk.ts',
       'packages/engine/src/log/segment-work.ts',
       'packages/raftstore/src/snapshot/node-snapshot-directory.ts',

@@ -1,59 +1,18 @@
-// A backup's file: a line that says what it is, then blocks. A block is its length, a checksum and a `flotillapb.BackupBlock`. The
-// checksum goes on from that of the block before, so that none can be missing or stand elsewhere. The last block has the hash of all
-// bytes before it.
+// Reads the format that `BackupWriter` of the client describes and writes.
+
 import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
+import { backupFormat, backupFraming } from '@flotilla/client';
 import { flotillapb, WireError } from '@flotilla/protocol';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
-import type { FileWrite } from '../whole-file.ts';
 import { ByteSource, chunksOf } from './byte-source.ts';
 
 const { BackupBlock } = flotillapb;
-const firstLine = Buffer.from('FLOTILLA BACKUP\n');
-const frameBytes = 8;
+const { checksumOf, firstLine, frameBytes } = backupFraming;
 /** Far more than a page has. */
 const maxBlockBytes = 64 * 1024 * 1024;
-/** The format that this version writes, and the latest that it reads. */
-export const backupFormat = 1;
-
-/** Writes a backup block by block. */
-export class BackupWriter {
-  readonly #write: FileWrite;
-  readonly #hash = createHash('sha256');
-  #checksum = 0;
-
-  constructor(write: FileWrite) {
-    this.#write = write;
-  }
-
-  async begin(header: flotillapb.BackupHeader): Promise<void> {
-    this.#hash.update(firstLine);
-    await this.#write(firstLine);
-    await this.#add({ header });
-  }
-
-  async add(page: flotillapb.CutPage): Promise<void> {
-    await this.#add({ page });
-  }
-
-  async end(): Promise<void> {
-    await this.#add({ end: { sha256: this.#hash.copy().digest() } });
-  }
-
-  async #add(block: Partial<flotillapb.BackupBlock>): Promise<void> {
-    const payload = BackupBlock.encode(BackupBlock.create(block));
-    const frame = Buffer.allocUnsafe(frameBytes);
-    frame.writeUInt32BE(payload.length);
-    this.#checksum = checksumOf(frame, payload, this.#checksum);
-    frame.writeUInt32BE(this.#checksum, 4);
-    const bytes = Buffer.concat([frame, payload]);
-    this.#hash.update(bytes);
-    await this.#write(bytes);
-  }
-}
 
 /** A file that was found to be a backup. */
 export interface BackupFile {
@@ -157,9 +116,4 @@ function damaged(path: string, offset: number, what: string): CommandError {
   return new CommandError(`${path} is damaged: ${what}, at byte ${offset}`, exitCode.badData, {
     hint: 'nothing can be restored from it; take another backup',
   });
-}
-
-/** The checksum of a block's length and content, chained from the checksum of the previous block. */
-function checksumOf(frame: Buffer, payload: Uint8Array, before: number): number {
-  return crc32(payload, crc32(frame.subarray(0, 4), before));
 }

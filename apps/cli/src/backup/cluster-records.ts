@@ -5,6 +5,7 @@ import {
   type MachineClient,
   type Pair,
   type RawClient,
+  restoreMarkKey,
 } from '@flotilla/client';
 import { coordinationpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
@@ -15,13 +16,6 @@ export type MachineOutcome = 'taken' | 'complete' | 'absent' | 'notNew';
 
 /** Where the keys of the coordination machine begin. */
 const machineStart = Uint8Array.of(0x6d);
-/** Tells that a restore is under way, and of which backup. No client's keys begin with its letter. */
-export const restoreMarkKey: Buffer = Buffer.from('b restore');
-/** Whether a record of the default column family is that mark. */
-export function isRestoreMark(key: Uint8Array): boolean {
-  return restoreMarkKey.equals(key);
-}
-
 /** Where transactions note up to when versions were collected, be there any or not. */
 const safePointKey = Uint8Array.of(0x74, 0x00, 0xff);
 /** How long one write may be tried: a restore outlasts elections, splits and stores that restart. */
@@ -41,10 +35,9 @@ export class ClusterRecords {
     this.#machine = createMachineClient({ key: machineStart, schedulerClient, runtime });
   }
 
-  /** Milliseconds of a timestamp that is later than those of all transactions, and of the point up to which versions are collected. */
-  async time(signal: AbortSignal): Promise<{ readonly timestampMs: number; readonly safePointMs: number }> {
-    const { physical: timestampMs } = await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal);
-    return { timestampMs, safePointMs: await timestampCallsOf(this.#scheduler).getGcSafePoint(signal) };
+  /** The physical part of a timestamp that is later than those of all transactions. */
+  async timestampMs(signal: AbortSignal): Promise<number> {
+    return (await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)).physical;
   }
 
   async raiseSafePoint(safePointMs: number, signal: AbortSignal): Promise<void> {

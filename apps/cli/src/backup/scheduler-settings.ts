@@ -1,6 +1,6 @@
 import { flotillapb } from '@flotilla/protocol';
+import { unlessUnimplemented } from '@flotilla/scheduler-client';
 import type { ClusterOperators } from '../cluster-connection.ts';
-import { unlessUnimplemented } from '../earlier-version.ts';
 
 /** What operators have told a scheduler, as far as it means something in another cluster. */
 export interface SchedulerSettings {
@@ -15,20 +15,6 @@ export type SettingCalls = Pick<
 >;
 
 const { AddScheduler, PauseScheduler, RemoveScheduler, ResumeScheduler } = flotillapb.SchedulerChange;
-
-/** The settings that differ from their defaults, and the schedulers. */
-export async function readSettings(
-  operators: SettingCalls,
-  signal: AbortSignal,
-): Promise<Record<keyof SchedulerSettings, flotillapb.Label[]>> {
-  const settings = await unlessUnimplemented(operators.listSettings(signal), []);
-  const changed = settings.filter(({ defaultValue, value }) => value !== defaultValue);
-  const schedulers = await unlessUnimplemented(operators.listSchedulers(signal), []);
-  return {
-    settings: changed.map(({ name, value }) => ({ key: name, value })),
-    schedulers: schedulers.map(({ isPaused, name }) => ({ key: name, value: isPaused ? 'paused' : 'running' })),
-  };
-}
 
 /** Gives a new cluster the settings of another. Resolves with the settings that it has changed, as `name=value`. */
 export async function applySettings(

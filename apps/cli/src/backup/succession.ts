@@ -1,9 +1,9 @@
 import type { flotillapb } from '@flotilla/protocol';
 import type { Clock } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
+import { unlessUnimplemented } from '@flotilla/scheduler-client';
 import type { ClusterOperators } from '../cluster-connection.ts';
 import { CommandError } from '../command-context.ts';
-import { unlessUnimplemented } from '../earlier-version.ts';
 import { exitCode } from '../exit-code.ts';
 import { shortDuration } from '../load/progress.ts';
 import type { ClusterRecords } from './cluster-records.ts';
@@ -12,7 +12,7 @@ import type { ClusterRecords } from './cluster-records.ts';
 export interface SuccessionOptions {
   readonly header: flotillapb.BackupHeader;
   readonly operators: Pick<ClusterOperators, 'inherit'>;
-  readonly records: Pick<ClusterRecords, 'time'>;
+  readonly records: Pick<ClusterRecords, 'timestampMs'>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -37,7 +37,7 @@ export class Succession {
     const { header, operators, records, signal } = this.#options;
     const inheriting = operators.inherit(this.timestampMs, [], signal).then(() => true);
     this.#isOffered = await unlessUnimplemented(inheriting, false);
-    const behindMs = header.timestampMs - (await records.time(signal)).timestampMs;
+    const behindMs = header.timestampMs - (await records.timestampMs(signal));
     if (behindMs < 0) return;
     const text = `the scheduler's clock is ${shortDuration(behindMs / 1_000)} behind the backup`;
     throw new CommandError(text, exitCode.notDone, {

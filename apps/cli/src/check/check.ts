@@ -1,7 +1,7 @@
 import { EngineError } from '@flotilla/engine';
+import { isStandardOutput } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { isStandardOutput } from '../whole-file.ts';
 import { acceptLoss } from './accept-loss.ts';
 import { identifyDirectory } from './data-directory.ts';
 import { Examination } from './examine.ts';

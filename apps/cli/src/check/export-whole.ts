@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import { type BackupSize, backupFormat, writeBackup } from '@flotilla/client';
 import { type ColumnFamily, columnFamilies, dataRange, type KeyValue, userKey } from '@flotilla/engine';
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { RegionTree } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
-import { backupFormat } from '../backup/backup-file.ts';
-import { type Written, writeBackup } from '../backup/backup-output.ts';
+import { backupTarget } from '../backup/backup-output.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { withProgress } from './check-progress.ts';
@@ -51,7 +51,7 @@ export async function exportCopy(
     readonly isOwned: (key: Uint8Array) => boolean;
     readonly scheduler: SchedulerDataSummary | undefined;
   },
-): Promise<Written> {
+): Promise<BackupSize> {
   const { copy, directory, ident } = examination;
   const aheadMs = Math.floor(context.runtime.clock.wallMs()) + (await readMembersFile(directory)).timestampLeadMs;
   const timestampMs = Math.max(await timeAfterCommits(context, examination), scheduler?.timestampMarkMs ?? 0, aheadMs);
@@ -70,17 +70,16 @@ export async function exportCopy(
     settings: wishes?.settings ?? [],
     schedulers: wishes?.schedulers ?? [],
   });
-  const written = { pairs: 0, bytes: 0 };
-  await withProgress(context, 'exporting', (onProgress) => {
+  const target = await backupTarget(context, file);
+  return withProgress(context, 'exporting', (onProgress) => {
     const pages = async function* () {
       for (const cf of [...columnFamilies].sort()) {
         const stored = readPairs(kv, dataRange(cf, noKey, noKey), context.interrupt, onProgress);
         for await (const pairs of inPages(stored, cf, isOwned)) yield flotillapb.CutPage.create({ cf, pairs });
       }
     };
-    return writeBackup(context, file, header, pages(), written);
+    return target.fill((write) => writeBackup(write, { header, pages: pages() }));
   });
-  return written;
 }
 
 /** Data outside a store's regions are left over from replicas that have moved away, unless the records of regions were lost. */

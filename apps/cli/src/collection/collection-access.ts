@@ -1,5 +1,5 @@
 import type { Pair } from '@flotilla/client';
-import type { ClusterConnection, KeyAccess, KeyRange } from '../cluster-connection.ts';
+import type { DataAccess, KeyAccess, KeyRange } from '../cluster-connection.ts';
 import { byteCollection } from './byte-collection.ts';
 import { pairPages } from './pair-pages.ts';
 
@@ -9,7 +9,7 @@ const noValue = new Uint8Array(0);
 
 /** The keys of a collection behind the calls that commands make for raw keys. Rejects if the cluster cannot keep collections. */
 export async function collectionAccess(
-  connection: ClusterConnection,
+  connection: DataAccess,
   name: string,
   { interrupt, timeoutMs }: { readonly interrupt: AbortSignal; readonly timeoutMs: number },
 ): Promise<KeyAccess> {

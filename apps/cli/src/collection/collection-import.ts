@@ -1,12 +1,13 @@
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
-import type { ClusterConnection } from '../cluster-connection.ts';
-import { type Command, CommandError, withKeys } from '../command-context.ts';
+import type { DataAccess } from '../cluster-connection.ts';
+import { type Command, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { grouped } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
+import { withKeys } from '../with-keys.ts';
 import { pairPages } from './pair-pages.ts';
 
 /** Arguments of `collection import`. */
@@ -48,7 +49,7 @@ export const importKeys: Command<ImportArguments> = async (context, args) => {
 };
 
 async function* pairsOf(
-  connection: ClusterConnection,
+  connection: DataAccess,
   from: ImportArguments['from'],
   prefix: Uint8Array,
   signal: AbortSignal,

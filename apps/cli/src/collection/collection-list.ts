@@ -1,12 +1,14 @@
-import { type Command, withConnection } from '../command-context.ts';
+import type { Command } from '../command-context.ts';
+import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { escapeTsvField } from '../tsv-field.ts';
+import { withData } from '../with-keys.ts';
 
 /** `collection list`: the names of the collections that hold keys, one a line. */
-export const collectionList: Command<Readonly<Record<never, never>>> = async (context) => {
+export const collectionList: Command<InDirectories> = async (context, args) => {
   const { interrupt, options, terminal } = context;
-  const collections = await withConnection(context, async (connection) =>
-    (await connection.transactions()).collections({ signal: interrupt, timeoutMs: options.timeoutMs }),
+  const collections = await withData(context, args, 'collections', async (data) =>
+    (await data.transactions()).collections({ signal: interrupt, timeoutMs: options.timeoutMs }),
   );
   const lines = options.json
     ? [JSON.stringify({ collections })]

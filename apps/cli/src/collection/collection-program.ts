@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { directoryOption, type InDirectories } from '../directory-option.ts';
 import { withEncoding } from '../encoding-options.ts';
 import type { Run } from '../region/region-program.ts';
 import type { ImportArguments } from './collection-import.ts';
@@ -27,8 +28,9 @@ export function addCollectionCommands(program: Command, run: Run): void {
   collection
     .command('list')
     .description('the names of the collections that hold keys')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./collection-list.ts')).collectionList, {}),
+    .addOption(directoryOption())
+    .action((options: InDirectories, command: Command) =>
+      run(command, async () => (await import('./collection-list.ts')).collectionList, options),
     );
   withEncoding(collection.command('import'))
     .description('copy raw keys or keys of transactions into a collection; the originals stay')

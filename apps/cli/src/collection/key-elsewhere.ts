@@ -1,5 +1,5 @@
 import type { WholeTransactionClient } from '@flotilla/transaction';
-import type { ClusterConnection } from '../cluster-connection.ts';
+import type { DataAccess } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
 import { byteCollection } from './byte-collection.ts';
 
@@ -16,7 +16,7 @@ const maxNamed = 3;
  */
 export async function hintsAboutKey(
   { interrupt, options, runtime }: CommandContext,
-  connection: ClusterConnection,
+  connection: DataAccess,
   key: Uint8Array,
 ): Promise<readonly string[]> {
   const client = await connection.transactions().catch(() => undefined);

@@ -1,11 +1,12 @@
 import { prefixEnd } from '@flotilla/region';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, type CommandContext, CommandError, withKeys } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { grouped } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { withKeys } from '../with-keys.ts';
 
 /** Arguments of `delete`: one of a key, a prefix and `all`. */
 export interface DeleteArguments extends EncodingOptions, InCollection {

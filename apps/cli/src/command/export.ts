@@ -1,19 +1,21 @@
 import { extname } from 'node:path';
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
+import { type FileWrite, isStandardOutput, writeWholeFile } from '@flotilla/runtime';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, type CommandContext, withKeys } from '../command-context.ts';
+import type { Command, CommandContext } from '../command-context.ts';
+import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
-import { type FileWrite, isStandardOutput, writeWholeFile } from '../whole-file.ts';
+import { withKeys } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** The formats that `export` writes. */
 export type ExportFormat = 'csv' | 'tsv' | 'ndjson' | 'json';
 
 /** Arguments of `export`. */
-export interface ExportArguments extends InCollection {
+export interface ExportArguments extends InCollection, InDirectories {
   /** Path of the file, or `-` for standard output. */
   readonly file: string;
   /** Told from the file's name when absent; CSV where that tells nothing. */

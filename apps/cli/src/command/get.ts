@@ -1,8 +1,10 @@
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, withKeys } from '../command-context.ts';
+import type { Command } from '../command-context.ts';
+import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { textFromBytes } from '../text-encoding.ts';
+import { withKeys } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /**
@@ -10,7 +12,10 @@ import { jsonPair } from './json-pair.ts';
  * nothing on standard output and exits with 1. If a collection or the transactions have the key that the raw keys lack,
  * standard error says so.
  */
-export const get: Command<{ readonly key: string } & EncodingOptions & InCollection> = async (context, args) => {
+export const get: Command<{ readonly key: string } & EncodingOptions & InCollection & InDirectories> = async (
+  context,
+  args,
+) => {
   const { terminal, options } = context;
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);

@@ -1,6 +1,6 @@
 import type { KeyAccess } from '../cluster-connection.ts';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, type CommandContext, withKeys } from '../command-context.ts';
+import type { Command, CommandContext } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { classifyPutFailure, describeFailure } from '../failure.ts';
 import { CheckpointKeeper } from '../load/checkpoint-keeper.ts';
@@ -15,6 +15,7 @@ import { findResumePoint, freshStart } from '../load/resume-point.ts';
 import type { TextInput } from '../load/text-input.ts';
 import { type TextArguments, withText } from '../load/with-text.ts';
 import { type EncodingOptions, encodingOf } from '../text-argument.ts';
+import { withKeys } from '../with-keys.ts';
 
 /** Arguments of `load`. */
 export interface LoadArguments extends EncodingOptions, InCollection, TextArguments, Omit<SourceOptions, 'encoding'> {

@@ -1,9 +1,10 @@
 import { untilAborted } from '@flotilla/runtime';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, CommandError, withKeys } from '../command-context.ts';
+import { type Command, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
+import { withKeys } from '../with-keys.ts';
 
 /** `put KEY VALUE`: writes one pair; the value `-` is read from standard input, byte for byte unless encoded. */
 export const put: Command<{ readonly key: string; readonly value: string } & EncodingOptions & InCollection> = async (

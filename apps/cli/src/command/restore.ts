@@ -1,7 +1,8 @@
+import { restoreMarkKey } from '@flotilla/client';
 import { RevisionLeap } from '@flotilla/coordination/machine';
 import type { flotillapb, raft_serverpb } from '@flotilla/protocol';
 import { type BackupFile, openBackup, streamBackup } from '../backup/backup-file.ts';
-import { type ClusterRecords, isMachineRecord, isRestoreMark } from '../backup/cluster-records.ts';
+import { type ClusterRecords, isMachineRecord } from '../backup/cluster-records.ts';
 import { applySettings } from '../backup/scheduler-settings.ts';
 import { Succession } from '../backup/succession.ts';
 import type { ClusterConnection } from '../cluster-connection.ts';
@@ -72,7 +73,7 @@ class Contents {
     this.pairs += pairs.length;
     this.bytes = offset;
     for (const pair of cf === 'default' ? pairs : []) {
-      if (isRestoreMark(pair.key)) {
+      if (restoreMarkKey.equals(pair.key)) {
         throw new CommandError('the backup is not whole: it was taken while a restore was under way', exitCode.badData);
       }
       if (!isMachineRecord(pair.key)) continue;

@@ -3,16 +3,18 @@ import { asBuffer } from '@flotilla/protocol';
 import { prefixEnd } from '@flotilla/region';
 import type { KeyRange } from '../cluster-connection.ts';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, type CommandContext, CommandError, withKeys } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
+import { withKeys } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends EncodingOptions, InCollection {
+export interface ScanArguments extends EncodingOptions, InCollection, InDirectories {
   readonly start?: string | undefined;
   readonly end?: string | undefined;
   readonly prefix?: string | undefined;

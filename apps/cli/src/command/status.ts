@@ -1,9 +1,8 @@
 import type { StoreReport } from '@flotilla/client';
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import type { RegionWithLeader } from '@flotilla/scheduler-client';
+import { type RegionWithLeader, unlessUnimplemented } from '@flotilla/scheduler-client';
 
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
-import { unlessUnimplemented } from '../earlier-version.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';

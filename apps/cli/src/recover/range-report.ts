@@ -1,8 +1,11 @@
 import type { GatheredRange } from '@flotilla/raftstore';
 import { compareKeys } from '@flotilla/region';
+import { type CommandContext, CommandError } from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
 import { keyRangeText } from '../key-range-text.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Cell, TextTable } from '../text-table.ts';
+import type { Remains } from './remains.ts';
 
 /** How much of a range is left. */
 export function stateOf({ doubt, source }: GatheredRange): 'whole' | 'doubtful' | 'lost' {
@@ -47,4 +50,25 @@ export function rangesJson(ranges: readonly GatheredRange[]): object[] {
     state: stateOf(range),
     reason: range.doubt ?? null,
   }));
+}
+
+/**
+ * Shows the ranges if any is not whole, and refuses data that are damaged or lost. `outcome` begins the refusal.
+ *
+ * @throws {CommandError}
+ */
+export function refuseIncomplete(
+  { terminal }: CommandContext,
+  { ranges, stores }: Pick<Remains, 'ranges' | 'stores'>,
+  outcome: string,
+): void {
+  const states = usedRanges(ranges).map(stateOf);
+  if (states.some((state) => state !== 'whole')) terminal.writeError(rangeTable(ranges, terminal));
+  const damaged = stores.find(({ findings }) => findings.some(({ keys }) => keys !== 'none'));
+  if (damaged === undefined && !states.includes('lost')) return;
+  const reason =
+    damaged === undefined ? 'some keys have no replica in these directories' : `${damaged.directory.path} is damaged`;
+  throw new CommandError(`${outcome}, because ${reason}`, damaged === undefined ? exitCode.notDone : exitCode.badData, {
+    hint: 'name other nodes with further --data-dir; flotilla check --data-dir DIR --export FILE saves what one directory has',
+  });
 }

@@ -1,10 +1,11 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { BackupWriter, backupFormat } from '@flotilla/client';
 import { flotillapb } from '@flotilla/protocol';
+import { writeWholeFile } from '@flotilla/runtime';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BackupWriter, backupFormat, openBackup } from '../../src/backup/backup-file.ts';
-import { writeWholeFile } from '../../src/whole-file.ts';
+import { openBackup } from '../../src/backup/backup-file.ts';
 
 const header = flotillapb.BackupHeader.create({ format: backupFormat, id: Buffer.from('id'), clusterId: 7 });
 const pageOf = (text: string): flotillapb.CutPage =>

@@ -1,11 +1,19 @@
 import { type FileHandle, open, readlink, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { renameDurably } from '@flotilla/runtime';
-import { CommandError } from './command-context.ts';
-import { exitCode } from './exit-code.ts';
-import { describeFailure } from './failure.ts';
+import { renameDurably } from './durable-files.ts';
+import { FlotillaError } from './flotilla-error.ts';
 
-/** Adds to a file. @throws {CommandError} when the file takes no more. */
+/** A file could not be written. The message names the file and the reason. */
+export class FileWriteError extends FlotillaError {
+  readonly code = 'fileNotWritten';
+
+  constructor(path: string, reason: string, options?: ErrorOptions) {
+    super(`cannot write ${path}: ${reason}`, options);
+    this.name = 'FileWriteError';
+  }
+}
+
+/** Adds to a file. @throws {FileWriteError} when the file takes no more. */
 export type FileWrite = (chunk: string | Uint8Array) => Promise<void>;
 
 /** A new file may hold secrets, as the data directory does. */
@@ -32,8 +40,8 @@ export async function writeWholeFile<T>(path: string, work: (write: FileWrite) =
     try {
       return await action;
     } catch (cause) {
-      const reason = describeFailure(cause).message.replace(/, open '.*\.tmp'$/, '');
-      throw new CommandError(`cannot write ${path}: ${reason}`, exitCode.outputFailed, { cause });
+      const reason = (cause as Error).message.replace(/, open '.*\.tmp'$/, '');
+      throw new FileWriteError(path, reason, { cause });
     }
   };
   const writeTo =
@@ -46,8 +54,7 @@ export async function writeWholeFile<T>(path: string, work: (write: FileWrite) =
   }
   const target = await targetOf(path);
   const before = await stat(target).catch(() => undefined);
-  if (before?.isDirectory() === true)
-    throw new CommandError(`cannot write ${path}: it is a directory`, exitCode.outputFailed);
+  if (before?.isDirectory() === true) throw new FileWriteError(path, 'it is a directory');
   const temporary = `${target}.${process.pid}.tmp`;
   const file = await attempt(open(temporary, 'wx', privateMode));
   try {

@@ -1,0 +1,97 @@
+// Commands read a stopped node through the real store, which alone knows what open locks and expiries mean. A private copy of the node
+// becomes a cluster of one for that.
+import { createRawClient } from '@flotilla/client';
+import { createCoordinationMachine, openLocalNode } from '@flotilla/coordination/machine';
+import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
+import { collectionPrefix, entriesPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
+import { silentLogger } from '@flotilla/runtime';
+import { timestampAfterLoss } from '@flotilla/scheduler';
+import { createLocalStore } from '@flotilla/server/local-store';
+import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
+import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
+import { identifyDirectory } from '../check/data-directory.ts';
+import { markedDatabases } from '../check/replace-directory.ts';
+import { timeAfterCommits } from '../check/salvage.ts';
+import type { DataAccess, ReadKeys } from '../cluster-connection.ts';
+import type { CommandContext } from '../command-context.ts';
+import { userKeys } from '../key-range-text.ts';
+import { rawAccess } from '../raw-access.ts';
+import { refuseIncomplete } from './range-report.ts';
+import { type Remains, withRemains } from './remains.ts';
+import { beginSuccessor } from './successor.ts';
+
+/** Runs `work` with the data of directories that are not in use, and leaves the directories as they are. */
+export async function withDirectoryData<T>(
+  context: CommandContext,
+  paths: readonly string[],
+  read: ReadKeys,
+  work: (data: DataAccess) => Promise<T>,
+): Promise<T> {
+  const directories = await Promise.all(paths.map(identifyDirectory));
+  return withRemains(context, directories, false, async (remains) => {
+    const ranges = remains.ranges.filter((range) => overlap(range, rangeOf(read)));
+    refuseIncomplete(context, { ranges, stores: remains.stores }, 'nothing was read');
+    return withCopyOpen(context, await makeClusterOfCopy(context, remains), work);
+  });
+}
+
+function rangeOf(read: ReadKeys): KeyRange {
+  if (read === 'raw') {
+    const startKey = userKeys.inner(new Uint8Array(0));
+    return { startKey, endKey: prefixEnd(startKey) };
+  }
+  const prefix = read === 'collections' ? entriesPrefix : collectionPrefix(read.collection);
+  return { startKey: clusterKeyOf(prefix), endKey: clusterKeyOf(prefixEnd(prefix)) };
+}
+
+/** Resolves with the path of a directory that has all data. Its timestamps have leapt, so that no lock of a former transaction is waited for. */
+async function makeClusterOfCopy(context: CommandContext, { gather, scheduler, stores }: Remains): Promise<string> {
+  const { interrupt: signal, runtime } = context;
+  const [first] = stores;
+  const { copy } = first;
+  await gather();
+  const nowMs = runtime.clock.wallMs();
+  const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await timeAfterCommits(context, first));
+  await copy.discard('log');
+  await copy.discard('scheduler');
+  await beginSuccessor({
+    ...(await markedDatabases(first)),
+    schedulerEngine: await copy.open('scheduler'),
+    timestampMs: timestampAfterLoss({ timestampMs: lastMs, atMs: nowMs }, nowMs),
+    gcSafePointMs: scheduler?.gcSafePointMs ?? 0,
+    runtime: { ...runtime, logger: silentLogger },
+    signal,
+  });
+  await copy.closeAll();
+  await writeDirectoryMarker(copy.path, nodeFormats, embeddedMarkerFields);
+  return copy.path;
+}
+
+async function withCopyOpen<T>(
+  context: CommandContext,
+  dataDirectory: string,
+  work: (data: DataAccess) => Promise<T>,
+): Promise<T> {
+  const runtime = { ...context.runtime, logger: silentLogger };
+  const { timeoutMs } = context.options;
+  const node = await openLocalNode({
+    runtime,
+    dataDirectory,
+    machines: [createCoordinationMachine()],
+    storeConfig: { maxKeyBytes: maxRecordKeyBytes },
+  });
+  const { schedulerClient, store } = node;
+  const transactionStore = openTransactionStore({ store, schedulerClient, runtime });
+  const parts = { schedulerClient, runtime, localStore: createLocalStore(store, undefined, transactionStore) };
+  const client = createRawClient({ ...parts, config: { requestTimeoutMs: timeoutMs } });
+  const transactions = createTransactionClient({ ...parts, config: { timeoutMs } });
+  try {
+    const raw = rawAccess(schedulerClient.clusterId, client, () => client);
+    return await work({ ...raw, transactions: async () => transactions });
+  } finally {
+    await transactions.close();
+    await client.close();
+    transactionStore.close();
+    await node.close();
+  }
+}

@@ -1,0 +1,140 @@
+import { flotillapb } from '@flotilla/protocol';
+import type { FileWrite, Runtime } from '@flotilla/runtime';
+import {
+  type OperatorClient,
+  type SchedulerClient,
+  timestampCallsOf,
+  unlessUnimplemented,
+} from '@flotilla/scheduler-client';
+import { CancelledError, RejectedError, UnavailableError } from '../client-error.ts';
+import type { ClusterCut } from '../cluster-cut.ts';
+import { type BackupSize, backupFormat, writeBackup } from './backup-writer.ts';
+
+/** Tells that a restore is under way, and of which backup. No client's keys begin with its letter. */
+export const restoreMarkKey: Buffer = Buffer.from('b restore');
+
+/** The refusal to back up a cluster whose restore has not ended: the backup would pass for whole. */
+export class HalfRestoredError extends RejectedError {
+  constructor() {
+    super('no backup was written, because a restore into this cluster has not ended');
+  }
+}
+
+/** The cluster that is backed up. */
+export interface BackupSource {
+  readonly schedulerClient: SchedulerClient;
+  /** Absent for a database without a node, which has no settings to keep. */
+  readonly operators?: Pick<OperatorClient, 'getMembers' | 'listSettings' | 'listSchedulers'> | undefined;
+  readonly runtime: Pick<Runtime, 'clock' | 'random'>;
+  takeCut(signal: AbortSignal): Promise<ClusterCut>;
+}
+
+/** Where a backup goes. */
+export interface BackupTarget {
+  /** Whether written bytes cannot be taken back, as in a pipe. */
+  readonly isStream: boolean;
+  /** Runs `work` on an empty target. */
+  fill<T>(work: (write: FileWrite) => Promise<T>): Promise<T>;
+}
+
+/** How far a backup has come. */
+export interface BackupProgress extends BackupSize {
+  /** An estimate of the whole size; `undefined` while the stores have none. */
+  readonly totalBytes: number | undefined;
+}
+
+/** How a backup is followed and stopped. */
+export interface BackupObserver {
+  readonly signal: AbortSignal;
+  readonly onProgress?: ((progress: BackupProgress) => void) | undefined;
+  /** Hears why the backup begins again. */
+  readonly onRepeat?: ((reason: Error) => void) | undefined;
+}
+
+/** Cuts that are begun when a store goes away with its part of one. */
+const maxCuts = 3;
+
+/**
+ * Writes everything that a cluster holds at one moment.
+ *
+ * @throws {ClientError} as `takeCut` does; {HalfRestoredError}; {SchedulerError}; whatever the target throws.
+ */
+export async function backUpCluster(
+  source: BackupSource,
+  target: BackupTarget,
+  observer: BackupObserver,
+): Promise<BackupSize> {
+  for (let attempt = 1; ; attempt += 1) {
+    let hasWritten = false;
+    try {
+      // The target is opened first, so that a wrong name does not hold the cluster's writes.
+      return await target.fill((write) =>
+        writeCut(source, observer, (chunk) => {
+          hasWritten = true;
+          return write(chunk);
+        }),
+      );
+    } catch (error) {
+      const mayRepeat = error instanceof UnavailableError && !(target.isStream && hasWritten);
+      if (!mayRepeat || observer.signal.aborted || attempt === maxCuts) throw error;
+      observer.onRepeat?.(error);
+    }
+  }
+}
+
+async function writeCut(source: BackupSource, observer: BackupObserver, write: FileWrite): Promise<BackupSize> {
+  const cut = await source.takeCut(observer.signal);
+  const { approximateBytes } = cut;
+  try {
+    return await writeBackup(write, {
+      header: await headerOf(source, observer.signal),
+      pages: pagesOf(cut, observer.signal),
+      onProgress: (size) => {
+        const totalBytes = approximateBytes === 0 ? undefined : Math.max(approximateBytes, size.bytes);
+        observer.onProgress?.({ ...size, totalBytes });
+      },
+    });
+  } finally {
+    await cut.close();
+  }
+}
+
+async function* pagesOf(cut: ClusterCut, signal: AbortSignal): AsyncGenerator<flotillapb.CutPage> {
+  for await (const { columnFamily: cf, pairs } of cut.pages()) {
+    if (signal.aborted) throw new CancelledError('the caller gave up', { cause: signal.reason });
+    if (cf === 'default' && pairs.some(({ key }) => restoreMarkKey.equals(key))) throw new HalfRestoredError();
+    yield flotillapb.CutPage.create({ cf, pairs });
+  }
+}
+
+/** After the cut was taken, so that the timestamp is later than everything in it. */
+async function headerOf(source: BackupSource, signal: AbortSignal): Promise<flotillapb.BackupHeader> {
+  const { operators, runtime, schedulerClient } = source;
+  const timeMs = Math.floor(runtime.clock.wallMs());
+  const times = timestampCallsOf(schedulerClient);
+  return flotillapb.BackupHeader.create({
+    format: backupFormat,
+    id: Uint8Array.from({ length: 16 }, () => runtime.random.integer(0, 256)),
+    clusterId: schedulerClient.clusterId,
+    timeMs,
+    timestampMs: (await times.allocateTimestamps(1, signal)).physical,
+    safePointMs: await times.getGcSafePoint(signal),
+    ...(operators === undefined ? {} : await heritageOf(operators, signal)),
+  });
+}
+
+/** The clusters that this one stems from, the settings that differ from their defaults, and the schedulers. */
+async function heritageOf(
+  operators: NonNullable<BackupSource['operators']>,
+  signal: AbortSignal,
+): Promise<Pick<flotillapb.BackupHeader, 'formerClusterIds' | 'settings' | 'schedulers'>> {
+  const { formerClusterIds = [] } = await operators.getMembers(signal);
+  const settings = await unlessUnimplemented(operators.listSettings(signal), []);
+  const changed = settings.filter(({ defaultValue, value }) => value !== defaultValue);
+  const schedulers = await unlessUnimplemented(operators.listSchedulers(signal), []);
+  return {
+    formerClusterIds,
+    settings: changed.map(({ name, value }) => ({ key: name, value })),
+    schedulers: schedulers.map(({ isPaused, name }) => ({ key: name, value: isPaused ? 'paused' : 'running' })),
+  };
+}

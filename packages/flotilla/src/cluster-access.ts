@@ -1,0 +1,8 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+
+/** The way to a database's cluster as a whole. The scheduler's client has no endpoints where the database runs without a node. */
+export interface ClusterAccess {
+  readonly schedulerClient: SchedulerClient;
+  readonly runtime: Runtime;
+}
