@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { crc32c } from '../src/checksum.ts';
 
 test('short and long inputs have the checksum that the addon computes, which stored records carry', () => {
-  const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
+  const bytes = fc.uint8Array({ maxLength: 700, size: 'max' });
   const agrees = fc.property(bytes, bytes, (key, payload) => {
     expect(crc32c(payload, crc32c(key))).toBe(native(Buffer.concat([key, payload])));
   });

@@ -278,12 +278,15 @@ export function readUint64Big(reader: Reader): bigint {
     low += (byte & 0x7f) * scale;
     if (byte < 0x80) return BigInt(low);
   }
-  let value = BigInt(low);
-  for (let shift = 49n; shift < 70n; shift += 7n) {
+  let high = Math.floor(low / 2 ** 32);
+  for (let shift = 17; shift < 38; shift += 7) {
     if (reader.pos >= len) throw new WireError('a varint is cut short');
     const byte = buf[reader.pos++] as number;
-    value |= BigInt(byte & 0x7f) << shift;
-    if (byte < 0x80) return BigInt.asUintN(64, value);
+    high |= (byte & 0x7f) << shift;
+    if (byte >= 0x80) continue;
+    halves.setUint32(0, high);
+    halves.setUint32(4, low);
+    return halves.getBigUint64(0);
   }
   throw new WireError('a varint is longer than ten bytes');
 }
@@ -319,6 +322,8 @@ export function writeInt64(writer: Writer, value: number): Writer {
 }
 
 const maxUint32 = 0xffff_ffffn;
+/** Turns a bigint into its two halves, and back, without arithmetic on bigints. */
+const halves = new DataView(new ArrayBuffer(8));
 
 /** Writes an unsigned 64-bit varint. @throws {WireError} outside 0 … 2^64 − 1. */
 export function writeUint64Big(writer: Writer, value: bigint): Writer {
@@ -336,5 +341,6 @@ export function writeInt64Big(writer: Writer, value: bigint): Writer {
 
 /** The form in which protobufjs takes numbers above 2^53: two halves of 32 bits. Its types ask for a whole `Long`. */
 function halvesOf(bits: bigint, unsigned: boolean): never {
-  return { low: Number(bits & 0xffffffffn) | 0, high: Number(bits >> 32n) | 0, unsigned } as never;
+  halves.setBigUint64(0, bits);
+  return { low: halves.getInt32(4), high: halves.getInt32(0), unsigned } as never;
 }

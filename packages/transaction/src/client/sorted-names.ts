@@ -1,12 +1,8 @@
-import { createRequire } from 'node:module';
-import type { default as SortedBTree } from 'sorted-btree';
-
-// A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
-const BTree = (createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree).default;
+import { createNameMap } from '../name-map.ts';
 
 /** The `keyText` of keys, in order. */
 export class SortedNames {
-  readonly #tree = new BTree<string, undefined>();
+  readonly #tree = createNameMap<undefined>();
 
   constructor(names: Iterable<string>) {
     for (const name of names) this.add(name);

@@ -24,7 +24,23 @@ const maxRequestMs = 2 ** 31 - 1;
  *
  * @throws {TransactionError}
  */
-export async function withinTime<Result>(
+export function withinTime<Result>(
+  parts: ClientParts,
+  options: CollectionCallOptions | undefined,
+  work: (time: CallTime) => Promise<Result>,
+): Promise<Result> {
+  // Most calls have nothing to wait for or to clean up, and save a suspended function each.
+  const isPlain = options?.signal === undefined && options?.timeoutMs === undefined && !parts.isClosed();
+  if (!isPlain) return withinGivenTime(parts, options, work);
+  const time = new CallTime(parts);
+  return (parts.requireCollections()?.then(() => work(time)) ?? work(time)).catch(rethrow);
+}
+
+function rethrow(cause: unknown): never {
+  throw toTransactionError(cause);
+}
+
+async function withinGivenTime<Result>(
   parts: ClientParts,
   options: CollectionCallOptions | undefined,
   work: (time: CallTime) => Promise<Result>,

@@ -1,4 +1,4 @@
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { onceAborted } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
@@ -65,7 +65,8 @@ export class ChangeFeed {
   #begin(after: bigint): UnderWay {
     const before = this.#kept.find(({ upTo }) => upTo === after);
     const fetch = async (): Promise<ChangeBatch> => {
-      if (before === undefined || (before.isWhole && before.changes.length === 0)) await this.#awaitChange(after);
+      // After a single change the next round would most likely be empty, and cost more than the wait.
+      if (before === undefined || (before.isWhole && before.changes.length <= 1)) await this.#awaitChange(after);
       else if (before.isWhole) await this.#parts.runtime.timers.sleep(roundGapMs, this.#closing.signal);
       const batch = await this.read(after);
       this.#keep(batch);
@@ -119,9 +120,10 @@ export class ChangeFeed {
     const poll = { after, listeners: [hear] };
     this.#polls.set(name, poll);
     const { maxWaitMs: waitMs, requests } = this.#parts;
-    const build = (context: kvrpcpb.Context) =>
-      kvrpcpb.AwaitChangeRequest.create({ ...boundsOf(tile, this.#range), context, after, waitMs });
-    const { options } = new CallTime(this.#parts, { signal: this.#closing.signal });
+    const { endKey, startKey } = boundsOf(tile, this.#range);
+    const build = (context: kvrpcpb.Context) => ({ context, startKey, endKey, after, waitMs });
+    // Without a signal a request takes a much cheaper way. The poll of a watch that has ended runs out by itself.
+    const { options } = new CallTime(this.#parts);
     // After a failure or a split the next round finds out more.
     void requests
       .byClusterKey('watch', tile.from, flotillapb.Transactions.kvAwaitChange, build, options)

@@ -7,12 +7,21 @@ import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { CallTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';
+import { formatVersion } from './version.ts';
+
+/** A change, with what all its watchers can share. */
+export interface FetchedChange {
+  readonly change: kvrpcpb.EntryChange;
+  readonly version: string;
+  /** The key as text, once a watcher has needed that. */
+  textKey: string | undefined;
+}
 
 /** All changes of a range that were committed after `after` and up to `upTo`, in the order of their versions. */
 export interface ChangeBatch {
   readonly after: bigint;
   readonly upTo: bigint;
-  readonly changes: readonly kvrpcpb.EntryChange[];
+  readonly changes: readonly FetchedChange[];
   readonly bytes: number;
   /** Whether `upTo` was a fresh timestamp when the round began. */
   readonly isWhole: boolean;
@@ -66,7 +75,9 @@ export class ChangeRound {
     return {
       after: this.#after,
       upTo: this.#upTo,
-      changes,
+      changes: changes.map((change) => {
+        return { change, version: formatVersion(change.commitTs, change.startTs), textKey: undefined };
+      }),
       bytes: this.#bytes,
       isWhole: this.#upTo === this.#reader.version,
     };
@@ -77,11 +88,12 @@ export class ChangeRound {
     let firstAfter = 0n;
     let time = new CallTime(this.#parts, { signal: this.#signal });
     for (let from: Uint8Array | undefined = tile.from; from !== undefined && compareKeys(from, tile.to) < 0; ) {
-      const bounds = boundsOf({ from, to: tile.to }, this.#range);
+      const { endKey, startKey } = boundsOf({ from, to: tile.to }, this.#range);
       const build = (context: kvrpcpb.Context) => {
         const { passLocks } = this.#reader;
         return kvrpcpb.ReadChangesRequest.create({
-          ...bounds,
+          startKey,
+          endKey,
           context,
           after: this.#after,
           upTo: this.#upTo,
@@ -90,12 +102,14 @@ export class ChangeRound {
         });
       };
       const routed: Uint8Array = from;
+      // A request without a signal takes a much cheaper way, and no watcher waits for a round that it has left.
+      time.check();
       const { region, response } = await requests.byClusterKey(
         'watch',
         routed,
         flotillapb.Transactions.kvReadChanges,
         build,
-        time.options,
+        { timeoutMs: time.options.timeoutMs },
       );
       if (response.errors.length > 0) {
         await this.#reader.settle(response.errors, time);

@@ -38,6 +38,7 @@ const maxValueBytes = 6 * 1024 * 1024 - 16;
 /** Turns the keys and values of one collection into those of transactions, and back. */
 export class CollectionShape<Value, Key> {
   readonly name: string;
+  readonly hasTextKeys: boolean;
   readonly #prefix: Uint8Array;
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
   readonly #values: ValueCodec;
@@ -57,6 +58,7 @@ export class CollectionShape<Value, Key> {
     const { keys = 'text', values = 'json' } = options;
     if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
     this.name = name;
+    this.hasTextKeys = keys === 'text';
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
     this.#values = valueCodecOf(values);

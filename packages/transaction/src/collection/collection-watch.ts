@@ -8,11 +8,15 @@ import { maxTimestamp } from '../timestamp.ts';
 import { invalid, shown } from './call-options.ts';
 import { CallTime } from './call-time.ts';
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
+import type { FetchedChange } from './change-round.ts';
 import type { Change, WatchOptions } from './collection-calls.ts';
 import type { CollectionShape, StoredRange } from './collection-shape.ts';
-import { formatVersion, parseVersion, type Timestamps, versionBehind } from './version.ts';
+import { FlattenedPages } from './flattened-pages.ts';
+import { parseVersion, type Timestamps, versionBehind } from './version.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
+
+type Pages<Value, Key> = AsyncGenerator<Iterable<Change<Value, Key>>>;
 
 /** One watch. It fetches only when its reader asks, so that a slow reader costs a place in the history and one batch. */
 export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change<Value, Key>> {
@@ -22,7 +26,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   readonly #timeoutMs: number;
   readonly #ending = new AbortController();
   readonly #feed: ChangeFeed;
-  readonly #changes: AsyncGenerator<Change<Value, Key>>;
+  readonly #changes: FlattenedPages<Change<Value, Key>>;
 
   /** @throws {TransactionError} with code `invalidArgument` or `closed`. */
   constructor(
@@ -54,7 +58,8 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     // Asked for now, so that the watch sees every write that this client begins after the call.
     const begun = this.#persist(() => parts.timestamps.next());
     begun.catch(() => {});
-    this.#changes = this.#run(begun, resumed, initial);
+    this.#changes = new FlattenedPages(this.#run(begun, resumed, initial));
+    onceAborted(this.#ending.signal, () => this.#changes.end());
   }
 
   [Symbol.asyncIterator](): this {
@@ -68,14 +73,10 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   /** Ends the watch, also while `next` waits. */
   return(): Promise<IteratorResult<Change<Value, Key>>> {
     this.#ending.abort();
-    return this.#changes.return(undefined);
+    return Promise.resolve({ done: true, value: undefined });
   }
 
-  async *#run(
-    begun: Promise<bigint>,
-    resumed: Timestamps | undefined,
-    initial: boolean,
-  ): AsyncGenerator<Change<Value, Key>> {
+  async *#run(begun: Promise<bigint>, resumed: Timestamps | undefined, initial: boolean): Pages<Value, Key> {
     const { signal } = this.#ending;
     try {
       let now = await begun;
@@ -84,12 +85,8 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
       let isReset = resumed !== undefined && resumed.commit > now;
       while (true) {
         try {
-          if (isReset) yield { type: 'reset', version: versionBehind(now) };
-          const changes = this.#follow(isReset ? undefined : resumed, now, isReset || initial);
-          for await (const change of changes) {
-            if (signal.aborted) return;
-            yield change;
-          }
+          if (isReset) yield [{ type: 'reset', version: versionBehind(now) }];
+          yield* this.#follow(isReset ? undefined : resumed, now, isReset || initial);
         } catch (error) {
           if (!(error instanceof TransactionError) || error.code !== 'snapshotExpired') throw error;
           isReset = true;
@@ -103,11 +100,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     }
   }
 
-  async *#follow(
-    resumed: Timestamps | undefined,
-    now: bigint,
-    withEntries: boolean,
-  ): AsyncGenerator<Change<Value, Key>> {
+  async *#follow(resumed: Timestamps | undefined, now: bigint, withEntries: boolean): Pages<Value, Key> {
     if (withEntries) yield* this.#entries(now);
     const { commit: behind, start } = resumed ?? { commit: now, start: maxTimestamp };
     // Other transactions may have been committed at the same timestamp as the last one that the watcher has seen.
@@ -116,42 +109,52 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     if (isCurrent) {
       // The watcher's permission is checked, and the leaders begin to remember changes, before the watch reports anything.
       if (!withEntries) await this.#persist(() => this.#feed.read(position));
-      yield { type: 'current', version: versionBehind(now) };
+      yield [{ type: 'current', version: versionBehind(now) }];
     }
     while (true) {
       const after = position;
       const batch = await this.#persist(() => (isCurrent ? this.#feed.next(after) : this.#feed.read(after)));
-      for (const change of batch.changes) {
-        if (change.commitTs <= after || (change.commitTs === behind && change.startTs <= start)) continue;
-        yield this.#changeOf(change);
-      }
+      const first = batch.changes.findIndex(({ change }) => {
+        return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
+      });
+      if (first >= 0) yield this.#changesOf(batch.changes, first);
       position = batch.upTo;
       if (isCurrent || !batch.isWhole) continue;
       isCurrent = true;
-      yield { type: 'current', version: versionBehind(position) };
+      yield [{ type: 'current', version: versionBehind(position) }];
     }
   }
 
-  async *#entries(version: bigint): AsyncGenerator<Change<Value, Key>> {
+  async *#entries(version: bigint): Pages<Value, Key> {
     const reader = new SnapshotReader(version, this.#parts);
     const noteUse = this.#parts.followUse(version);
     const timeOfPage = () => new CallTime(this.#parts, { signal: this.#ending.signal });
     for (let range = this.#range; ; ) {
       const page = await this.#persist(() => reader.scan(range, timeOfPage, 1_024).next());
       if (page.done === true) return;
-      for (const pair of page.value) {
-        const { key, value, version } = this.#shape.entryOf(pair);
-        noteUse();
-        yield { type: 'put', key, value, version };
-      }
+      yield this.#putsOf(page.value, noteUse);
       range = { ...range, start: successorOf((page.value.at(-1) as BytePair).key) };
     }
   }
 
-  #changeOf({ commitTs, key: stored, kind, startTs, value }: kvrpcpb.EntryChange): Change<Value, Key> {
-    const [key, version] = [this.#shape.keyOf(stored), formatVersion(commitTs, startTs)];
-    if (kind === Kind.PUT) return { type: 'put', key, value: this.#shape.decode(value), version };
-    return { type: kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+  *#putsOf(pairs: readonly BytePair[], noteUse: () => void): Generator<Change<Value, Key>> {
+    for (const pair of pairs) {
+      const { key, value, version } = this.#shape.entryOf(pair);
+      noteUse();
+      yield { type: 'put', key, value, version };
+    }
+  }
+
+  *#changesOf(changes: readonly FetchedChange[], first: number): Generator<Change<Value, Key>> {
+    const shape = this.#shape;
+    for (let at = first; at < changes.length; at += 1) {
+      const fetched = changes[at] as FetchedChange;
+      const { change, version } = fetched;
+      if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
+      const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
+      if (change.kind === Kind.PUT) yield { type: 'put', key, value: shape.decode(change.value), version };
+      else yield { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+    }
   }
 
   /** Tries again while the cluster is unavailable or a key stays locked. */

@@ -4,6 +4,7 @@ import type { ClientParts } from '../client/client-parts.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
+import { clusterKeyOf } from '../key-encoding.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { invalid } from './call-options.ts';
 import { type CallTime, freshReader, freshTimestamp } from './call-time.ts';
@@ -11,13 +12,20 @@ import { type CallTime, freshReader, freshTimestamp } from './call-time.ts';
 /** A write as its caller describes it. */
 export type EntryWrite = Partial<kvrpcpb.WriteEntryRequest> & { readonly key: Uint8Array };
 
+/** The leader's answer to a write, and the timestamp that names the write. */
+export interface WrittenEntry {
+  readonly answer: kvrpcpb.WriteEntryResponse;
+  readonly startTs: bigint;
+}
+
 /** Reads the latest state of a key, which needs no timestamp. */
-export async function readEntry(parts: ClientParts, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+export function readEntry(parts: ClientParts, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
   const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp });
-  const answer = await parts.requests.single('get', key, tinykvpb.TinyKv.kvGet, build, time.options);
-  const { commitTs, error, notFound, startTs, value } = answer;
-  if (error !== undefined) return (await freshReader(parts, time)).getPair(key, time);
-  return notFound ? undefined : { key, value, commitTs, startTs };
+  const asked = parts.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
+  return asked.then(({ response: { commitTs, error, notFound, startTs, value } }) => {
+    if (error !== undefined) return freshReader(parts, time).then((reader) => reader.getPair(key, time));
+    return notFound ? undefined : { key, value, commitTs, startTs };
+  });
 }
 
 /**
@@ -25,25 +33,26 @@ export async function readEntry(parts: ClientParts, key: Uint8Array, time: CallT
  *
  * @throws {TransactionError} with code `outcomeUnknown` if the time ends before such a repetition is answered.
  */
-export async function writeEntry(
-  parts: ClientParts,
-  write: EntryWrite,
-  time: CallTime,
-): Promise<kvrpcpb.WriteEntryResponse & { readonly startTs: bigint }> {
+export async function writeEntry(parts: ClientParts, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   let startTs = 0n;
   let isRepeated = false;
   const onDoubt = (): void => {
     isRepeated = true;
   };
-  const build = (context: kvrpcpb.Context) =>
-    kvrpcpb.WriteEntryRequest.create({ ...write, context, startTs, isRepeated });
+  const { hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } = kvrpcpb.WriteEntryRequest.create(write);
+  // Spelled out, because spreading `write` would take a fifth of the client's time.
+  const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
+    return { context, key, startTs, isRepeated, op, value, increment, hasCondition, ifCommitTs, ifStartTs };
+  };
+  const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
       if (!isRepeated) startTs = await freshTimestamp(parts, time);
       const { kvWriteEntry } = flotillapb.Transactions;
-      const answer = await parts.requests.single('write', write.key, kvWriteEntry, build, time.options, onDoubt);
+      const asked = parts.requests.byClusterKey('write', clusterKey, kvWriteEntry, build, time.options, onDoubt);
+      const { response: answer } = await asked;
       const { error } = answer;
-      if (error === undefined) return { ...answer, startTs };
+      if (error === undefined) return { answer, startTs };
       if (error.locked !== undefined) {
         await yieldTo([error.locked], { start: startTs, primary: undefined }, parts, time);
         continue;

@@ -36,7 +36,7 @@ import { boundOptions, type CollectionShape, checkedLimit, shapes } from './coll
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
 import { CollectionWatch } from './collection-watch.ts';
 import { ConditionError } from './condition-error.ts';
-import { type EntryWrite, readEntry, writeEntry } from './entry-calls.ts';
+import { type EntryWrite, readEntry, type WrittenEntry, writeEntry } from './entry-calls.ts';
 import { scanEntries, visitEntries } from './entry-ranges.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './version.ts';
 
@@ -109,8 +109,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const storedKey = this.#shape.storedKey(key);
     const stored = this.#shape.storedValue(value, options?.ttlMs);
     const write = { op: EntryOp.PutEntry, key: storedKey, value: stored instanceof Promise ? await stored : stored };
-    const { commitTs, startTs } = await this.#write(write, options);
-    return formatVersion(commitTs, startTs);
+    const { answer, startTs } = await this.#write(write, options);
+    return formatVersion(answer.commitTs, startTs);
   }
 
   async delete(key: Key, options?: Options & Condition): Promise<void> {
@@ -124,13 +124,13 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     const value = entryValue('', options?.ttlMs === undefined ? undefined : checkedTtl(options.ttlMs));
     return (
       await this.#write({ op: EntryOp.IncrementEntry, key: this.#shape.storedKey(key), value, increment: by }, options)
-    ).number;
+    ).answer.number;
   }
 
   async touch(key: Key, ttlMs: number, options?: Options): Promise<boolean> {
     checkOptions('touch', options, callOptions);
     const write = { op: EntryOp.TouchEntry, key: this.#shape.storedKey(key), value: entryValue('', checkedTtl(ttlMs)) };
-    return (await this.#write(write, options)).commitTs > 0n;
+    return (await this.#write(write, options)).answer.commitTs > 0n;
   }
 
   async update<Next extends Value | undefined>(
@@ -217,15 +217,17 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return withinTime(this.#parts, options, (time) => readEntry(this.#parts, stored, time));
   }
 
-  async #write(write: EntryWrite, options: (Options & Condition) | undefined): ReturnType<typeof writeEntry> {
+  #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
-    const { commit, start } =
-      ifVersion === undefined || ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
-    const whole =
-      ifVersion === undefined ? write : { ...write, hasCondition: true, ifCommitTs: commit, ifStartTs: start };
-    const answer = await withinTime(this.#parts, options, (time) => writeEntry(this.#parts, whole, time));
-    if (!answer.isConditionFailed) return answer;
-    throw new ConditionError(ifVersion ?? null, answer.present && this.#shape.entryOf(answer.present));
+    const send = (whole: EntryWrite) =>
+      withinTime(this.#parts, options, (time) => writeEntry(this.#parts, whole, time));
+    if (ifVersion === undefined) return send(write);
+    const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
+    return send({ ...write, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
+      const { isConditionFailed, present } = written.answer;
+      if (!isConditionFailed) return written;
+      throw new ConditionError(ifVersion, present && this.#shape.entryOf(present));
+    });
   }
 
   /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
@@ -254,7 +256,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
         ifCommitTs: pair?.commitTs ?? 0n,
         ifStartTs: pair?.startTs ?? 0n,
       };
-      const answer = await step((time) => writeEntry(parts, write, time));
+      const { answer } = await step((time) => writeEntry(parts, write, time));
       if (!answer.isConditionFailed) return next;
       pair = answer.present;
       // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.

@@ -1,17 +1,6 @@
-import { laterOf, maxTimestamp } from '../timestamp.ts';
+import { maxTimestamp } from '../timestamp.ts';
+import { CommitList, type NameRange, type RecentChange } from './commit-list.ts';
 import type { EntryEvent } from './record-changes.ts';
-
-/** A commit of an entry, by the entry's `keyText`. It may not have been applied: the record decides. */
-export interface RecentChange {
-  readonly name: string;
-  readonly commit: bigint;
-}
-
-/** Entries from `from` to just before `to`, as `keyText`. */
-export interface NameRange {
-  readonly from: string;
-  readonly to: string;
-}
 
 interface Waiter extends NameRange {
   readonly wake: (latest: bigint) => void;
@@ -32,9 +21,7 @@ export class RecentChanges {
   hasAllLocks = false;
   /** When the region was last asked for changes, in monotonic milliseconds. */
   watchedAtMs = 0;
-  /** Each with the latest commit up to it, which rises although commits come out of order. */
-  #changes: (RecentChange & { readonly latest: bigint })[] = [];
-  #forgottenUpTo = 0n;
+  readonly #commits = new CommitList();
   #loading: Promise<void> | undefined;
   readonly #rangeWaiters = new Set<Waiter>();
   readonly #keyWaiters = new Map<string, Set<Waiter>>();
@@ -65,14 +52,9 @@ export class RecentChanges {
   propose(events: readonly EntryEvent[]): void {
     for (const event of events) {
       if (event.type === 'locked') this.locks?.set(event.name, event.start);
-      if (event.type !== 'changed') continue;
-      const latest = laterOf(this.#changes.at(-1)?.latest ?? this.#forgottenUpTo, event.commit);
-      this.#changes.push({ name: event.name, commit: event.commit, latest });
+      if (event.type === 'changed') this.#commits.add(event.name, event.commit);
     }
-    const kept = this.locks === undefined ? keptUnwatched : keptWatched;
-    if (this.#changes.length <= 2 * kept) return;
-    this.#forgottenUpTo = this.#changes.at(-kept - 1)?.latest ?? 0n;
-    this.#changes = this.#changes.slice(-kept);
+    this.#commits.trim(this.locks === undefined ? keptUnwatched : keptWatched);
   }
 
   /** Wakes those who wait for a write that has ended. A lock wakes them too, since locks alone can commit a transaction. */
@@ -92,22 +74,12 @@ export class RecentChanges {
 
   /** Whether all commits that this leader has made after a timestamp are remembered. */
   reachesBackTo(after: bigint): boolean {
-    return after >= this.#forgottenUpTo;
+    return after >= this.#commits.forgottenUpTo;
   }
 
   /** The commits of a range after a timestamp, in the order in which they were proposed. */
-  *after(after: bigint, { from, to }: NameRange): Generator<RecentChange> {
-    const changes = this.#changes;
-    let [low, high] = [0, changes.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((changes[middle]?.latest as bigint) > after) high = middle;
-      else low = middle + 1;
-    }
-    for (let at = low; at < changes.length; at += 1) {
-      const change = changes[at] as RecentChange;
-      if (change.commit > after && from <= change.name && change.name < to) yield change;
-    }
+  after(after: bigint, range: NameRange): readonly RecentChange[] {
+    return this.#commits.after(after, range);
   }
 
   /** Calls `wake` at each write to the range, until the returned function is called. */

@@ -93,6 +93,8 @@ export class RegionSweeper {
   /** Reads the region's marks. Entries that are due are removed on the way, so that any number of them takes one pass. */
   async #load(): Promise<boolean> {
     this.#schedule.beginLoad();
+    // The leader remembers changes from the time at which it prepares. A watch that begins after that needs no pass over the records.
+    await this.#steps.prepared(this.#context);
     // The writes under way were added before, and the marks have to tell of them instead.
     await Promise.all(this.#steps.latches.firsts().map((held) => held.released()));
     for (let after: Uint8Array | undefined; !this.#isClosed; ) {

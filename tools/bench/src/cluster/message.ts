@@ -48,7 +48,7 @@ export type BenchRequest =
   | { readonly type: 'fill'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   | { readonly type: 'load'; readonly target?: LoadTarget; readonly plan: LoadPlan }
   | { readonly type: 'probe'; readonly target: LoadTarget; readonly plan: ProbePlan }
-  /** Asks a storage node for its state. */
+  /** Asks a storage node, or a process of watchers, for its state. */
   | { readonly type: 'state' }
   /** Has a storage node hand leadership of what it leads to another store. */
   | { readonly type: 'handOver'; readonly toStoreId: number }
@@ -82,6 +82,8 @@ export type BenchReply =
   | { readonly type: 'probed'; readonly pauseMs: number }
   | { readonly type: 'state'; readonly state: NodeState }
   | { readonly type: 'handedOver' }
+  /** The changes that the watchers of a process have read, all together. */
+  | { readonly type: 'watched'; readonly changes: number }
   | { readonly type: 'split' }
   | { readonly type: 'progress'; readonly progress: PhaseProgress }
   | { readonly type: 'failed'; readonly reason: string };

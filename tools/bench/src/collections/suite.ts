@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { collectionPrefix } from '@flotilla/region';
 import { type Collection, connect, type Database } from 'flotilla';
+import { ownProcess } from '../cluster/child.ts';
 import { type FlotillaCluster, startFlotilla } from '../cluster/flotilla-cluster.ts';
 import { measure } from '../cluster/measure.ts';
 import { UsageError } from '../cluster/options.ts';
@@ -22,6 +23,7 @@ interface Stage extends Options {
 }
 
 const keys = 10_000;
+const watchers = 1_000;
 const value = Buffer.alloc(256, 'x');
 const keyAt = (at: number): string => `key/${String(at).padStart(5, '0')}`;
 const anyKey = (): string => keyAt(Math.floor(Math.random() * keys));
@@ -42,7 +44,7 @@ export async function runCollectionsSuite(print: (line: string) => void, args: r
       await Promise.all(some.flatMap((key) => [db.put(key, value), stage.items.put(key, value)]));
     }
     await compareRates(stage, parts);
-    await compareWatchers(stage);
+    await compareWatchers(stage, parts, cluster);
     await splitCollection(cluster, 16);
     const delays: number[] = [];
     for (let round = 0; round < options.rounds; round += 1)
@@ -91,26 +93,46 @@ async function compareRates({ db, items, print, rounds, seconds }: Stage, parts:
   }
 }
 
-async function compareWatchers({ items, print, rounds, seconds }: Stage): Promise<void> {
-  const write = () => rateOf(100, seconds, () => items.put(anyKey(), value));
-  const watchers = Array.from({ length: 1_000 }, (_, at) => at);
-  const [alone, ofAll, ofOne] = await mediansOf(rounds, [
+async function compareWatchers(
+  { items, print, rounds, seconds }: Stage,
+  { workshop }: ClusterBenchParts,
+  { addresses }: FlotillaCluster,
+): Promise<void> {
+  let puts = 0;
+  const write = () =>
+    rateOf(100, seconds, () => {
+      puts += 1;
+      return items.put(anyKey(), value);
+    });
+  const watched = (rangeAt: (at: number) => Parameters<Collection['watch']>[0]) => () =>
+    whileWatched(
+      items,
+      Array.from({ length: watchers }, (_, at) => rangeAt(at)),
+      write,
+    );
+  const readShares: number[] = [];
+  const watchedElsewhere = async (): Promise<number> => {
+    const args = [addresses.join(','), items.name, String(watchers)];
+    const child = workshop.start({ ...ownProcess('watchers', workshop.logPath('watchers'), args), name: 'watchers' });
+    await child.reply('ready');
+    puts = 0;
+    const rate = await write();
+    child.send({ type: 'state' });
+    readShares.push((await child.reply('watched')).changes / watchers / puts);
+    await child.stop();
+    return rate;
+  };
+  const [alone, elsewhere, ofAll, ofOne] = await mediansOf(rounds, [
     write,
-    () =>
-      whileWatched(
-        items,
-        watchers.map(() => ({})),
-        write,
-      ),
-    () =>
-      whileWatched(
-        items,
-        watchers.map((at) => ({ key: keyAt(at * 10) })),
-        write,
-      ),
+    watchedElsewhere,
+    watched(() => ({})),
+    watched((at) => ({ key: keyAt(at * 10) })),
   ]);
-  print(`100 clients, put beside 1,000 watchers of all keys: ${compared(ofAll, alone, 'none')}`);
-  print(`100 clients, put beside 1,000 watchers of one key each: ${compared(ofOne, alone, 'none')}`);
+  const beside = '100 clients, put beside 1,000 watchers';
+  const share = `the watchers have read ${(100 * median(readShares)).toFixed(0)} % by the end`;
+  print(`${beside} of all keys in another process: ${compared(elsewhere, alone, 'none')}; ${share}`);
+  print(`${beside} of all keys in the writers' process: ${compared(ofAll, alone, 'none')}`);
+  print(`${beside} of one key each: ${compared(ofOne, alone, 'none')}`);
 }
 
 async function splitCollection(cluster: FlotillaCluster, regions: number): Promise<void> {
