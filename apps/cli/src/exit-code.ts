@@ -20,7 +20,7 @@ export const exitCode = {
   notDone: 73,
   /** The results could not be written, for instance because the disk is full. */
   outputFailed: 74,
-  /** A write may or may not have taken effect; a get tells. */
+  /** A write may or may not have been applied; a get tells. */
   outcomeUnknown: 75,
   /** The lock, the office or the registration was lost; a command that was run under the lock was ended. */
   lockLost: 76,

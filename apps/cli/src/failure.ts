@@ -44,7 +44,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
 
 const hintOfExitCode = new Map<ExitCode, string>([
   [exitCode.unavailable, '`flotilla status` shows which stores answer'],
-  [exitCode.outcomeUnknown, 'the write may or may not have taken effect: read the key before trying again'],
+  [exitCode.outcomeUnknown, 'the write may or may not have been applied: read the key before trying again'],
 ]);
 
 /** Turns whatever a command failed with into a message and an exit code. */
@@ -86,7 +86,9 @@ export function classifyPutFailure(error: unknown): FailureKind {
 /** Joins the messages of an error and its causes into one line, omitting repetitions. */
 function withCauses(error: Error): string {
   let message = error.message;
-  for (let { cause } = error; cause instanceof Error; cause = cause.cause) {
+  // An error of the scheduler's client has put its cause into plain words.
+  const causeOf = ({ cause, name }: Error): unknown => (name === 'SchedulerError' ? undefined : cause);
+  for (let cause = causeOf(error); cause instanceof Error; cause = causeOf(cause)) {
     // grpc-js puts the number and the name of the status before what a server said.
     const said = cause.message.replace(/^\d+ [A-Z_]+: /, '');
     if (!message.includes(said)) message += `: ${said}`;

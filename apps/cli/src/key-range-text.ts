@@ -10,7 +10,8 @@ export function keyRangeText(range: { readonly startKey: Uint8Array; readonly en
   const transactional = transactionalRangeText(range);
   if (users === undefined) return isCoordination(range) ? '(coordination)' : (transactional ?? '(unused)');
   const { startKey, endKey } = users;
-  const text = startKey.length === 0 && endKey.length === 0 ? 'all' : `${keyText(startKey)} – ${keyText(endKey)}`;
+  const text =
+    startKey.length === 0 && endKey.length === 0 ? 'all' : `${keyText(startKey) || '-∞'} – ${keyText(endKey) || '∞'}`;
   return transactional === undefined || transactional === 'txn all' ? text : `${text}, ${transactional}`;
 }
 
@@ -28,7 +29,9 @@ function transactionalRangeText(range: {
   if (inside === undefined) return undefined;
   const start = userKeyOf(range.startKey) ?? noKey;
   const end = userKeyOf(range.endKey) ?? noKey;
-  return start.length === 0 && end.length === 0 ? 'txn all' : `txn ${boundText(start)} – ${boundText(end)}`;
+  return start.length === 0 && end.length === 0
+    ? 'txn all'
+    : `txn ${boundText(start) || '-∞'} – ${boundText(end) || '∞'}`;
 }
 
 /** A transactional key, or `NAME/key` for one that lies in a collection. */
@@ -49,7 +52,6 @@ function isCoordination({ startKey }: { readonly startKey: Uint8Array }): boolea
 }
 
 function keyText(key: Uint8Array): string {
-  if (key.length === 0) return '∞';
   const text = Buffer.from(escapeTsvField(key))
     .toString('utf8')
     .replace(/\p{Cc}/gu, '\u{fffd}');

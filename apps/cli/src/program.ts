@@ -13,6 +13,7 @@ import type { LoadArguments } from './command/load.ts';
 import type { RestoreArguments } from './command/restore.ts';
 import type { ScanArguments } from './command/scan.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
+import { withSuggestion } from './command-suggestion.ts';
 import { addCoordinationCommands } from './coordination/coordination-program.ts';
 import { directoryOption, withDirectoriesLast } from './directory-option.ts';
 import { addDiscoveryCommands } from './discovery/discovery-program.ts';
@@ -41,13 +42,16 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
     const runnable = await load();
     code = await runnable(world.contextOf(command.optsWithGlobals<GlobalOptions>()), own);
   };
+  program.commandsGroup('Commands for keys:');
   addDataCommands(program, run);
   addTransaction(program, run);
   addLoad(program, run);
   addExport(program, run);
   addCollectionCommands(program, run);
+  program.commandsGroup('Commands for backups and recovery:');
   addBackups(program, run);
   addCheck(program, run);
+  program.commandsGroup('Commands for the cluster:');
   program
     .command('status')
     .description('show stores, regions, leaders, terms and log indexes')
@@ -57,10 +61,13 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
   addRegionCommands(program, run);
   addStoreCommands(program, run);
   addSchedulingCommands(program, run);
+  program.commandsGroup('Commands for coordination and discovery:');
   addCoordinationCommands(program, run);
   addDiscoveryCommands(program, run);
+  program.commandsGroup('Commands for access control:');
   addAccountCommands(program, run);
   addCertificateCommands(program, run);
+  program.commandsGroup('Other commands:');
   addPlayground(program, run);
   program
     .command('completion')
@@ -69,6 +76,8 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
     .action((shell: CompletionArguments['shell'], _options: unknown, command: Command) =>
       run(command, async () => (await import('./command/completion.ts')).completion, { shell, program }),
     );
+  program.helpCommand(true);
+  explainErrors(program, world.terminal);
   await program.parseAsync(withDirectoriesLast(program, args), { from: 'user' });
   return code;
 }
@@ -78,7 +87,7 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
     .description('Talks to a Flotilla cluster: reads and writes, loads files, shows status.')
     .version(version)
     .addOption(
-      new Option('--scheduler <host:port>', 'address of the scheduler or of a node; several with commas')
+      new Option('--scheduler <host:port>', 'address of the scheduler or of a node; several are separated by commas')
         .env('FLOTILLA_SCHEDULER')
         .default('127.0.0.1:7400')
         .argParser(addresses),
@@ -87,7 +96,10 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
       new Option('--certs <path>', 'directory of your certificates, for a cluster with TLS').env('FLOTILLA_CERTS'),
     )
     .addOption(
-      new Option('--user <name>', 'who you are; asks for a password unless your certificate is in that directory')
+      new Option(
+        '--user <name>',
+        'user name; asks for a password unless the directory of --certs has a certificate of this user',
+      )
         .env('FLOTILLA_USER')
         .argParser(userName),
     )
@@ -97,18 +109,21 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
       ),
     )
     .addOption(
-      new Option('--etcd <endpoints>', 'locks, services and configuration of an etcd cluster: addresses, by commas')
+      new Option(
+        '--etcd <endpoints>',
+        'use an etcd cluster for locks, services and configuration; comma-separated addresses',
+      )
         .env('FLOTILLA_ETCD')
         .argParser(endpoints),
     )
-    .addOption(new Option('--etcd-user <name>', 'who to be to etcd; asks for the password').env('FLOTILLA_ETCD_USER'))
+    .addOption(new Option('--etcd-user <name>', 'etcd user name; asks for the password').env('FLOTILLA_ETCD_USER'))
     .addOption(
       new Option('--etcd-password-file <path>', 'a file with the password of that user').env(
         'FLOTILLA_ETCD_PASSWORD_FILE',
       ),
     )
     .addOption(
-      new Option('--timeout-ms <ms>', 'the longest that one request waits')
+      new Option('--timeout-ms <ms>', 'timeout of each request')
         .env('FLOTILLA_TIMEOUT_MS')
         .default(10_000)
         .argParser(wholeNumber(1, 3_600_000)),
@@ -121,13 +136,20 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
       // A failure is told when the output is flushed at the end.
       writeOut: (text) => void terminal.write(text).catch(() => {}),
       writeErr: (text) => terminal.writeError(text),
-      outputError: (text, write) => {
-        write(text.replace(/^error:/, terminal.style('error', 'red', 'error:')));
-        if (/^error: unknown option '[^']*'$/m.test(text)) write(dashHint);
-      },
     })
     .addHelpText('after', exitCodesHelp);
   return program;
+}
+
+/** Gives the errors of a command and of its subcommands their colour and their hints. */
+function explainErrors(command: Command, terminal: Terminal): void {
+  command.configureOutput({
+    outputError: (text, write) => {
+      write(withSuggestion(command, text).replace(/^error:/, terminal.style('error', 'red', 'error:')));
+      if (/^error: unknown option '[^']*'$/m.test(text)) write(dashHint);
+    },
+  });
+  for (const subcommand of command.commands) explainErrors(subcommand, terminal);
 }
 
 const dashHint = 'A key or value that begins with - must follow --: flotilla put -- mood -fine-\n';
@@ -172,8 +194,10 @@ function addDataCommands(program: Command, run: Run): void {
     .description('print pairs in key order, as tab-separated values or with --json as NDJSON')
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
-    .option('--prefix <text>', 'only keys that begin with it')
-    .addOption(new Option('--limit <pairs>', 'the most pairs').argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER)))
+    .option('--prefix <text>', 'only keys with this prefix')
+    .addOption(
+      new Option('--limit <pairs>', 'maximum number of pairs').argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER)),
+    )
     .option('--reverse', 'in descending key order; START stays the low bound')
     .option('--keys-only', 'print no values')
     .action((start: string | undefined, end: string | undefined, options: ScanArguments, command: Command) =>
@@ -181,7 +205,7 @@ function addDataCommands(program: Command, run: Run): void {
     );
 }
 
-const charsetHelp = 'how the file is saved, unless as UTF-8 or with a byte order mark: windows-1252, …';
+const charsetHelp = 'encoding of the file, such as windows-1252; default: UTF-8, or as its byte order mark says';
 
 function addTransaction(program: Command, run: Run): void {
   withEncoding(program.command('txn'))
@@ -202,7 +226,7 @@ function addLoad(program: Command, run: Run): void {
     .description('write the records of a file; run again after a stop, it goes on where it stopped')
     .addArgument(new Argument('<file>', 'CSV, TSV, JSON or NDJSON, as people save them; - reads standard input'))
     .addOption(
-      new Option('--format <format>', 'told from the name and the first lines unless given').choices(loadFormats),
+      new Option('--format <format>', 'default: detected from the file name and the first lines').choices(loadFormats),
     )
     .option('--key <name>', 'column or field that holds the keys; without a heading its number')
     .option('--value <name>', 'column or field that holds the values')
@@ -210,17 +234,17 @@ function addLoad(program: Command, run: Run): void {
     .option('--no-header', 'the first line of a table is a record')
     .option('--separator <character>', 'the column separator of a table')
     .addOption(
-      new Option('--quotes <what>', 'quotes around fields of TSV belong to them, or do not').choices([
+      new Option('--quotes <what>', 'whether quotes around TSV fields are part of the value').choices([
         'keep',
         'remove',
       ]),
     )
-    .option('--json-values', 'take values of JSON that are no strings, as their text')
+    .option('--json-values', 'store JSON values other than strings as JSON text')
     .option('--charset <name>', charsetHelp)
-    .option('--skip-bad', 'go on past lines that are no records, and count them')
+    .option('--skip-bad', 'skip malformed lines, and count them')
     .option('--restart', 'begin at the first line even if an earlier load stopped midway')
     .addOption(
-      new Option('--concurrency <records>', 'records written at once, in batches')
+      new Option('--concurrency <records>', 'number of records that are written concurrently')
         .default(4_096)
         .argParser(wholeNumber(1, 16_384)),
     )
@@ -238,8 +262,8 @@ function addExport(program: Command, run: Run): void {
       'write pairs to a file that load reads back, and that spreadsheets open without running anything in it',
     )
     .argument('<file>', 'CSV, TSV, JSON or NDJSON by its name; - writes to standard output')
-    .addOption(new Option('--format <format>', 'told from the name unless given; csv otherwise').choices(loadFormats))
-    .option('--prefix <text>', 'only keys that begin with it')
+    .addOption(new Option('--format <format>', 'default: detected from the file name, else csv').choices(loadFormats))
+    .option('--prefix <text>', 'only keys with this prefix')
     .action((file: string, options: Omit<ExportArguments, 'file'>, command: Command) =>
       run(command, async () => (await import('./command/export.ts')).exportPairs, { ...options, file }),
     );
@@ -300,16 +324,16 @@ function addPlayground(program: Command, run: Run): void {
   program
     .command('playground')
     .description('run a scheduler and storage nodes together, restart what dies, clean up on Ctrl-C')
-    .option('--data-dir <path>', 'where the data of all of them is kept', './data/playground')
+    .option('--data-dir <path>', 'directory for the data of all processes', './data/playground')
     .addOption(
       new Option('--base-port <port>', "the scheduler's port; node n listens 10 n above")
         .default(7400)
         .argParser(wholeNumber(1, 65_000)),
     )
-    .addOption(new Option('--nodes <number>', 'storage nodes').default(3).argParser(wholeNumber(1, 9)))
+    .addOption(new Option('--nodes <number>', 'number of storage nodes').default(3).argParser(wholeNumber(1, 9)))
     .option('--logs', 'show what the processes log here, rather than keep it in files')
     .addOption(
-      new Option('--log-level <level>', 'of the processes')
+      new Option('--log-level <level>', 'log level of the nodes')
         .default('info')
         .choices(['trace', 'debug', 'info', 'warn', 'error', 'fatal']),
     )

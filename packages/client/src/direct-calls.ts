@@ -113,7 +113,7 @@ export class DirectCalls {
     if (reason === 'closed' && !mayMatter) reject(new ClosedError('the client was closed'));
     else if (mayMatter) {
       const text = reason === 'closed' ? 'the client was closed' : 'the store did not answer in time';
-      reject(new OutcomeUnknownError(`${name}: ${text}; it may or may not have taken effect`));
+      reject(new OutcomeUnknownError(`${name}: ${text}; it may or may not have been applied`));
     } else if (name !== 'get')
       reject(new DeadlineExceededError(`${name}: the request could not be sent to the store in time`));
     if (reason === 'closed') return;
@@ -155,6 +155,6 @@ function unknownError({ operation: { name }, region }: DirectCall, { cause, erro
     const text = `${name}: ${describeRefusal(error, region.region.id)}`;
     return new OutcomeUnknownError(text, { cause: new RegionRefusalError(text, error) });
   }
-  const text = `${name}: sent to store ${region.leader?.storeId}, whose answer never came; it may or may not have taken effect`;
+  const text = `${name}: sent to store ${region.leader?.storeId}, whose answer never came; it may or may not have been applied`;
   return new OutcomeUnknownError(text, { cause });
 }

@@ -136,6 +136,6 @@ export class RegionBatcher {
  */
 function failureOf({ isInDoubt }: TrackedWrite, error: ClientError): ClientError {
   if (!isInDoubt || error instanceof OutcomeUnknownError) return error;
-  const text = 'batch: sent before its region was split, and no answer came; it may or may not have taken effect';
+  const text = 'batch: sent before its region was split, and no answer came; it may or may not have been applied';
   return new OutcomeUnknownError(text, { cause: error });
 }

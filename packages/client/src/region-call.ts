@@ -236,7 +236,7 @@ function brokenError(
   if (!request.isWrite) {
     return deadline.ended ?? new UnavailableError(`${request.name}: store ${storeId} did not answer`, { cause });
   }
-  const text = `${request.name}: sent to store ${storeId}, whose answer never came; it may or may not have taken effect`;
+  const text = `${request.name}: sent to store ${storeId}, whose answer never came; it may or may not have been applied`;
   return new OutcomeUnknownError(text, { cause: deadline.ended ?? cause });
 }
 

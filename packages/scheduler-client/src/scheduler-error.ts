@@ -11,8 +11,8 @@ import { FlotillaError } from '@flotilla/runtime';
  * - `invalidArgument`: the request itself is wrong; nothing was changed.
  * - `impossible`: an order that cannot be carried out as the cluster stands; nothing was changed.
  * - `denied`: the scheduler does not let this caller do that, or one of the two does not know the other; the message says what to do.
- * - `unavailable`: no scheduler could be reached in time; the call may or may not have taken effect.
- * - `cancelled`: the caller's signal aborted; the call may or may not have taken effect.
+ * - `unavailable`: no scheduler could be reached in time; the call may or may not have been applied.
+ * - `cancelled`: the caller's signal aborted; the call may or may not have been applied.
  * - `closed`: the client was closed.
  * - `unknown`: the scheduler failed in a way that has no code of its own; the message tells.
  */
@@ -59,7 +59,7 @@ export function isSchedulerError(error: unknown, code: SchedulerErrorCode): erro
  *
  * @throws {SchedulerError} with code `cancelled`.
  */
-export function refuseIfAborted(signal: AbortSignal | undefined, call: string): void {
+export function refuseIfAborted(signal: AbortSignal | undefined, call = 'the call'): void {
   if (signal?.aborted === true) {
     throw new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal.reason });
   }

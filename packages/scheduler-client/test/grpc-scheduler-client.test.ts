@@ -128,7 +128,7 @@ describe('a call', () => {
       })
       .start();
     const client = await connectTo([fake.address]);
-    await expect(client.putStore(store)).rejects.toMatchObject({ code, message: 'PutStore: why' });
+    await expect(client.putStore(store)).rejects.toMatchObject({ code, message: 'why' });
     expect(attempts).toBe(1);
   });
 

@@ -142,10 +142,12 @@ function checkSplitKeys(keys: readonly Uint8Array[], { neverMerges, region }: Re
   }
   for (const [position, key] of keys.entries()) {
     if (!isStrictlyWithin(key, region)) {
-      throw impossible(`keys[${position}] is not within region ${region.id}, or is its first key`);
+      throw impossible(`split key ${position + 1} lies outside region ${region.id}, or is its first key`);
     }
     if (!mayBeBound(key))
-      throw impossible(`keys[${position}] lies between the versions of a transactional key, which stay in one region`);
+      throw impossible(
+        `split key ${position + 1} lies between the versions of a transactional key, which stay in one region`,
+      );
     const previous = keys[position - 1];
     if (previous !== undefined && compareKeys(previous, key) >= 0) {
       throw new SchedulerError('invalidArgument', `keys[${position}]: keys must be distinct and in order`);

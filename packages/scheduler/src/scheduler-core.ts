@@ -433,7 +433,7 @@ export class SchedulerCore {
     const firstId = await this.ids.allocate(2);
     const plan = this.#planOrder(regionId, order);
     const replaced = operators.runningOn(regionId);
-    if (replaced !== undefined) operators.cancel(replaced.id, 'a person ordered something else', REPLACE);
+    if (replaced !== undefined) operators.cancel(replaced.id, 'a manual operator has replaced it', REPLACE);
     const record = this.#begin(plan, firstId);
     const operator = operators.runningOn(regionId);
     if (operator !== undefined) await this.#keptOrders.keep(operator, this.#runtime.clock.wallMs());
@@ -643,7 +643,7 @@ export class SchedulerCore {
     const moved = movesLeaderOnly(order) ? 'leader' : 'region';
     return planOf(view, steps, [moved], {
       source: 'order',
-      reason: 'a person ordered it',
+      reason: 'requested manually',
       kind: 'admin',
       priority: 'high',
     });

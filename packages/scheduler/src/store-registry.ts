@@ -133,11 +133,11 @@ export class StoreRegistry {
     if (store.state === Offline) return store;
     const staying = [...this.#stores.values()].filter(({ store: { state, id } }) => state === Up && id !== storeId);
     if (staying.length < maxReplicas) {
-      const message = `store ${storeId} cannot leave: ${staying.length} would stay, and regions need ${maxReplicas} replicas; add a node or lower maxReplicas first`;
+      const message = `cannot remove store ${storeId}: ${staying.length === 1 ? '1 store' : `${staying.length} stores`} would remain, and regions need ${maxReplicas} replicas; add a node or lower maxReplicas first`;
       throw new SchedulerError('impossible', message);
     }
     const obstacle = obstacleTo?.(store);
-    if (obstacle !== undefined) throw new SchedulerError('impossible', `store ${storeId} cannot leave: ${obstacle}`);
+    if (obstacle !== undefined) throw new SchedulerError('impossible', `cannot remove store ${storeId}: ${obstacle}`);
     return this.#changeState(store, Offline);
   }
 

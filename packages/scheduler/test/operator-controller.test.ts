@@ -238,7 +238,7 @@ describe('a person’s order', () => {
     const core = await clusterOf(1);
     answer(core, report(region({ start: 'c', end: 'm', version: 2 })));
     const order = (...keys: string[]) => core.orderOperator(100, { type: 'splitRegion', keys: keys.map(key) });
-    for (const outside of ['c', 'm', 'z']) await expect(order(outside)).rejects.toThrow(/keys\[0\] is not within/);
+    for (const outside of ['c', 'm', 'z']) await expect(order(outside)).rejects.toThrow(/split key 1 lies outside/);
     await expect(order('f', 'e')).rejects.toMatchObject({ code: 'invalidArgument' });
     await order('e', 'f');
     const asked = answer(core, report(region({ start: 'c', end: 'm', version: 2 })));

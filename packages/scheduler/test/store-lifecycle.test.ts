@@ -41,7 +41,7 @@ test('a store whose replicas would find no place cannot leave', async () => {
   const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
   await core.bootstrap(store(1), region());
   for (const id of [2, 3]) await core.putStore(store(id));
-  await expect(core.removeStore(3)).rejects.toThrow('2 would stay, and regions need 3 replicas');
+  await expect(core.removeStore(3)).rejects.toThrow('2 stores would remain, and regions need 3 replicas');
   await expect(core.removeStore(9)).rejects.toThrow('there is no store 9');
 });
 

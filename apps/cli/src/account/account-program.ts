@@ -22,11 +22,11 @@ Examples:
 export function addAccountCommands(program: Command, run: Run): void {
   addUsers(program, run);
   addRoles(program, run);
-  const auth = program.command('auth').description('have users log in with passwords');
+  const auth = program.command('auth').description('turn password authentication on or off');
   const changes = [
-    ['enable', 'let users log in, and let etcd’s clients in only then', 'enableAccounts'],
+    ['enable', 'turn password authentication on; etcd clients then have to log in', 'enableAccounts'],
     ['disable', 'turn password logins off', 'disableAccounts'],
-    ['status', 'whether users log in', 'accountsStatus'],
+    ['status', 'show whether password authentication is on', 'accountsStatus'],
   ] as const;
   for (const [name, description, command] of changes) {
     auth
@@ -49,7 +49,7 @@ function addUsers(program: Command, run: Run): void {
     );
   user
     .command('add')
-    .description('add a user, who may do nothing yet; asks for a password')
+    .description('add a user without roles; asks for a password')
     .argument('<name>')
     .addOption(passwordFile())
     .option('--no-password', 'the user is known by a certificate alone')
@@ -66,7 +66,7 @@ function addUsers(program: Command, run: Run): void {
     );
   user
     .command('delete')
-    .description('remove a user; logins and certificates of that name open nothing any more')
+    .description('delete a user; the logins and certificates of that name become invalid')
     .argument('<name>')
     .action((name: string, _options: unknown, command: Command) =>
       run(command, async () => (await import('./user-commands.ts')).deleteUser, { user: name }),
@@ -88,19 +88,16 @@ function addUsers(program: Command, run: Run): void {
 }
 
 function addRoles(program: Command, run: Run): void {
-  const role = program
-    .command('role')
-    .description('say what those may do who have a role')
-    .addHelpText('after', roleHelp);
+  const role = program.command('role').description('manage roles and their permissions').addHelpText('after', roleHelp);
   role
     .command('list')
-    .description('every role with what it may do')
+    .description('list the roles with their permissions')
     .action((_options: unknown, command: Command) =>
       run(command, async () => (await import('./role-commands.ts')).roleList, {}),
     );
   const whole = [
-    ['add', 'add a role, which may do nothing yet', 'addRole'],
-    ['delete', 'remove a role, also from all who have it', 'deleteRole'],
+    ['add', 'add a role without permissions', 'addRole'],
+    ['delete', 'delete a role, and revoke it from all users', 'deleteRole'],
   ] as const;
   for (const [name, description, change] of whole) {
     role
@@ -112,18 +109,18 @@ function addRoles(program: Command, run: Run): void {
       );
   }
   const changes = [
-    ['grant', 'let a role do something', 'grantRight'],
-    ['revoke', 'take back what was granted, for the same keys', 'revokeRight'],
+    ['grant', 'grant a permission to a role', 'grantRight'],
+    ['revoke', 'revoke a permission; name the same keys as in the grant', 'revokeRight'],
   ] as const;
   for (const [name, description, change] of changes) {
     role
       .command(name)
       .description(description)
       .argument('<role>')
-      .addArgument(new Argument('<right>').choices(rights))
-      .addArgument(new Argument('[area]', 'whose keys may be read or written').choices(areas))
+      .addArgument(new Argument('<permission>').choices(rights))
+      .addArgument(new Argument('[area]', 'the key space that the permission applies to').choices(areas))
       .argument('[name]', 'the collection; all its keys unless options say which', collectionName)
-      .option('--prefix <text>', 'all keys that begin with it')
+      .option('--prefix <text>', 'all keys with this prefix')
       .option('--key <key>', 'one key')
       .option('--from <key>', 'keys from this one on')
       .option('--to <key>', 'keys up to but without this one')

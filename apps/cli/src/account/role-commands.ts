@@ -56,7 +56,7 @@ export const revokeRight: Command<RightArguments> = async (context, args) => {
   );
 };
 
-/** `role list`: every role with what it may do. */
+/** `role list`: list the roles with their permissions. */
 export const roleList: Command<Readonly<Record<never, never>>> = async (context) => {
   const accounts = await AccountsClient.connect(context);
   const { roles: names } = await accounts.call(Auth.roleList, {});
@@ -86,7 +86,7 @@ async function changeRight(
   const { area, right, role } = args;
   const known = await accounts.call(Auth.roleGet, { role });
   if (right === 'monitor' || right === 'admin') {
-    if (area !== undefined) throw new CommandError(`${right} is a right without keys`, exitCode.usage);
+    if (area !== undefined) throw new CommandError(`${right} is a permission without keys`, exitCode.usage);
     const grant = { area: right === 'admin' ? GrantArea.ADMIN : GrantArea.MONITOR, permission: undefined };
     const granted = known.grants.some((one) => one.area === grant.area) ? [right] : [];
     return settle(accounts, role, { grant }, change(new Set(granted), right).size > 0);

@@ -21,36 +21,40 @@ Examples:
 export function addCertificateCommands(program: Command, run: Run): void {
   const certificate = program
     .command('cert')
-    .description('make the certificates by which the nodes and clients of a cluster know each other')
+    .description('create TLS certificates for the nodes and clients of a cluster')
     .addHelpText('after', certificateHelp);
   const days = (standard: number) => {
-    return new Option('--days <days>', 'how long it is valid').default(standard).argParser(wholeNumber(1, 36_500));
+    return new Option('--days <days>', 'validity of the certificate')
+      .default(standard)
+      .argParser(wholeNumber(1, 36_500));
   };
   certificate
     .command('init')
-    .description('make an authority, and a client certificate for root')
+    .description('create a certificate authority, and a client certificate for root')
     .addOption(days(3_650))
-    .option('--renew', 'add another authority beside the one that is there')
+    .option('--renew', 'add a new authority beside the existing one')
     .action((options: { readonly days: number; readonly renew?: boolean }, command: Command) =>
       run(command, async () => (await import('./certificate-commands.ts')).initCertificates, options),
     );
   certificate
     .command('node')
     .description('make the certificate of one node')
-    .addOption(new Option('--host <hosts>', 'names and addresses by which it is reached, by commas').argParser(hosts))
+    .addOption(
+      new Option('--host <hosts>', 'host names and IP addresses of the node, separated by commas').argParser(hosts),
+    )
     .option('--to <path>', 'directory for the files of another machine')
     .addOption(days(365))
-    .option('--renew', 'put another in the place of the one that is there')
+    .option('--renew', 'replace the existing certificate')
     .action((options: NodeCertificateArguments, command: Command) =>
       run(command, async () => (await import('./certificate-commands.ts')).createNodeCertificate, options),
     );
   certificate
     .command('client')
     .description('make the client certificate of a user')
-    .argument('[name]', 'who it is', 'root')
+    .argument('[name]', 'user name', 'root')
     .option('--to <path>', 'directory for the files of another machine')
     .addOption(days(365))
-    .option('--renew', 'put another in the place of the one that is there')
+    .option('--renew', 'replace the existing certificate')
     .action((user: string, options: Omit<ClientCertificateArguments, 'user'>, command: Command) =>
       run(command, async () => (await import('./certificate-commands.ts')).createClientCertificate, {
         ...{ ...options, user },

@@ -17,7 +17,7 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .description('print the changes of a collection as they happen, until Ctrl-C')
     .argument('[key]', 'only this key')
     .addOption(inOption('the collection to watch').makeOptionMandatory())
-    .option('--prefix <text>', 'only keys that begin with it')
+    .option('--prefix <text>', 'only keys with this prefix')
     .option('--after <version>', 'resume behind a version that a watch has printed')
     .addOption(new Option('--initial', 'first print the present keys, as puts').conflicts('after'))
     .addHelpText('after', watchHelp)
@@ -36,7 +36,7 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .description('copy raw keys or keys of transactions into a collection; the originals stay')
     .argument('<name>', 'the collection; keys that it has already are overwritten', collectionName)
     .addOption(new Option('--from <keys>', 'which keys to copy').choices(['raw', 'transactions']).makeOptionMandatory())
-    .option('--prefix <text>', 'only keys that begin with it; they keep the prefix')
+    .option('--prefix <text>', 'only keys with this prefix; they keep the prefix')
     .action((name: string, options: Omit<ImportArguments, 'name'>, command: Command) =>
       run(command, async () => (await import('./collection-import.ts')).importKeys, { ...options, name }),
     );

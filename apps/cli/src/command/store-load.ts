@@ -8,7 +8,7 @@ type Metrics = flotillapb.StoreMetrics;
 
 /** How the stores do their work, one line each; nothing when none of them tells. */
 export function renderStoreLoad(stores: readonly StoreOverview[], terminal: Terminal): string {
-  const head = ['store', 'writes', 'p50/p99 ms', 'sync ms', 'apply ms', 'reads', 'p50/p99 ms', 'waiting', 'troubles'];
+  const head = ['store', 'writes', 'p50/p99 ms', 'sync ms', 'apply ms', 'reads', 'p50/p99 ms', 'waiting', 'problems'];
   const table = new TextTable(terminal, head);
   for (const { report } of stores) {
     if (report.type !== 'answered' || report.status.metrics === undefined) continue;
@@ -29,7 +29,7 @@ function loadRow(storeId: number, metrics: Metrics): string[] {
     ...[count(write), times(write), times('log_write'), times('apply')],
     ...[count('read'), times('read')],
     waiting(metrics),
-    troubles(metrics).join(', ') || 'none',
+    problems(metrics).join(', ') || 'none',
   ];
 }
 
@@ -40,7 +40,7 @@ function waiting({ gauges, workers }: Metrics): string {
   return `${grouped(messages)} messages, ${grouped(tasks)} tasks`;
 }
 
-function troubles({ counters, gauges, workers }: Metrics): string[] {
+function problems({ counters, gauges, workers }: Metrics): string[] {
   const found: (readonly [number, string])[] = [
     [figureOf(gauges, 'damaged_ranges'), 'damaged ranges'],
     [figureOf(counters, 'slow_writes'), 'slow writes'],

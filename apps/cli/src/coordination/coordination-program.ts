@@ -24,7 +24,7 @@ function addLock(program: Command, run: Run): void {
     .argument('<command...>', 'after --: the command and its arguments')
     .addOption(ttlOption())
     .addOption(
-      new Option('--wait-ms <ms>', 'the longest to wait for the lock; without end unless given').argParser(
+      new Option('--wait-ms <ms>', 'how long to wait for the lock; default: no limit').argParser(
         wholeNumber(0, 86_400_000),
       ),
     )
@@ -139,7 +139,7 @@ function addConfig(program: Command, run: Run): void {
   config
     .command('list')
     .description('print keys, versions and values as tab-separated values')
-    .argument('[prefix]', 'only keys that begin with it', '')
+    .argument('[prefix]', 'only keys with this prefix', '')
     .action((prefix: string, _options: unknown, command: Command) =>
       run(command, async () => (await import('./config-commands.ts')).configList, { prefix }),
     );
@@ -149,7 +149,7 @@ function addConfig(program: Command, run: Run): void {
     .description('print each change in a line, until Ctrl-C: type, key, version, value')
     .argument('<key>')
     .option('--prefix', 'all keys that begin with <key>')
-    .option('--initial', 'begin with what there is')
+    .option('--initial', 'print the present values first')
     .addOption(new Option('--from <version>', 'changes of this version and later ones').argParser(version))
     .action((key: string, options: Omit<ConfigWatchArguments, 'key'>, command: Command) =>
       run(command, async () => (await import('./config-commands.ts')).configWatch, { ...options, key }),
@@ -161,7 +161,9 @@ function addHistory(config: Command, run: Run): void {
     .command('history')
     .description('show the latest versions of a key, deleted or not, the oldest first')
     .argument('<key>')
-    .addOption(new Option('--limit <versions>', 'how many').default(20).argParser(wholeNumber(1, 1_000_000)))
+    .addOption(
+      new Option('--limit <versions>', 'maximum number of versions').default(20).argParser(wholeNumber(1, 1_000_000)),
+    )
     .action((key: string, options: { readonly limit: number }, command: Command) =>
       run(command, async () => (await import('./config-commands.ts')).configHistory, { ...options, key }),
     );
@@ -195,7 +197,7 @@ function withNote(command: Command): Command {
 }
 
 function ttlOption(): Option {
-  return new Option('--ttl-ms <ms>', 'how long it lasts once this process is gone').argParser(milliseconds);
+  return new Option('--ttl-ms <ms>', 'time to live of the lease after this process has died').argParser(milliseconds);
 }
 
 function version(text: string): bigint {

@@ -15,7 +15,7 @@ export function addDiscoveryCommands(program: Command, run: Run): void {
     .command('discovery')
     .description('show and change the contents of the highly available service registry')
     .addOption(
-      new Option('--registry <addresses>', 'nodes of the registry, by commas')
+      new Option('--registry <addresses>', 'addresses of registry nodes, separated by commas')
         .env('FLOTILLA_REGISTRY')
         .default(['127.0.0.1:7171'], '127.0.0.1:7171')
         .argParser(addresses),
@@ -89,8 +89,14 @@ function addChanges(discovery: Command, run: Run): void {
     .description('change the status or metadata of an instance')
     .argument('<app>')
     .argument('<hostname>')
-    .addOption(new Option('--status <status>', 'own: what its process says').choices(['ready', 'waiting', 'own']))
-    .option('--lasting', 'keep the status whatever its process says, also after a restart, until --status own')
+    .addOption(
+      new Option('--status <status>', 'own: use the status that the instance reports').choices([
+        'ready',
+        'waiting',
+        'own',
+      ]),
+    )
+    .option('--lasting', 'override the reported status, also after a restart, until --status own is set')
     .addOption(metadataOption())
     .action((app: string, hostname: string, _options: unknown, command: Command) =>
       run(command, async () => (await import('./registry-commands.ts')).set, {

@@ -44,30 +44,30 @@ export function addStoreCommands(program: Command, run: Run): void {
   store
     .command('list')
     .description('every store: state, regions, disk, snapshots')
-    .option('--watch', 'look again every second until Ctrl-C')
+    .option('--watch', 'refresh every second until Ctrl-C')
     .action((options: StoreListArguments, command: Command) =>
       run(command, async () => (await import('./store-list.ts')).storeList, { watch: options.watch }),
     );
   store
     .command('show')
     .description('one store')
-    .addArgument(storeArgument('store', 'number of the store'))
-    .option('--watch', 'look again every second until Ctrl-C')
+    .addArgument(storeArgument('store', 'store id'))
+    .option('--watch', 'refresh every second until Ctrl-C')
     .action((storeId: number, options: StoreListArguments, command: Command) =>
       run(command, async () => (await import('./store-list.ts')).storeList, { store: storeId, watch: options.watch }),
     );
   store
     .command('remove')
     .description('remove a store permanently, running or lost, once its replicas are rebuilt on other stores')
-    .addArgument(storeArgument('store', 'number of the store'))
+    .addArgument(storeArgument('store', 'store id'))
     .option('--wait', 'report the progress until the store is removed; Ctrl-C ends only the waiting')
     .action((storeId: number, { wait }: { readonly wait?: boolean }, command: Command) =>
       run(command, async () => (await import('./store-change.ts')).removeStore, { store: storeId, wait }),
     );
   store
     .command('restore')
-    .description('keep a store that is leaving')
-    .addArgument(storeArgument('store', 'number of the store'))
+    .description('cancel the removal of a store')
+    .addArgument(storeArgument('store', 'store id'))
     .action((storeId: number, _options: object, command: Command) =>
       run(command, async () => (await import('./store-change.ts')).restoreStore, { store: storeId }),
     );
@@ -91,26 +91,26 @@ function addLooks(region: Command, run: Run): void {
   region
     .command('list')
     .description(
-      'every region: keys, leader, replicas, size, operator; … marks a replica that lags, ! one not heard of',
+      'every region: keys, leader, replicas, size, operator; … marks a replica that lags, ! one that is down',
     )
     .addOption(new Option('--store <store>', 'only regions with a replica there').argParser(id))
     .option('--unsettled', 'only regions without a leader, with replicas that lag or are down, or in change')
-    .option('--watch', 'look again every second until Ctrl-C')
+    .option('--watch', 'refresh every second until Ctrl-C')
     .action((options: RegionListArguments, command: Command) =>
       run(command, async () => (await import('./region-list.ts')).regionList, options),
     );
   withEncoding(region.command('show'))
     .description('one region: its replicas, size, flow, and what is being done to it')
-    .addArgument(new Argument('[region]', 'number of the region').argParser(id))
+    .addArgument(new Argument('[region]', 'region id').argParser(id))
     .option('--key <key>', 'the region that holds this key')
-    .option('--watch', 'look again every second until Ctrl-C')
+    .option('--watch', 'refresh every second until Ctrl-C')
     .action((regionId: number | undefined, options: RegionShowArguments, command: Command) =>
       run(command, async () => (await import('./region-list.ts')).regionShow, { ...options, region: regionId }),
     );
   region
     .command('hash')
     .description('compare the replicas of a region, or of all, by a hash at one entry of the log')
-    .addArgument(new Argument('[region]', 'number of the region').argParser(id))
+    .addArgument(new Argument('[region]', 'region id').argParser(id))
     .option('--all', 'every region')
     .action((regionId: number | undefined, options: RegionHashArguments, command: Command) =>
       run(command, async () => (await import('./region-hash.ts')).regionHash, { region: regionId, all: options.all }),
@@ -147,7 +147,7 @@ function addMoves(region: Command, run: Run): void {
     withWait(region.command(name))
       .description(description)
       .addArgument(regionArgument())
-      .addArgument(storeArgument('store', `number of the store ${what}`))
+      .addArgument(storeArgument('store', `id of the store ${what}`))
       .action((regionId: number, store: number, options: WaitOption, command: Command) =>
         run(command, async () => (await import('./region-order.ts'))[runnable], {
           region: regionId,
@@ -159,8 +159,8 @@ function addMoves(region: Command, run: Run): void {
   withWait(region.command('move-peer'))
     .description('move a replica from one store to another: the new one is there before the old one goes')
     .addArgument(regionArgument())
-    .addArgument(storeArgument('from', 'number of the store with the replica'))
-    .addArgument(storeArgument('to', 'number of the store that gets it'))
+    .addArgument(storeArgument('from', 'id of the store with the replica'))
+    .addArgument(storeArgument('to', 'id of the store that gets it'))
     .action((regionId: number, from: number, to: number, options: WaitOption, command: Command) =>
       run(command, async () => (await import('./region-order.ts')).movePeer, {
         region: regionId,
@@ -176,7 +176,7 @@ interface WaitOption {
 }
 
 function withWait(command: Command): Command {
-  return command.option('--wait', 'tell each step, and end when the operator has ended');
+  return command.option('--wait', 'print each step, and wait until the operator has ended');
 }
 
 function withEncoding(command: Command): Command {
@@ -184,7 +184,7 @@ function withEncoding(command: Command): Command {
 }
 
 function regionArgument(): Argument {
-  return new Argument('<region>', 'number of the region').argParser(id);
+  return new Argument('<region>', 'region id').argParser(id);
 }
 
 function storeArgument(name: string, description: string): Argument {

@@ -32,8 +32,8 @@ export const storeList: Command<StoreListArguments> = (context, { store, watch }
 
 function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Terminal): string {
   const table = new TextTable(terminal, [
-    ...['store', 'address', 'state', 'heard', 'leaders', 'regions', 'size', 'score', 'capacity', 'available'],
-    ...['snapshots s/r/a', 'gets no'],
+    ...['store', 'address', 'state', 'last heartbeat', 'leaders', 'regions', 'size', 'score', 'capacity', 'available'],
+    ...['snapshots s/r/a', 'restrictions'],
   ]);
   for (const info of stores) {
     const { store, stats, liveness, silentMs } = info;
@@ -59,8 +59,8 @@ function renderStores(stores: readonly flotillapb.WholeStoreInfo[], terminal: Te
 
 /** Describes why a store currently receives no leaders or replicas. */
 function barText({ takesNoLeaders: leaders, takesNoReplicas: replicas }: flotillapb.WholeStoreInfo): string {
-  if (leaders !== '' && leaders === replicas) return `leaders, replicas: ${leaders}`;
-  return [leaders && `leaders: ${leaders}`, replicas && `replicas: ${replicas}`].filter(Boolean).join('; ');
+  if (leaders !== '' && leaders === replicas) return `no leaders or replicas: ${leaders}`;
+  return [leaders && `no leaders: ${leaders}`, replicas && `no replicas: ${replicas}`].filter(Boolean).join('; ');
 }
 
 /** The last report of a removed store is out of date. */

@@ -24,7 +24,7 @@ Examples:
 export function addSchedulingCommands(program: Command, run: Run): void {
   const scheduler = program
     .command('scheduler')
-    .description('show, add, pause and explain what balances the cluster, and change its settings')
+    .description('manage the balancing of the cluster and its settings')
     .addHelpText('after', schedulerHelp);
   addSchedulers(scheduler, run);
   addMembers(scheduler, run);
@@ -34,15 +34,15 @@ export function addSchedulingCommands(program: Command, run: Run): void {
   region
     ?.command('explain')
     .description('why a region is where it is: what was done last, what was considered, and why nothing is done')
-    .addArgument(new Argument('<region>', 'number of the region').argParser(id))
+    .addArgument(new Argument('<region>', 'region id').argParser(id))
     .action((regionId: number, _options: unknown, command: Command) =>
       run(command, async () => (await import('./scheduler-commands.ts')).explainRegion, { region: regionId }),
     );
   const store = program.commands.find((command) => command.name() === 'store');
   store
     ?.command('set')
-    .description('say where a store is, and how much it should get')
-    .addArgument(new Argument('<store>', 'number of the store').argParser(id))
+    .description('set the labels and weights of a store')
+    .addArgument(new Argument('<store>', 'store id').argParser(id))
     .option('--label <key=value...>', 'labels, such as zone=north; an empty value takes a label away', labels)
     .option('--leader-weight <weight>', 'leaders it should have, compared with a store of weight 1', weight)
     .option('--region-weight <weight>', 'replicas it should have, compared with a store of weight 1', weight)
@@ -82,7 +82,7 @@ function addSchedulers(scheduler: Command, run: Run): void {
       );
   }
   withScheduler(scheduler.command('explain'))
-    .description('what a scheduler did last, and what it makes of the cluster now')
+    .description('show the last actions and the present decisions of a scheduler')
     .action((type: string, store: number | undefined, _options: unknown, command: Command) =>
       run(command, async () => (await import('./scheduler-commands.ts')).explainScheduler, { type, store }),
     );
@@ -91,14 +91,14 @@ function addSchedulers(scheduler: Command, run: Run): void {
 function addMembers(scheduler: Command, run: Run): void {
   const members = scheduler
     .command('members')
-    .description('the processes that replicate the scheduler: which one leads, and how the others fare')
+    .description('list the members of the scheduler with their roles and states')
     .action((_options: unknown, command: Command) =>
       run(command, async () => (await import('./member-commands.ts')).memberList, {}),
     );
   members
     .command('remove')
-    .description('take a member out for good, as when its machine is lost; another node takes its place')
-    .addArgument(new Argument('<member>', 'number of the member').argParser(id))
+    .description('remove a member permanently, such as one on a lost machine; another node replaces it')
+    .addArgument(new Argument('<member>', 'member id').argParser(id))
     .action((member: number, _options: unknown, command: Command) =>
       run(command, async () => (await import('./member-commands.ts')).removeMember, { member }),
     );
@@ -141,7 +141,7 @@ function addOperators(program: Command, run: Run): void {
   operator
     .command('cancel')
     .description('end an operator; what it has done stays done')
-    .addArgument(new Argument('<operator>', 'number of the operator').argParser(id))
+    .addArgument(new Argument('<operator>', 'operator id').argParser(id))
     .action((operatorId: number, _options: unknown, command: Command) =>
       run(command, async () => (await import('./operator-commands.ts')).operatorCancel, { operator: operatorId }),
     );
@@ -150,7 +150,7 @@ function addOperators(program: Command, run: Run): void {
 function withScheduler(command: Command): Command {
   return command
     .argument('<type>', 'such as balance-leader')
-    .addArgument(new Argument('[store]', 'evict-leader and grant-leader: number of the store').argParser(id));
+    .addArgument(new Argument('[store]', 'evict-leader and grant-leader: store id').argParser(id));
 }
 
 function labels(text: string, earlier: readonly string[] = []): readonly string[] {

@@ -45,7 +45,7 @@ describe('looks at regions', () => {
     expect(await bench.run('region', 'list')).toBe(0);
     const { output } = bench.terminal;
     expect(output).toMatch(/^2 regions\n/);
-    expect(output).toMatch(/│ 2 +│ ∞ – m +│ 3\/5 +│ 1 +│ 1 2 3 +│ 2\.5 MiB +│ 12,345 +│/);
+    expect(output).toMatch(/│ 2 +│ -∞ – m +│ 3\/5 +│ 1 +│ 1 2 3 +│ 2\.5 MiB +│ 12,345 +│/);
     expect(output).toMatch(/│ 4 +│ m – ∞ +│ 3\/5 +│ 1 +│ 1 2… 3! +│/);
   });
 
@@ -55,7 +55,7 @@ describe('looks at regions', () => {
     const { output } = bench.terminal;
     expect(output).toMatch(/│ 1 +│ \(unused\) +│/);
     expect(output).toMatch(/│ 2 +│ \(coordination\) +│/);
-    expect(output).toMatch(/│ 3 +│ ∞ – k +│/);
+    expect(output).toMatch(/│ 3 +│ -∞ – k +│/);
     expect(output).toMatch(/│ 4 +│ k – ∞ +│/);
   });
 
@@ -153,9 +153,9 @@ describe('orders', () => {
   });
 
   test('that are impossible say what is in the way', async () => {
-    operators().refusal = new SchedulerError('impossible', 'OrderOperator: store 2 already has peer 12 of region 4');
+    operators().refusal = new SchedulerError('impossible', 'store 2 already has peer 12 of region 4');
     expect(await bench.run('region', 'add-peer', '4', '2')).toBe(73);
-    expect(bench.terminal.errors).toBe('OrderOperator: store 2 already has peer 12 of region 4\n');
+    expect(bench.terminal.errors).toBe('store 2 already has peer 12 of region 4\n');
   });
 
   test('go on after a Ctrl-C, which says so', async () => {
@@ -279,7 +279,7 @@ test('stores are shown with their liveness and their disks', async () => {
   ];
   expect(await bench.run('store', 'list')).toBe(0);
   expect(bench.terminal.output).toMatch(
-    /│ 1 +│ 127\.0\.0\.1:7410 +│ up +│ 2 s ago +│ 12 +│ 31 +│ 2\.0 GiB +│ 12\/2048 +│ 10\.0 GiB +│ 4\.0 GiB +│ 2\/0\/0 +│ leaders: is busy/,
+    /│ 1 +│ 127\.0\.0\.1:7410 +│ up +│ 2 s ago +│ 12 +│ 31 +│ 2\.0 GiB +│ 12\/2048 +│ 10\.0 GiB +│ 4\.0 GiB +│ 2\/0\/0 +│ no leaders: is busy/,
   );
   expect(bench.terminal.output).toMatch(/│ 2 +│ 127\.0\.0\.1:7410 +│ leaving, silent +│ never +│/);
   bench.clear();

@@ -1,5 +1,5 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { Connection, type StatusError } from '@flotilla/rpc/client';
+import { Connection } from '@flotilla/rpc/client';
 import { backoffMs, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
@@ -8,7 +8,7 @@ import { isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import { followMembers } from './member-refresh.ts';
 import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
-import { fromServiceError, isOfOtherCluster, refuseHeaderError } from './wire-error.ts';
+import { fromServiceError, isOfOtherCluster, refuseHeaderError, unavailableAt } from './wire-error.ts';
 
 /** Every answer of the scheduler begins with a header. */
 interface Answer {
@@ -142,7 +142,7 @@ export class SchedulerConnection {
   /** Asks one address for its cluster and its members, without any effect on other calls; `undefined` if it does not tell. */
   askMembers(address: string, signal?: AbortSignal): Promise<schedulerpb.GetMembersResponse | undefined> {
     const request = schedulerpb.GetMembersRequest.create();
-    return this.#send(schedulerpb.Scheduler.getMembers, 'GetMembers', request, {
+    return this.#send(schedulerpb.Scheduler.getMembers, request, {
       address,
       signal,
       isRefresh: true,
@@ -169,11 +169,10 @@ export class SchedulerConnection {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    const name = method.path.slice(method.path.lastIndexOf('/') + 1);
-    if (this.isClosed) throw new SchedulerError('closed', `${name}: the client is closed`);
-    refuseIfAborted(options.signal, name);
-    const response = await this.#sendToLeader(method, name, request, options);
-    refuseHeaderError(response.header, options.clusterId, name);
+    if (this.isClosed) throw new SchedulerError('closed', 'the client is closed');
+    refuseIfAborted(options.signal);
+    const response = await this.#sendToLeader(method, request, options);
+    refuseHeaderError(response.header, options.clusterId);
     return response;
   }
 
@@ -206,7 +205,7 @@ export class SchedulerConnection {
       const bounds = { backoffInitialMs: Math.min(backoffInitialMs, mostMs), backoffMaxMs: mostMs };
       await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until);
     } catch (cause) {
-      throw this.#stopError('the pause between attempts', signal, cause);
+      throw this.#stopError(signal, cause);
     }
   }
 
@@ -237,7 +236,6 @@ export class SchedulerConnection {
 
   async #sendToLeader<Request, Response extends Answer>(
     method: MethodDefinition<Request, Response>,
-    name: string,
     request: Request,
     { clusterId, ...options }: CallOptions,
   ): Promise<Response> {
@@ -246,7 +244,7 @@ export class SchedulerConnection {
     for (let refusals = 1; ; refusals += 1) {
       const address = this.endpoint;
       try {
-        const response = await this.#send(method, name, request, { ...options, address });
+        const response = await this.#send(method, request, { ...options, address });
         if (!isOfOtherCluster(response.header, clusterId) || !this.#endpoints.hasSeveral || isLate()) return response;
         // Another cluster has taken over the address of a former member.
         this.rotate(address);
@@ -267,12 +265,11 @@ export class SchedulerConnection {
 
   async #send<Request, Response>(
     method: MethodDefinition<Request, Response>,
-    name: string,
     request: Request,
     options: SendOptions,
   ): Promise<Response> {
     const { address, isRefresh = false, overGrpc = false, signal } = options;
-    if (this.isClosed) throw this.#stopError(name, signal, undefined);
+    if (this.isClosed) throw this.#stopError(signal, undefined);
     const connection = this.#connectionTo(address);
     // Where there are other members, the next one is asked rather than waited for a connection.
     const waitForReady = options.waitForReady === true && !this.#endpoints.hasSeveral;
@@ -286,12 +283,9 @@ export class SchedulerConnection {
     this.#underWay -= 1;
     if (outcome.type === 'answered') return outcome.response;
     const { cause } = outcome;
-    if (this.isClosed || signal?.aborted === true) throw this.#stopError(name, signal, cause);
-    const { details = 'no answer came' } = cause as Partial<StatusError>;
+    if (this.isClosed || signal?.aborted === true) throw this.#stopError(signal, cause);
     const failure =
-      outcome.type === 'refused'
-        ? fromServiceError(outcome.cause, name)
-        : new SchedulerError('unavailable', `${name}: ${details}`, { cause });
+      outcome.type === 'refused' ? fromServiceError(outcome.cause, address) : unavailableAt(address, cause);
     if (failure.code !== 'unavailable') throw failure;
     if (!isRefresh || this.#underWay === 0) connection.renew();
     // Over frames a member cannot name the leader, so it is asked once more, over gRPC.
@@ -305,9 +299,9 @@ export class SchedulerConnection {
     return connection;
   }
 
-  #stopError(call: string, signal: AbortSignal | undefined, cause: unknown): SchedulerError {
+  #stopError(signal: AbortSignal | undefined, cause: unknown): SchedulerError {
     return signal?.aborted === true
-      ? new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal.reason })
-      : new SchedulerError('closed', `${call}: the client was closed`, { cause });
+      ? new SchedulerError('cancelled', 'the call was cancelled by the caller', { cause: signal.reason })
+      : new SchedulerError('closed', 'the client was closed', { cause });
   }
 }

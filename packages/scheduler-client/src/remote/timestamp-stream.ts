@@ -5,7 +5,7 @@ import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
-import { fromServiceError, refuseHeaderError } from './wire-error.ts';
+import { fromServiceError, refuseHeaderError, unavailableAt } from './wire-error.ts';
 
 /** The part of a connection that opens timestamp streams. */
 export type TimestampConnection = Pick<
@@ -22,8 +22,6 @@ interface Waiting {
 
 /** A stream that has brought this many answers is used enough to be worth a second connection. */
 const answersBeforeFrames = 16;
-
-const call = 'allocateTimestamps';
 
 /**
  * Asks the scheduler for timestamps over one stream, which is opened when it is first needed, and again after a loss. The
@@ -62,10 +60,7 @@ export class TimestampStream {
    */
   allocate(count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
     if (this.#stream !== undefined && this.#endpoint !== this.#connection.endpoint) {
-      this.#lose(
-        this.#stream,
-        new SchedulerError('unavailable', `${call}: ${this.#endpoint} was left for another member`),
-      );
+      this.#lose(this.#stream, new SchedulerError('unavailable', `${this.#endpoint} was left for another member`));
     }
     return this.#frames?.isProven === true && this.#frames.calls.usesFrames
       ? this.#overFrames(this.#frames.calls, count, signal)
@@ -81,11 +76,11 @@ export class TimestampStream {
   async #overFrames(calls: Connection, count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
     const outcome = await this.#ask(calls, count, signal);
     if (outcome.type === 'answered') return this.#timestampIn(outcome.response);
-    refuseIfAborted(signal, call);
+    refuseIfAborted(signal);
     if (this.#frames?.calls === calls) {
       if (outcome.type === 'broken') {
         // A silent member would keep the caller waiting for as long again on the stream.
-        const error = new SchedulerError('unavailable', `${call}: no answer came`, { cause: outcome.cause });
+        const error = unavailableAt(this.#endpoint, outcome.cause);
         this.#lose(this.#stream as Stream, error);
         throw error;
       }
@@ -116,8 +111,8 @@ export class TimestampStream {
 
   #overStream(count: number, signal: AbortSignal | undefined): Promise<schedulerpb.Timestamp> {
     return new Promise((resolve, reject) => {
-      if (this.#connection.isClosed) throw new SchedulerError('closed', `${call}: the client is closed`);
-      refuseIfAborted(signal, call);
+      if (this.#connection.isClosed) throw new SchedulerError('closed', 'the client is closed');
+      refuseIfAborted(signal);
       const { requestTimeoutMs } = this.#config;
       this.#stream ??= this.#open();
       const stream = this.#stream;
@@ -127,10 +122,16 @@ export class TimestampStream {
       };
       const onAbort = (): void => {
         end();
-        reject(new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal?.reason }));
+        reject(new SchedulerError('cancelled', 'the call was cancelled by the caller', { cause: signal?.reason }));
       };
       const timer = this.#runtime.timers.after(requestTimeoutMs, () => {
-        this.#lose(stream, new SchedulerError('unavailable', `${call}: no answer in ${requestTimeoutMs} ms`));
+        this.#lose(
+          stream,
+          new SchedulerError(
+            'unavailable',
+            `the scheduler at ${this.#endpoint} gave no timestamp within ${requestTimeoutMs} ms`,
+          ),
+        );
       });
       onceAborted(signal, onAbort);
       this.#waiting.push({
@@ -151,9 +152,9 @@ export class TimestampStream {
     this.#endpoint = this.#connection.endpoint;
     const stream: Stream = this.#connection.openStream(schedulerpb.Scheduler.tso);
     stream.on('data', (answer: schedulerpb.TsoResponse) => this.#take(stream, answer));
-    stream.on('error', (error: ServiceError) => this.#lose(stream, fromServiceError(error, call)));
+    stream.on('error', (error: ServiceError) => this.#lose(stream, fromServiceError(error, this.#endpoint)));
     stream.on('end', () => {
-      this.#lose(stream, new SchedulerError('unavailable', `${call}: the scheduler has ended the stream`));
+      this.#lose(stream, new SchedulerError('unavailable', 'the scheduler has ended the stream'));
     });
     return stream;
   }
@@ -172,8 +173,8 @@ export class TimestampStream {
   }
 
   #timestampIn({ header, timestamp }: schedulerpb.TsoResponse): schedulerpb.Timestamp {
-    refuseHeaderError(header, this.#connection.clusterId, call);
-    if (timestamp === undefined) throw new SchedulerError('unknown', `${call}: no timestamp came`);
+    refuseHeaderError(header, this.#connection.clusterId);
+    if (timestamp === undefined) throw new SchedulerError('unknown', 'no timestamp came');
     return timestamp;
   }
 

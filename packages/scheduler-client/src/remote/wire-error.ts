@@ -8,19 +8,15 @@ import { SchedulerError, type SchedulerErrorCode } from '../scheduler-error.ts';
  *
  * @throws {SchedulerError} with the code that the header tells.
  */
-export function refuseHeaderError(
-  header: schedulerpb.ResponseHeader | undefined,
-  clusterId: number | undefined,
-  call: string,
-): void {
+export function refuseHeaderError(header: schedulerpb.ResponseHeader | undefined, clusterId: number | undefined): void {
   if (header === undefined) return;
   if (isOfOtherCluster(header, clusterId)) {
-    const message = `${call}: this scheduler serves cluster ${header.clusterId}, not ${clusterId}`;
+    const message = `this scheduler serves cluster ${header.clusterId}, not ${clusterId}`;
     throw new SchedulerError('clusterIdMismatch', message);
   }
   const { error } = header;
   if (error === undefined || error.type === schedulerpb.ErrorType.OK) return;
-  throw new SchedulerError(codeOf(error.type), `${call}: ${error.message}`);
+  throw new SchedulerError(codeOf(error.type), error.message);
 }
 
 /** Whether an answer comes from another cluster than the expected one, where both are known. */
@@ -32,13 +28,13 @@ export function isOfOtherCluster(
 }
 
 /** Converts the error of a gRPC call into a `SchedulerError`. */
-export function fromServiceError(error: StatusError, call: string): SchedulerError {
-  const message = `${call}: ${error.details || error.message}`;
+export function fromServiceError(error: StatusError, address: string): SchedulerError {
+  const message = error.details || error.message;
   switch (error.code) {
     case status.UNAVAILABLE:
     case status.DEADLINE_EXCEEDED:
     case status.CANCELLED:
-      return new SchedulerError('unavailable', message, { cause: error });
+      return unavailableAt(address, error);
     case status.FAILED_PRECONDITION:
       return new SchedulerError('impossible', message, { cause: error });
     case status.UNAUTHENTICATED:
@@ -49,6 +45,24 @@ export function fromServiceError(error: StatusError, call: string): SchedulerErr
     default:
       return new SchedulerError('unknown', message, { cause: error });
   }
+}
+
+/** How failures of the transport begin or end, and what they mean to a user. */
+const transportFailures: readonly (readonly [RegExp, string])[] = [
+  [/ECONNREFUSED/, 'the connection was refused'],
+  [/ENOTFOUND|EAI_AGAIN|^Name resolution failed/, 'its host name cannot be resolved'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'there is no route to its host'],
+  [/ECONNRESET|EPIPE|^Connection dropped|^Received RST_STREAM|^Call cancelled/, 'the connection was lost'],
+  [/ETIMEDOUT|^Deadline exceeded/, 'the call has timed out'],
+  [/^No connection established/, 'no connection could be made'],
+];
+
+/** The error for a call that the scheduler at `address` has not served. The transport's own words stay in the cause. */
+export function unavailableAt(address: string, cause: unknown): SchedulerError {
+  const { details, message } = (cause ?? {}) as Partial<StatusError>;
+  const said = details || message;
+  const reason = transportFailures.find(([pattern]) => pattern.test(said ?? ''))?.[1] ?? said ?? 'no answer came';
+  return new SchedulerError('unavailable', `the scheduler at ${address} is not available: ${reason}`, { cause });
 }
 
 function codeOf(type: schedulerpb.ErrorType): SchedulerErrorCode {

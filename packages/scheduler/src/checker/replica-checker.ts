@@ -24,7 +24,7 @@ export function checkReplicas(region: RegionView, view: ClusterView, notes: Note
     return undefined;
   }
   const isHeld = view.isHeld(region.region.id);
-  if (isHeld) notes(() => 'a person changed its replicas a short while ago; their number is left as it is');
+  if (isHeld) notes(() => 'a manual operator ran recently, so the number of replicas is left as it is');
   const rules = isHeld ? repairs : [...repairs, makeUp, removeExtra, relocate];
   for (const rule of rules) {
     const plan = rule(region, view, notes);

@@ -303,7 +303,7 @@ export class SchedulerMember {
       const others = progress.filter(({ id, isLearner }) => id !== memberId && !isLearner);
       const alive = others.filter((each) => each.id === this.#memberId || isAlive(each));
       if (membership.incoming.includes(memberId) && 2 * alive.length <= others.length) {
-        const message = `member ${memberId} cannot go: of the ${others.length} others that vote, ${alive.length} answer`;
+        const message = `cannot remove member ${memberId}: the scheduler would lose its majority, since ${alive.length} of the ${others.length} other voting members answer`;
         throw new SchedulerError('impossible', message);
       }
       if (memberId === this.#memberId) {

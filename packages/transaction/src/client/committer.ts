@@ -172,7 +172,7 @@ export class Committer {
       // Below the safe point the record of a commit may have been collected; a read there is refused.
       if (fate.type !== 'committed') await this.#checkNotCollected(patience);
     } catch {
-      const text = 'the commit was sent and no answer came; it may or may not have taken effect';
+      const text = 'the commit was sent and no answer came; it may or may not have been applied';
       throw new TransactionError('outcomeUnknown', text, { cause });
     }
     if (fate.type === 'committed') {
