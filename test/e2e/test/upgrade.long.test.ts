@@ -110,8 +110,14 @@ test.for(process.env['FLOTILLA_SOAK'] === '0' ? releasedCommits.slice(0, 1) : re
       expect((await flotilla(cluster, 'status')).code).toBe(0);
       const { errors } = await flotilla(cluster, 'backup', backup);
       expect(errors).toMatch(hasOldNodes ? /of a version that cannot be backed up/ : /records, in/);
+      if (member === 'scheduler') continue;
+      const refused = await flotilla(cluster, 'put', 'early', '1', '--in', 'orders');
+      expect(refused).toMatchObject({ code: 73, errors: expect.stringContaining('still has older nodes') });
     }
     await load.end();
+    // The new scheduler learns from the nodes' next heartbeats that they serve collections.
+    const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
+    await expect.poll(putInCollection, { timeout: minute }).toBe(0);
 
     const { output } = await flotilla(cluster, 'scan');
     expect(output.toString().trim().split('\n')).toEqual(load.lines.sort());
