@@ -13,6 +13,24 @@ export function registerKeys(generation: number): string[] {
   });
 }
 
+/** A counter of a collection. */
+export function counterKey(counter: number): string {
+  return `${spread(counter + 7_000)}/n/${counter}`;
+}
+
+/** A key of a collection that expires. */
+export function mortalKey(number: number): string {
+  return `${spread(number)}/t/${number}`;
+}
+
+/** The end of the keys by which each region shows, after the last fault, that it takes writes. */
+export const probeSuffix = '!probe';
+
+/** Whether a key ends with {@link probeSuffix}; it may lie in a collection, and belongs to none of its clients. */
+export function isProbeKey(key: string): boolean {
+  return key.endsWith(probeSuffix);
+}
+
 /** A client's list. */
 export function listKey(client: number, list: number): string {
   return `${spread(client * 100 + list)}/l/${client}/${list}`;

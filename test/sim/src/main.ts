@@ -12,12 +12,17 @@ async function runSeeds(options: SimOptions): Promise<number> {
   let operations = 0;
   const played = new Set<number>();
   const failed: number[] = [];
+  const counts = new Map<string, { total: number; seeds: number }>();
   const interruption = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => interruption.abort());
   await playSeeds(options, interruption.signal, (outcome) => {
     virtualMs += outcome.virtualMs;
     operations += outcome.operations;
     played.add(outcome.seed);
+    for (const [name, count] of Object.entries(outcome.counts ?? {})) {
+      const sum = counts.get(name) ?? { total: 0, seeds: 0 };
+      counts.set(name, { total: sum.total + count, seeds: sum.seeds + Math.sign(count) });
+    }
     if (outcome.failure !== undefined) {
       failed.push(outcome.seed);
       printFailure(outcome, profile);
@@ -25,6 +30,7 @@ async function runSeeds(options: SimOptions): Promise<number> {
     if (played.size % 25 === 0)
       print(`${played.size} of ${seeds} seeds, ${failed.length} failed, ${speed(virtualMs, startedAt)}`);
   });
+  for (const [name, sum] of counts) print(`${name}: ${sum.total}, in ${sum.seeds} of ${played.size} seeds`);
   print(`${operations} operations, ${speed(virtualMs, startedAt)}`);
   if (failed.length > 1) print(`failed: ${failed.sort((a, b) => a - b).join(', ')}`);
   const isInterrupted = played.size < seeds;

@@ -50,8 +50,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   upheaval: ['ambushes', 'rivals', 'members', 'loss', 'crashes'],
   /** Many transactions, while their regions split, merge and move, leaders are lost and clocks are apart. */
   transactions: ['transfers', 'splits', 'merges', 'members', 'crashes', 'clockJumps', 'clockDrift', 'clientLoss'],
-  /** Collections with counters, expiry and watches, under the same faults and partitions. */
-  collections: ['transfers', 'splits', 'merges', 'members', 'crashes', 'partitions', 'clientLoss'],
+  /** Collections with counters, expiry and watches. The profile also splits, merges and moves their regions by itself. */
+  collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
   /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */
@@ -73,6 +73,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
 export interface SimulationPlan {
   readonly seed: number;
   readonly stores: number;
+  /** The stores that have a replica at first; all unless given. */
+  readonly replicas?: number;
   readonly clients: number;
   /** Clients of transactions; some seeds have none. */
   readonly txnClients: number;
@@ -93,7 +95,12 @@ export interface SimulationPlan {
 }
 
 /** Draws a plan. A profile's own kinds are on, others with a chance that differs from seed to seed, unless it is `without` them. */
-export function drawPlan(seed: number, profile: string, without: readonly Disturbance[] = []): SimulationPlan {
+export function drawPlan(
+  seed: number,
+  profile: string,
+  without: readonly Disturbance[] = [],
+  givenTimeScale?: number,
+): SimulationPlan {
   const always = profiles[profile];
   if (always === undefined) throw new Error(`there is no profile ${profile}`);
   const random = createSeededRandom(seed).fork('plan');
@@ -107,7 +114,7 @@ export function drawPlan(seed: number, profile: string, without: readonly Distur
   for (const kind of without) active.delete(kind);
   const isSlow = active.has('slowDisk');
   // From the default tick of 100 ms to the whole second of clusters with many regions.
-  const timeScale = [1, 5, 10, 10][random.integer(0, 4)] ?? 1;
+  const timeScale = givenTimeScale ?? [1, 5, 10, 10][random.integer(0, 4)] ?? 1;
   return {
     seed,
     stores: [3, 3, 4, 5, 5, 7][random.integer(0, 6)] ?? 3,

@@ -1,6 +1,6 @@
 import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
-import { simulateCollections } from './collections/collection-simulation.ts';
+import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
@@ -28,6 +28,9 @@ const recoveryProfile = 'recovery';
 /** The profile whose seeds damage replicas. */
 const healingProfile = 'healing';
 
+/** The profile whose seeds play the clients of a collection. */
+const collectionsProfile = 'collections';
+
 /** The profile whose seeds play an operator's actions. */
 const lifeProfile = 'life';
 
@@ -42,6 +45,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === lifeProfile) return `an operator's actions, beginning with "${firstActionOf(seed)}"`;
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
+  if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
@@ -53,7 +57,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === lifeProfile) return simulateLife(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
-  if (profile === 'collections') return simulateCollections(seed);
+  if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

@@ -26,7 +26,7 @@ import { formatElleHistory } from './elle-history.ts';
 import { EventTrace } from './event-trace.ts';
 import type { FaultContext } from './fault-context.ts';
 import { calm, disturb } from './faults.ts';
-import { textOf } from './key-space.ts';
+import { probeSuffix, textOf } from './key-space.ts';
 import { describePlan, type SimulationPlan } from './plan.ts';
 import { letValueRot } from './silent-rot.ts';
 import { type Histories, SimClient } from './sim-client.ts';
@@ -49,6 +49,8 @@ export interface SimulationOutcome {
   readonly virtualMs: number;
   readonly operations: number;
   readonly regions: number;
+  /** How often the things happened that a profile is there for. */
+  readonly counts?: Readonly<Record<string, number>>;
   /** The first violation, with the end of the trace; `undefined` when all held. */
   readonly failure: { readonly message: string; readonly tail: readonly string[] } | undefined;
   /** The history of all clients, as NDJSON; `undefined` unless it was asked for. */
@@ -59,6 +61,8 @@ export interface SimulationOutcome {
 
 /** A fault with checks of its own, which a profile adds to a simulation. Each step may throw a `ViolationError`. */
 export interface SimulationExtension {
+  /** What the extension's own clients did and saw, from `prepare` on. */
+  readonly history?: HistoryRecorder;
   /** Called before anything goes wrong. */
   prepare(context: FaultContext): Promise<void>;
   /** Runs beside the other faults, until they are over. */
@@ -66,7 +70,7 @@ export interface SimulationExtension {
   /** Waits, after the last fault, until the cluster has got over this one, which it has to by `deadlineMs`. */
   settle(context: FaultContext, deadlineMs: number): Promise<void>;
   /** Called when the replicas are equal. */
-  judge(context: FaultContext): void;
+  judge?(context: FaultContext): void;
 }
 
 /** Plays one plan to its end. Whatever goes wrong in it is its outcome; it does not reject. */
@@ -84,7 +88,7 @@ export async function simulate(
   } catch (error) {
     message = error instanceof ViolationError ? error.message : String((error as Error)?.stack ?? error);
   }
-  return simulation.outcome(message, keepsHistory);
+  return simulation.outcome(message, keepsHistory, extension?.history);
 }
 
 class Simulation {
@@ -138,15 +142,15 @@ class Simulation {
     );
   }
 
-  outcome(message: string | undefined, keepsHistory: boolean): SimulationOutcome {
-    const all = [...Object.values(this.#histories), ...Object.values(this.#transactions)];
+  outcome(message: string | undefined, keepsHistory: boolean, added: HistoryRecorder | undefined): SimulationOutcome {
+    const all = [...Object.values(this.#histories), ...Object.values(this.#transactions), ...(added ? [added] : [])];
     const histories = keepsHistory ? all : undefined;
     const counts = this.#clients.map(({ tally }) => tally.ok + tally.fail + tally.info);
     return {
       seed: this.#plan.seed,
       traceHash: this.#trace.hash,
       virtualMs: this.#cluster.world.nowMs,
-      operations: counts.reduce((sum, count) => sum + count, 0),
+      operations: counts.reduce((sum, count) => sum + count, added?.operations().length ?? 0),
       regions: this.#cluster.scheduler.isBootstrapped() ? this.#cluster.scheduler.regions().length : 0,
       failure: message === undefined ? undefined : { message, tail: this.#trace.tail() },
       history: histories?.map(({ events }) => formatHistory(events)).join(''),
@@ -156,7 +160,9 @@ class Simulation {
 
   async play(extension: SimulationExtension | undefined): Promise<void> {
     const cluster = this.#cluster;
-    await cluster.grow(this.#plan.stores);
+    const { stores, replicas = stores } = this.#plan;
+    await cluster.grow(replicas);
+    while (cluster.nodes.length < stores) await cluster.addNode();
     const observer = new ClusterObserver(cluster, 200 * this.#plan.timeScale);
     const base = { cluster, plan: this.#plan, trace: this.#trace, excused: this.#excused, isOver: () => this.#isOver };
     const context = createFaultContext(base, this.#histories);
@@ -171,7 +177,7 @@ class Simulation {
     if (extension !== undefined) await extension.settle(context, restByMs);
     await awaitNoUnrest(cluster, restByMs, () => this.#unrest());
     this.#require(await awaitEqualReplicas(cluster, convergenceMs * this.#plan.timeScale));
-    extension?.judge(context);
+    extension?.judge?.(context);
     await this.#letValueRot();
     areReplicasEqual = true;
     await cluster.run(repairing);
@@ -210,7 +216,10 @@ class Simulation {
     const disturbing = Promise.all([disturb(context), extension?.disturb(context)]);
     const watching = this.#watch();
     const over = cluster.clock.timers.sleep(this.#plan.busyMs);
-    await cluster.run(Promise.race([over, working, disturbing.then(() => over), watching]), this.#plan.busyMs + 1);
+    await cluster.run(
+      Promise.race([over, working.then(() => over), disturbing.then(() => over), watching]),
+      this.#plan.busyMs + 1,
+    );
     this.#isOver = true;
     await cluster.run(Promise.all([working, disturbing, watching]), 120_000 * timeScale);
   }
@@ -277,7 +286,7 @@ class Simulation {
     const probes = starts.map(async (start) => {
       // Raw calls do not reach the keys of transactions. A region may also begin at the record of a safe point.
       const userKey = userKeyOf(start) ?? (isForTransactions(start) ? start.subarray(1) : undefined);
-      const key = Buffer.concat([userKey ?? start, Buffer.from('!probe')]);
+      const key = Buffer.concat([userKey ?? start, Buffer.from(probeSuffix)]);
       const value = Buffer.from('here');
       const put = userKey === undefined ? client.raw.put(key, value) : putForCertain(transactions, key, value);
       await put.catch((error: Error) => {

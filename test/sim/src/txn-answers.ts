@@ -1,4 +1,5 @@
 import { type kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import { maxTimestamp } from '@flotilla/transaction';
 
 const { kvBatchRollback, kvGet, kvPrewrite } = tinykvpb.TinyKv;
 
@@ -24,7 +25,9 @@ export class TxnAnswers {
       if (error !== undefined || regionError !== undefined) return;
       if (path === kvGet.path) {
         const { key, version } = request as kvrpcpb.GetRequest;
-        if (version > (this.#readAt.get(textOf(key)) ?? 0n)) this.#readAt.set(textOf(key), version);
+        // A collection reads the latest state of a key without a snapshot.
+        if (version !== maxTimestamp && version > (this.#readAt.get(textOf(key)) ?? 0n))
+          this.#readAt.set(textOf(key), version);
       } else if (path === kvBatchRollback.path) {
         const { keys, startVersion } = request as kvrpcpb.BatchRollbackRequest;
         for (const key of keys) this.#rolledBack.add(`${startVersion} on ${textOf(key)}`);

@@ -17,6 +17,19 @@ export const collectionMutants: readonly Mutant[] = [
     edits: [{ module: 'transaction/store/change-reads', find: 'after >= began', replace: 'true' }],
   },
   {
+    id: 'change-repeated-after-election',
+    description: 'a new leader reports the changes of the last second again, and the watch passes them on',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/change-reads',
+        find: 'changesInHistory(snapshot, request)',
+        replace: 'changesInHistory(snapshot, { ...request, after: after - (1000n << 18n) })',
+      },
+      { module: 'transaction/collection/collection-watch', find: 'change.commitTs > after &&', replace: '' },
+    ],
+  },
+  {
     id: 'change-delivered-twice',
     description: 'a resumed watch reports its last change again',
     profile,
@@ -36,11 +49,20 @@ export const collectionMutants: readonly Mutant[] = [
   },
   {
     id: 'expired-key-returned',
-    description: 'an expired key stays, and reads return it',
+    description: 'a read returns a key that has expired and is not swept yet',
+    profile,
+    edits: [{ module: 'transaction/store/snapshot-reads', find: '!steps.hasExpired(response.value)', replace: 'true' }],
+  },
+  {
+    id: 'expiry-forgotten-by-new-leader',
+    description: 'a new leader does not sweep the keys that were written before its term',
     profile,
     edits: [
-      { module: 'transaction/store/snapshot-reads', find: '!steps.hasExpired(response.value)', replace: 'true' },
-      { module: 'transaction/store/region-sweeper', find: 'const gatherMs = 20;', replace: 'const gatherMs = 20_000;' },
+      {
+        module: 'transaction/store/region-sweeper',
+        find: 'isMarkKey(record.key) ? userKeyOf(record.key) : undefined',
+        replace: 'undefined',
+      },
     ],
   },
 ];

@@ -1,174 +1,189 @@
-// Clients of one collection under all faults. Its registers have to be linearizable, its counters exact, its expired keys gone, and the
-// copies that watches keep up have to get every acknowledged write once and in order, and equal the collection in the end.
-import type { Random } from '@flotilla/runtime';
-import { checkRegister, describeVerdict, HistoryRecorder, isPassed, type Json } from '@flotilla/test-harness';
-import { type KeyCollection, TransactionError, type WholeTransactionClient } from '@flotilla/transaction';
+import { createSeededRandom, type Random } from '@flotilla/runtime';
+import {
+  cancelOrders,
+  describeVerdict,
+  HistoryRecorder,
+  isPassed,
+  type TestCluster,
+  type TestNode,
+} from '@flotilla/test-harness';
+import type { KeyCollection, WholeTransactionClient } from '@flotilla/transaction';
 import type { FaultContext } from '../fault-context.ts';
-import { registerKeys } from '../key-space.ts';
-import { drawPlan } from '../plan.ts';
+import { drawPlan, type SimulationPlan } from '../plan.ts';
 import { type SimulationExtension, type SimulationOutcome, simulate } from '../simulation.ts';
+import { TxnAnswers } from '../txn-answers.ts';
+import { Life } from '../txn-life.ts';
 import { ViolationError } from '../violation-error.ts';
-import { counterPrefix, WatchedCopy } from './watched-copy.ts';
+import { answeredOf } from './collection-history.ts';
+import { CollectionRegions } from './collection-regions.ts';
+import { CollectionWorkload } from './collection-workload.ts';
+import { judgeCollection } from './judge-collection.ts';
 
-/** Plays one seed of the profile `collections`. Seeds with clients of transactions also collect old versions, which resets watches. */
-export function simulateCollections(seed: number): Promise<SimulationOutcome> {
-  const plan = drawPlan(seed, 'collections');
-  const txnClients = seed % 3 === 0 ? 1 : 0;
-  return simulate({ ...plan, clients: 1, txnClients, sweepsExpiredKeys: true }, { extension: new CollectionUsers() });
+const name = 'items';
+const limitMs = 60_000;
+
+/**
+ * The plan of a seed of the profile `collections`: short and dense, with no other clients. It keeps the default pace, because the timers
+ * of watches and of expiry cannot be slowed.
+ */
+export function drawCollectionsPlan(seed: number): SimulationPlan {
+  const plan = drawPlan(seed, 'collections', [], 1);
+  const random = createSeededRandom(seed).fork('collections');
+  return {
+    ...plan,
+    stores: random.integer(4, 6),
+    replicas: 3,
+    clients: 0,
+    txnClients: 0,
+    sweepsExpiredKeys: true,
+    busyMs: random.integer(5_000, 8_000),
+    meanPauseMs: random.integer(100, 400),
+    gapMs: random.integer(1_000, 3_000),
+    config: {
+      ...plan.config,
+      // The scheduler's orders come with the answers to heartbeats.
+      regionHeartbeatIntervalMs: 300,
+      ...(plan.active.has('splits') ? { regionMaxBytes: 12_000, regionSplitBytes: 8_000 } : {}),
+    },
+  };
 }
 
-const writers = 3;
-const counter = `${counterPrefix}hot`;
+/** Plays one seed of the profile `collections`. */
+export async function simulateCollections(seed: number, keepsHistory = false): Promise<SimulationOutcome> {
+  const users = new CollectionUsers();
+  const outcome = await simulate(drawCollectionsPlan(seed), { extension: users, keepsHistory });
+  return { ...outcome, counts: users.counts };
+}
 
+/** Three clients that write, of which one keeps dying, and two watchers. */
 class CollectionUsers implements SimulationExtension {
-  readonly #clients: WholeTransactionClient<Uint8Array>[] = [];
-  readonly #copies = [new WatchedCopy(), new WatchedCopy()];
-  readonly #acknowledged: (readonly [key: string, version: string])[] = [];
-  readonly #counted = new Set<number>();
-  readonly #mortal: string[] = [];
-  #registers!: HistoryRecorder;
-  #following: Promise<unknown> = Promise.resolve();
-  #unknownIncrements = 0;
-  #ids = 0;
+  history!: HistoryRecorder;
+  counts: Record<string, number> = {};
+  readonly #answers = new TxnAnswers();
+  readonly #ending = new AbortController();
+  readonly #oddities: string[] = [];
+  readonly #crashed = new Set<TestNode['run']>();
+  #clients: WholeTransactionClient<Uint8Array>[] = [];
+  #workload!: CollectionWorkload;
+  #regions!: CollectionRegions;
+  #watching!: Promise<unknown>;
+  #life!: Life;
+  #lives = 0;
+  #partitions = 0;
+  #isCut = false;
 
-  async prepare({ cluster, plan }: FaultContext): Promise<void> {
-    this.#registers = new HistoryRecorder(cluster.clock.clock);
-    const config = { timeoutMs: 10_000 * plan.timeScale, requestTimeoutMs: 5_000 * plan.timeScale };
-    const routing = { attemptTimeoutMs: 1_000 * plan.timeScale };
-    for (let at = 0; at < writers; at += 1)
-      this.#clients.push(cluster.createTransactionClient(`collection user ${at}`, { config, routing }));
-    const follow = (copy: WatchedCopy, at: number) =>
-      copy.follow(this.#collection(at), cluster.world.random.fork(`watcher ${at}`));
-    this.#following = Promise.all(this.#copies.map(follow));
-    this.#following.catch(() => {});
+  async prepare(context: FaultContext): Promise<void> {
+    const { cluster, plan } = context;
+    this.history = new HistoryRecorder(cluster.clock.clock);
+    this.#regions = new CollectionRegions(context, name);
+    this.#workload = new CollectionWorkload({
+      history: this.history,
+      runtime: cluster.clock,
+      hasTrueClocks: !plan.active.has('clockJumps') && !plan.active.has('clockDrift'),
+      onOddity: (text) => this.#oddities.push(text),
+    });
+    const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
+    this.#clients = [1, 2].map((number) => cluster.createTransactionClient(`collection user ${number}`, options));
+    this.#beginLife(cluster);
+    const watch = (number: number) =>
+      this.#workload.watch(
+        this.#clients.map(itemsOf),
+        cluster.world.random.fork(`watcher ${number}`),
+        this.#ending.signal,
+      );
+    this.#watching = Promise.all([1, 2].map(watch));
+    this.#watching.catch(() => {});
   }
 
   async disturb(context: FaultContext): Promise<void> {
-    const { cluster, isOver, plan } = context;
-    const work = async (_: unknown, at: number): Promise<void> => {
-      const random = cluster.world.random.fork(`collection user ${at}`);
+    await this.#work(context, 'under faults', context.isOver);
+  }
+
+  async settle(context: FaultContext): Promise<void> {
+    const { cluster } = context;
+    // Faults have thwarted every order of a kind in some seeds. The clients go on until one has succeeded.
+    const endMs = cluster.world.nowMs + 10_000;
+    const isReshaped = (): boolean => this.#regions.hasSeenAll || cluster.world.nowMs > endMs;
+    await cluster.run(this.#work(context, 'after faults', isReshaped), limitMs);
+    const finishing = this.#workload.finish(itemsOf(this.#clients[0] as WholeTransactionClient<Uint8Array>), limitMs);
+    const complaint = await cluster.run(Promise.race([finishing, this.#watching]), 2 * limitMs);
+    this.#ending.abort();
+    cancelOrders(cluster);
+    this.#count();
+    this.#judge();
+    if (typeof complaint === 'string') throw new ViolationError(complaint);
+    const closing = [
+      ...this.#clients.map((one) => one.close()),
+      Promise.race([this.#life.client.close(), this.#life.died]),
+    ];
+    await cluster.run(Promise.all([this.#watching, ...closing]), limitMs);
+  }
+
+  async #work({ cluster, plan }: FaultContext, phase: string, isOver: () => boolean): Promise<void> {
+    const repeat = async (who: string, meanPauseMs: number, step: (random: Random) => unknown): Promise<void> => {
+      const random = cluster.world.random.fork(`${who} ${phase}`);
       while (!isOver()) {
-        await this.#act(context, at, random);
-        await cluster.clock.timers.sleep(random.fraction() * plan.meanPauseMs);
+        await step(random);
+        await cluster.clock.timers.sleep(random.fraction() * 2 * meanPauseMs);
       }
     };
-    await Promise.race([Promise.all(this.#clients.map(work)), this.#following]);
-  }
-
-  async settle({ cluster, plan }: FaultContext): Promise<void> {
-    const limitMs = 120_000 * plan.timeScale;
-    const items = this.#collection(0);
-    const entries = new Map<string, string>();
-    const finish = async (): Promise<void> => {
-      // Later than every time to live. A scan commits the expiries that it meets.
-      await cluster.clock.timers.sleep(10_000 * plan.timeScale);
-      for await (const { expiresAt, key, value } of items.scan()) if (expiresAt === undefined) entries.set(key, value);
-      const version = await items.put('last', '');
-      entries.set('last', '');
-      while (!this.#copies.every((copy) => copy.hasReached(version)))
-        await cluster.clock.timers.sleep(100 * plan.timeScale);
-    };
-    await cluster.run(Promise.race([finish(), this.#following]), limitMs);
-    for (const copy of this.#copies) copy.end();
-    await cluster.run(Promise.all([this.#following, ...this.#clients.map((client) => client.close())]), limitMs);
-    const lasting = (map: Map<string, string>) =>
-      JSON.stringify([...map].filter(([key]) => !key.startsWith('t/')).sort());
-    for (const copy of this.#copies) {
-      if (lasting(copy.entries) !== lasting(entries))
-        throw new ViolationError('a watched copy differs from the collection');
-      const missed = this.#acknowledged.find(([key, version]) => copy.hasMissed(key, version));
-      if (missed !== undefined) throw new ViolationError(`a watch has missed ${missed.join(' at ')}`);
-    }
-    const total = Number(entries.get(counter) ?? 0);
-    if (total < Math.max(0, ...this.#counted) || total > this.#counted.size + this.#unknownIncrements) {
-      throw new ViolationError(
-        `the counter is ${total} after ${this.#counted.size} increments and ${this.#unknownIncrements} unknown ones`,
-      );
-    }
-  }
-
-  judge(): void {
-    const verdict = checkRegister(this.#registers.operations());
-    if (!isPassed(verdict)) throw new ViolationError(describeVerdict(verdict));
-  }
-
-  #collection(at: number): KeyCollection<string> {
-    return (this.#clients[at] as WholeTransactionClient<Uint8Array>).collection('items', { values: 'text' });
-  }
-
-  async #act(context: FaultContext, at: number, random: Random): Promise<void> {
-    const items = this.#collection(at);
-    const keys = registerKeys(Math.floor(context.cluster.world.nowMs / (10_000 * context.plan.timeScale)));
-    const [key, other] = [0, 1].map((shift) => keys[(random.integer(0, 2) * 2 + shift) % keys.length]) as [
-      string,
-      string,
+    const loops = [
+      ...this.#clients.map((client, at) =>
+        repeat(`user ${at}`, plan.meanPauseMs, (random) => this.#workload.act(itemsOf(client), random)),
+      ),
+      repeat('mortal user', plan.meanPauseMs, (random) => this.#actOrDie(cluster, plan, random)),
+      repeat('operator', 400, () => this.#regions.reshape()),
+      repeat('observer', 100, () => this.#noteFaults(cluster)),
     ];
-    this.#ids += 1;
-    const id = `${this.#ids}`.padEnd(random.fraction() < 0.05 ? 1_100 : 40, '.');
-    const dice = random.fraction();
-    if (dice < 0.25) return this.#record(at, 'get', [key], null, async () => (await items.get(key)) ?? null);
-    if (dice < 0.45) return this.#record(at, 'put', [key], id, async () => this.#note([key], await items.put(key, id)));
-    if (dice < 0.5) return this.#record(at, 'delete', [key], null, async () => items.delete(key).then(() => null));
-    if (dice < 0.7) {
-      const writes = [key, other].map((each) => ({ type: 'put', key: each, value: id }) as const);
-      return this.#record(at, 'put', [key, other], id, async () => this.#note([key, other], await items.batch(writes)));
-    }
-    if (dice < 0.85) await Promise.all([this.#increment(items), this.#increment(items)]);
-    else await this.#useMortalKey(context, items, random).catch(isUnknown);
+    await Promise.race([Promise.all(loops), this.#watching]);
   }
 
-  #note(keys: readonly string[], version: string): null {
-    for (const key of keys) this.#acknowledged.push([key, version]);
-    return null;
+  /** A client that dies leaves its locks in the way of watches. In every third seed it also collects old versions, which resets watches. */
+  async #actOrDie(cluster: TestCluster, { seed }: SimulationPlan, random: Random): Promise<void> {
+    const life = this.#life;
+    if (random.fraction() < 0.1) life.dieAfter(random.integer(1, 8));
+    const collects = seed % 3 === 0 && random.fraction() < 0.15;
+    const acting = collects
+      ? life.client.collect(random.integer(0, 2_000)).catch(() => {})
+      : this.#workload.act(itemsOf(life.client), random);
+    if (await Promise.race([acting.then(() => false), life.died.then(() => true)])) this.#beginLife(cluster);
   }
 
-  async #record(
-    at: number,
-    op: string,
-    keys: readonly string[],
-    input: Json,
-    call: () => Promise<Json>,
-  ): Promise<void> {
-    const operations = keys.map((key, place) => this.#registers.invoke(at + place * writers, op, key, input));
-    try {
-      const output = await call();
-      for (const operation of operations) operation.ok(output);
-    } catch (error) {
-      const mayHaveHappened = isUnknown(error);
-      for (const operation of operations) mayHaveHappened ? operation.info() : operation.fail();
-    }
+  #beginLife(cluster: TestCluster): void {
+    this.#lives += 1;
+    this.#life = new Life(`mortal user ${this.#lives}`, { cluster, timeScale: 1, answers: this.#answers });
   }
 
-  async #increment(items: KeyCollection<string>): Promise<void> {
-    const number = await items.increment(counter).catch((error: unknown) => {
-      if (isUnknown(error)) this.#unknownIncrements += 1;
-    });
-    if (number === undefined) return;
-    if (this.#counted.has(number)) throw new ViolationError(`two increments gave ${number}`);
-    this.#counted.add(number);
+  #noteFaults({ network, nodes }: TestCluster): void {
+    for (const { run } of nodes) if (run.isOver) this.#crashed.add(run);
+    const isCut = nodes.some((from) => nodes.some((to) => network.isCut(from.storeId, to.storeId)));
+    if (isCut && !this.#isCut) this.#partitions += 1;
+    this.#isCut = isCut;
   }
 
-  /** Writes a key that expires, or reads one. Where clocks are wrong, only an expiry that a watch has reported counts. */
-  async #useMortalKey({ cluster, plan }: FaultContext, items: KeyCollection<string>, random: Random): Promise<void> {
-    const key = this.#mortal.at(-random.integer(1, 3));
-    if (key === undefined || random.fraction() < 0.4) {
-      const fresh = `t/${this.#ids}`;
-      this.#mortal.push(fresh);
-      await items.put(fresh, '', { ttlMs: random.integer(100, 4_000) * plan.timeScale });
-      return;
-    }
-    const wasReported = this.#copies.some(({ expired }) => expired.has(key));
-    const hasTrueClocks = !plan.active.has('clockJumps') && !plan.active.has('clockDrift');
-    const beganMs = cluster.clock.clock.wallMs();
-    const expiresAtMs = (await items.getEntry(key))?.expiresAt?.getTime();
-    if (expiresAtMs !== undefined && (wasReported || (hasTrueClocks && expiresAtMs < beganMs))) {
-      throw new ViolationError(`the expired key ${key} was returned`);
-    }
+  #count(): void {
+    const operations = this.history.operations();
+    const reports = answeredOf(operations, 'watch').map(({ output }) => output.type);
+    this.counts = {
+      crashes: this.#crashed.size,
+      partitions: this.#partitions,
+      ...this.#regions.counts,
+      'answered calls': operations.filter(({ op, outcome }) => op !== 'watch' && outcome === 'ok').length,
+      'calls of unknown outcome': operations.filter(({ outcome }) => outcome === 'info').length,
+      'dead clients': this.#lives - 1,
+      'watched changes': reports.filter((type) => type !== 'current' && type !== 'reset').length,
+      'watched expiries': reports.filter((type) => type === 'expire').length,
+      resets: reports.filter((type) => type === 'reset').length,
+    };
+  }
+
+  #judge(): void {
+    const failed = judgeCollection(this.history.operations()).find((verdict) => !isPassed(verdict));
+    const complaint = (failed && describeVerdict(failed)) ?? this.#oddities[0] ?? this.#answers.violation;
+    if (complaint !== undefined) throw new ViolationError(complaint);
   }
 }
 
-/** Whether a failed write may have been applied. Rethrows what is no failure of a call. */
-function isUnknown(error: unknown): boolean {
-  if (!(error instanceof TransactionError) || error.code === 'invalidArgument') throw error;
-  return error.code === 'outcomeUnknown';
+function itemsOf(client: WholeTransactionClient<Uint8Array>): KeyCollection<string> {
+  return client.collection(name, { values: 'text' });
 }

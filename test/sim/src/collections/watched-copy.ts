@@ -1,80 +1,72 @@
-import type { Random } from '@flotilla/runtime';
-import type { Change, KeyCollection } from '@flotilla/transaction';
-import { ViolationError } from '../violation-error.ts';
+import type { Call } from './collection-history.ts';
+import { Conviction } from './conviction.ts';
 
-/** The prefix of the keys that are only incremented. */
-export const counterPrefix = 'n/';
+/** What a key has held from a version on; null for nothing. */
+interface State {
+  readonly version: string;
+  readonly value: string | null;
+}
 
-/** A copy of a collection that a watch alone keeps up. Now and then the watch is ended, and resumed behind its last version. */
+/** A copy of a collection that one watcher has kept up, with all its past states, from its first entries to a reset or the end. */
 export class WatchedCopy {
-  readonly entries = new Map<string, string>();
-  /** The keys whose expiry was reported. */
-  readonly expired = new Set<string>();
-  readonly #seen = new Set<string>();
-  /** The spans of versions that were followed without a reset. */
-  readonly #spans: { readonly from: string; to: string }[] = [];
-  readonly #ending = new AbortController();
-  #isLoading = true;
-  #last: string | undefined;
+  readonly watcher: string;
+  readonly #states = new Map<string, State[]>();
+  /** The version of the first entries; `undefined` while they are loaded. */
+  #from: string | undefined;
+  #last: Call<'watch'> | undefined;
 
-  /** Resolves after `end`. @throws {ViolationError} */
-  async follow(collection: KeyCollection<string>, random: Random): Promise<void> {
-    const { signal } = this.#ending;
-    while (!signal.aborted) {
-      const options = this.#last === undefined ? { initial: true } : { after: this.#last };
-      for await (const change of collection.watch({}, { ...options, signal })) {
-        this.#take(change);
-        // The changes of one transaction share a version, so only a single write is a place to resume from.
-        if (!this.#isLoading && 'key' in change && change.key.startsWith(counterPrefix) && random.fraction() < 0.1)
-          break;
-      }
+  private constructor(watcher: string) {
+    this.watcher = watcher;
+  }
+
+  /** Replays what one watcher was told. @throws {Conviction} for a change that comes out of order, or twice. */
+  static replay(watcher: string, reports: readonly Call<'watch'>[]): WatchedCopy[] {
+    let copy = new WatchedCopy(watcher);
+    const copies = [copy];
+    for (const report of reports) {
+      if (report.output.type === 'reset') {
+        copy = new WatchedCopy(watcher);
+        copies.push(copy);
+      } else copy.#take(report);
     }
+    return copies;
   }
 
-  end(): void {
-    this.#ending.abort();
+  get keys(): Iterable<string> {
+    return this.#states.keys();
   }
 
-  /** Whether the copy has reached a version. */
-  hasReached(version: string): boolean {
-    return !this.#isLoading && (this.#last ?? '') >= version;
+  /** Whether the copy knows the state at a version. More changes may share the last version that was reported. */
+  covers(version: string): boolean {
+    return this.#from !== undefined && this.#from <= version && version < (this.#last?.output.version ?? '');
   }
 
-  /** Whether an acknowledged write lies in a span that was followed, and was not reported. */
-  hasMissed(key: string, version: string): boolean {
-    return this.#spans.some(({ from, to }) => from < version && version <= to) && !this.#seen.has(`${version} ${key}`);
+  /** Whether the watch had to report a change of this version. */
+  follows(version: string): boolean {
+    return this.covers(version) && version !== this.#from;
   }
 
-  #take(change: Change<string>): void {
-    const { type, version } = change;
-    if (type === 'reset') {
-      this.entries.clear();
-      this.#isLoading = true;
-    } else if (this.#isLoading && type === 'put') {
-      this.entries.set(change.key, change.value);
-    } else {
-      if (version < (this.#last ?? '')) throw new ViolationError(`a watch gave ${version} after ${this.#last}`);
-      if (this.#isLoading) this.#spans.push({ from: version, to: version });
-      this.#isLoading = false;
-      this.#last = version;
-      (this.#spans.at(-1) as { to: string }).to = version;
-      if ('key' in change) this.#apply(change);
-    }
+  stateAt(key: string, version: string): State {
+    return this.#states.get(key)?.findLast((state) => state.version <= version) ?? { version: '', value: null };
   }
 
-  #apply(change: Extract<Change<string>, { readonly key: string }>): void {
-    const { key, version } = change;
-    if (this.#seen.has(`${version} ${key}`)) throw new ViolationError(`a watch gave ${key} at ${version} twice`);
-    this.#seen.add(`${version} ${key}`);
-    if (change.type === 'expire') this.expired.add(key);
-    if (change.type !== 'put') {
-      this.entries.delete(key);
-      return;
-    }
-    const before = Number(this.entries.get(key) ?? 0);
-    if (key.startsWith(counterPrefix) && !key.endsWith('!probe') && Number(change.value) !== before + 1) {
-      throw new ViolationError(`a watch gave the counter ${key} as ${change.value} after ${before}`);
-    }
-    this.entries.set(key, change.value);
+  /** The values that a key has had from one version to just before another. */
+  valuesBetween(key: string, from: string, to: string): (string | null)[] {
+    const later = this.#states.get(key)?.filter(({ version }) => from < version && version < to) ?? [];
+    return [this.stateAt(key, from), ...later].map(({ value }) => value);
+  }
+
+  #take(report: Call<'watch'>): void {
+    const { key, type, value = null, version } = report.output;
+    const last = this.#last;
+    if (last !== undefined && version < last.output.version)
+      throw new Conviction(`${this.watcher} got a version after a later one`, last, report);
+    if (type === 'current') this.#from ??= version;
+    if (this.#from !== undefined) this.#last = report;
+    if (key === undefined) return;
+    const states = this.#states.get(key) ?? [];
+    if (states.at(-1)?.version === version) throw new Conviction(`${this.watcher} got a change twice`, report);
+    states.push({ version, value });
+    this.#states.set(key, states);
   }
 }
