@@ -1,3 +1,4 @@
+import { firstCollectionProcess } from '@flotilla/sim/collections';
 import { HistoryRecorder, type Operation } from '@flotilla/test-harness';
 import { expect, it } from 'vitest';
 import { acknowledgements } from '../src/judge/judge-history.ts';
@@ -41,6 +42,9 @@ function reading(list: number[]): Operation[] {
   });
 }
 
+/** A counter of the collection that has counted its only increment twice. */
+const countedTwice = history((recorder) => recorder.invoke(firstCollectionProcess, 'increment', '0/n/0', 1).ok(2));
+
 /** A register written and read, a set of one element; in the end everything is read as `value` and `elements` say. */
 function endingWith(value: string | null, elements: number[]): Operation[] {
   return history((recorder) => {
@@ -55,11 +59,11 @@ function endingWith(value: string | null, elements: number[]): Operation[] {
 
 it('passes what is clean, and tells what there was', () => {
   const { passed, failed, lines } = reportRun(clean, endingWith('a', [1, 2]));
-  expect({ passed, failed }).toEqual({ passed: 11, failed: 0 });
+  expect({ passed, failed }).toEqual({ passed: 16, failed: 0 });
   expect(lines).toContain('operations   6 checked: 4 ok, 1 failed, 1 unknown');
   expect(lines).toContain('regions      4');
   expect(lines).toContain('history      a-history');
-  expect(lines.at(-1)).toBe('11 passed, 0 failed');
+  expect(lines.at(-1)).toBe('16 passed, 0 failed');
 });
 
 it('tells the longest time without an acknowledged write', () => {
@@ -75,12 +79,13 @@ it.each([
   ['a lost element', endingWith('a', [2]), ['set']],
   ['an invented element', endingWith('a', [1, 3]), ['set']],
   ['a transaction that is not seen', [...endingWith('a', [1]), ...reading([])], ['snapshot isolation']],
+  ['an increment that counts twice', [...endingWith('a', [1]), ...countedTwice], ['collection counters']],
 ])('convicts %s, with the witness', (_, operations, names) => {
   const { failed, lines } = reportRun(clean, operations);
   expect(lines.filter((line) => line.startsWith('FAIL'))).toEqual(names.map((name) => `FAIL ${name}`));
   expect(failed).toBe(names.length);
   expect(lines.filter((line) => line.includes('process '))).not.toEqual([]);
-  expect(lines.at(-1)).toBe(`${11 - names.length} passed, ${names.length} failed`);
+  expect(lines.at(-1)).toBe(`${16 - names.length} passed, ${names.length} failed`);
 });
 
 it.each(['processViolations', 'recoveryViolations', 'clientViolations'] as const)('fails for %s', (which) => {
@@ -95,7 +100,7 @@ it('does not judge last reads that were never made', () => {
     { ...clean, isRead: false, replicas: undefined, unrest: undefined },
     operations,
   );
-  expect({ passed, failed }).toEqual({ passed: 7, failed: 0 });
+  expect({ passed, failed }).toEqual({ passed: 12, failed: 0 });
   expect(lines.join()).not.toContain('final values');
 });
 

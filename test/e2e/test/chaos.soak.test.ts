@@ -31,12 +31,13 @@ test('a short run ends with a verdict, its history, and a summary', async () => 
   const { code, output } = await run.ended;
   const text = output.toString();
   expect(text).toContain('seed 1: the same plan again with --seed 1 --nodes 4');
-  expect(text).toMatch(/\n10 passed, 0 failed\n$/);
+  expect(text).toMatch(/\n15 passed, 0 failed\n$/);
   expect(code).toBe(0);
   const [, checked = ''] = /^operations +([\d,]+) checked/m.exec(text) ?? [];
   const operations = pairEvents(parseHistory(readFileSync(history, 'utf8')));
   expect(operations).toHaveLength(Number(checked.replaceAll(',', '')));
   expect(operations.filter(({ op, outcome }) => op === 'put' && outcome === 'ok').length).toBeGreaterThan(10);
+  expect(operations.some(({ op }) => op === 'watch')).toBe(true);
 }, 180_000);
 
 /** Processes whose command line names a path. */
@@ -63,7 +64,7 @@ test('Ctrl-C ends everything, with the verdict so far', async () => {
   expect(processesNaming(directory).length).toBeGreaterThanOrEqual(3);
   const { code, output } = await run.stop('SIGINT');
   const text = output.toString();
-  expect(text).toMatch(/\n7 passed, 0 failed\n$/);
+  expect(text).toMatch(/\n12 passed, 0 failed\n$/);
   expect(text).toMatch(/^ {2}kill-node /m);
   expect(code).toBe(0);
   expect(processesNaming(directory)).toEqual([]);

@@ -1,3 +1,4 @@
+import { firstCollectionProcess, judgeCollection } from '@flotilla/sim/collections';
 import {
   checkFinalValues,
   checkRegister,
@@ -12,13 +13,24 @@ import { finalProcess } from '../workload/process-number.ts';
 const setOperations: ReadonlySet<string> = new Set(['add', 'read']);
 const transaction = 'txn';
 
-/** Runs the checkers on a history of registers, sets and transactions. `isRead` says that everything was read once more in the end. */
-export function judgeHistory(operations: readonly Operation[], isRead: boolean): Verdict[] {
+/** Runs the checkers on a history of registers, sets, transactions and a collection. `isRead` says that everything was read once more in the end. */
+export function judgeHistory(all: readonly Operation[], isRead: boolean): Verdict[] {
+  const operations = all.filter((one) => !isOfCollection(one));
   const registers = operations.filter(({ op }) => !setOperations.has(op) && op !== transaction);
   const sets = operations.filter(({ op }) => setOperations.has(op));
   const transactions = operations.filter(({ op }) => op === transaction);
-  const verdicts = [checkRegister(registers), checkSet(sets), checkSnapshotIsolation(transactions)];
+  const verdicts = [
+    checkRegister(registers),
+    checkSet(sets),
+    checkSnapshotIsolation(transactions),
+    ...judgeCollection(all.filter(isOfCollection)),
+  ];
   return isRead ? [...verdicts, checkFinalValues(registers, finalValues(registers))] : verdicts;
+}
+
+/** Whether a client or a watcher of the collection has recorded an operation. */
+export function isOfCollection({ process }: Operation): boolean {
+  return process >= firstCollectionProcess;
 }
 
 /** The value of each register in the final read. */
@@ -29,11 +41,11 @@ function finalValues(registers: readonly Operation[]): Map<string, Json> {
   return new Map(reads.map(({ key, output }) => [key, output]));
 }
 
-/** When writes of single keys were acknowledged, in ascending order, given when the history began. */
+/** When writes of raw keys were acknowledged, in ascending order, given when the history began. */
 export function acknowledgements(operations: readonly Operation[], originMs: number): number[] {
   const others: ReadonlySet<string> = new Set(['get', 'read', transaction]);
   return operations
-    .filter(({ op, outcome }) => outcome === 'ok' && !others.has(op))
+    .filter((one) => one.outcome === 'ok' && !others.has(one.op) && !isOfCollection(one))
     .map(({ returnedAtNs }) => originMs + returnedAtNs / 1e6)
     .sort((a, b) => a - b);
 }

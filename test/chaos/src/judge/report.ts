@@ -1,7 +1,7 @@
 import { describeVerdict, isPassed, type Operation } from '@flotilla/test-harness';
 import { seconds } from '../fault/process-fault.ts';
 import { missingReshapes } from '../reshaping.ts';
-import { acknowledgements, judgeHistory } from './judge-history.ts';
+import { acknowledgements, isOfCollection, judgeHistory } from './judge-history.ts';
 import type { RunRecord } from './run-record.ts';
 import { unavailability } from './unavailability.ts';
 
@@ -33,6 +33,7 @@ export function reportRun(record: RunRecord, operations: readonly Operation[]): 
       `verdict on ${record.minutes} minutes of ${record.nodes} nodes with seed ${record.seed}`,
       ...record.notices.map((notice) => `note         ${notice}`),
       `operations   ${describeOperations(operations)}`,
+      `collection   ${describeOperations(operations.filter(isOfCollection))}`,
       `regions      ${record.regions ?? 'nobody could be asked'}`,
       `merges       ${record.reshapes.merges}`,
       `moves        ${record.reshapes.moves ?? 'none: replicas can move only among four nodes or more'}`,

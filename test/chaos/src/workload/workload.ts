@@ -5,6 +5,7 @@ import type { Random, Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { formatHistory, HistoryRecorder } from '@flotilla/test-harness';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
+import { CollectionClients } from './collection-clients.ts';
 import { elementKey, registerKeys, registerPrefix, registersAtOnce, setPrefix } from './key-space.ts';
 import { type WorkloadOptions, type WorkloadProgress, type WorkloadReport, wallMs } from './message.ts';
 import { finalProcess, firstTransactor, patientReader, registerScanner, setReader } from './process-number.ts';
@@ -48,6 +49,7 @@ export class Workload {
   readonly #recorded: readonly RecordedClient[];
   readonly #transactionClient: TransactionClient<string>;
   readonly #transactions: RecordedTransactions;
+  readonly #collection: CollectionClients;
   readonly #history: HistoryRecorder;
   readonly #tally = new Tally();
   readonly #stopping = new AbortController();
@@ -82,6 +84,7 @@ export class Workload {
     );
     this.#transactionClient = createTransactionClient({ schedulerClient: scheduler, runtime, encoding: 'text' });
     this.#transactions = new RecordedTransactions(this.#transactionClient, recording, this.#tally);
+    this.#collection = new CollectionClients(scheduler, runtime, recording, this.#stopping.signal);
   }
 
   /** Connects, and starts the clients. */
@@ -107,13 +110,15 @@ export class Workload {
   /** Stops the clients, reads everything once more when asked to, and completes the history. */
   async finish(readsAll: boolean): Promise<string | undefined> {
     this.#stopping.abort();
-    await this.#loops;
-    const complaint = readsAll ? await this.#readAll() : undefined;
+    const complaints = await Promise.all([
+      this.#loops.then(() => (readsAll ? this.#readAll() : undefined)),
+      this.#collection.finish(readsAll ? finalLimitMs : undefined),
+    ]);
     await this.#flush();
     await this.#file.close();
     for (const client of [...this.#clients, this.#transactionClient]) await client.close();
     await this.#scheduler.close();
-    return complaint;
+    return complaints.find((complaint) => complaint !== undefined);
   }
 
   async #clientLoop(process: number): Promise<void> {
