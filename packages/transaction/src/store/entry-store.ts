@@ -68,8 +68,11 @@ export class EntryStore {
     this.#sweepers.get(regionId)?.sweeper.reload();
   }
 
-  /** Takes in the store's regions as they are now, and removes expired entries from those that it leads. */
-  sweepIn(regions: readonly flotillapb.RegionStatus[]): void {
+  /**
+   * Takes in the store's regions as they are now, and removes expired entries from those that it leads. A region that refuses its sweeper
+   * calls `lookAgain`, since an epoch can change without an event, as when a merge is rolled back.
+   */
+  sweepIn(regions: readonly flotillapb.RegionStatus[], lookAgain: () => void = () => {}): void {
     const led = new Set<number>();
     for (const { peer, region, role, term } of this.#isClosed ? [] : regions) {
       if (region === undefined || role !== flotillapb.RaftRole.Leader || !overlap(region, entryRange)) continue;
@@ -80,7 +83,7 @@ export class EntryStore {
       if (known?.era === era) continue;
       known?.sweeper.close();
       const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
-      this.#sweepers.set(regionId, { era, sweeper: new RegionSweeper(context, this.#steps, this.#writer) });
+      this.#sweepers.set(regionId, { era, sweeper: new RegionSweeper(context, this.#steps, this.#writer, lookAgain) });
     }
     for (const [regionId, { sweeper }] of this.#sweepers) {
       if (led.has(regionId)) continue;

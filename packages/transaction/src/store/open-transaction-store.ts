@@ -44,7 +44,7 @@ function followRegions({ runtime, store }: OpenTransactionStoreOptions, { entrie
   const next = (): void => {
     timer ??= runtime.timers.after(lookAfterMs, () => {
       timer = undefined;
-      entries.sweepIn(store.status());
+      entries.sweepIn(store.status(), next);
     });
   };
   const complete = (): void => {

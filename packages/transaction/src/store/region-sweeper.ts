@@ -24,16 +24,18 @@ export class RegionSweeper {
   readonly #context: kvrpcpb.Context;
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
+  readonly #onRefusal: () => void;
   readonly #schedule = new ExpirySchedule();
   #timer: TimerHandle | undefined;
   #wakesAtMs = Number.POSITIVE_INFINITY;
   #isBusy = false;
   #isClosed = false;
 
-  constructor(context: kvrpcpb.Context, steps: RegionSteps, writer: EntryWriter) {
+  constructor(context: kvrpcpb.Context, steps: RegionSteps, writer: EntryWriter, onRefusal: () => void) {
     this.#context = context;
     this.#steps = steps;
     this.#writer = writer;
+    this.#onRefusal = onRefusal;
     this.#arm(0);
   }
 
@@ -71,6 +73,7 @@ export class RegionSweeper {
       return undefined;
     });
     if (isDone !== true) this.#schedule.reloadAtMs = Number.NEGATIVE_INFINITY;
+    if (isDone === false && !this.#isClosed) this.#onRefusal();
     this.#isBusy = false;
     // A failure, unlike a refusal, is damage that will not pass soon.
     this.#arm(isDone === undefined ? maxSleepMs : isDone ? 0 : retryMs);

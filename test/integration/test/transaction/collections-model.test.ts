@@ -3,7 +3,7 @@ import { dataRange, userKey } from '@flotilla/engine';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
 import { createSeededRandom } from '@flotilla/runtime';
-import { TestCluster, type TestNode } from '@flotilla/test-harness';
+import { errorOf, headerOf, mergeCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { losingFirstAnswer } from './faulty-channels.ts';
@@ -180,4 +180,23 @@ test('a key whose records a restore has written expires without being read', asy
   const watch = cluster.createTransactionClient('watcher').collection('items').watch();
   const changes = await cluster.run(Promise.all([watch.next(), watch.next()]));
   expect(changes.map(({ value }) => value)).toMatchObject([{ type: 'current' }, { type: 'expire', key: 'a' }]);
+});
+
+test('a key expires without being read after a merge of its region was rolled back', async () => {
+  await using cluster = await TestCluster.start(3, { sweepsExpiredKeys: true });
+  const border = clusterKeyOf(collectionPrefix('items'));
+  await cluster.orders.split(border);
+  await cluster.sleep(1_000);
+  const source = cluster.scheduler.mustRegion(border);
+  const leader = cluster.leader(source.id) as TestNode;
+  // The followers' word that they are ready never arrives.
+  cluster.network.filter = ({ extra }) => extra === undefined;
+  expect(errorOf(await cluster.execute(leader, mergeCommand(headerOf(source), cluster.region)))).toBeUndefined();
+  const items = cluster.createTransactionClient('client').collection('items');
+  const watch = items.watch();
+  await cluster.run(watch.next());
+  await cluster.run(items.put('a', 1, { ttlMs: 1_000 }));
+  const changes = await cluster.run(Promise.all([watch.next(), watch.next()]));
+  expect(changes.map(({ value }) => value)).toMatchObject([{ type: 'put' }, { type: 'expire', key: 'a' }]);
+  expect(cluster.scheduler.regions()).toHaveLength(2);
 });
