@@ -9,9 +9,12 @@ import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
 
 const seedsOf = (profile: string): number =>
-  ({ swarm: process.env['FLOTILLA_SOAK'] === '1' ? 20 : 8, recovery: setbacks.length, life: lifeActions.length })[
-    profile
-  ] ?? 2;
+  ({
+    collections: 8,
+    swarm: process.env['FLOTILLA_SOAK'] === '1' ? 20 : 8,
+    recovery: setbacks.length,
+    life: lifeActions.length,
+  })[profile] ?? 2;
 
 describe('whole clusters under faults hold', () => {
   for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {
