@@ -109,21 +109,22 @@ export class RegionRegistry {
 
   /**
    * Takes in the parts of a split that nothing newer has overtaken, all at once, so that nobody sees a gap between them;
-   * returns how many that were. Their leaders are known from their own reports only.
+   * returns how many that were, and the regions that are no more. The parts' leaders are known from their own reports only.
    */
-  reportSplit(parts: readonly metapb.Region[]): number {
+  reportSplit(parts: readonly metapb.Region[]): { readonly taken: number; readonly displaced: readonly number[] } {
     const current = parts.filter(
       (part) => this.#idOfNewerRegion(part) === undefined && this.#doubt(part) === undefined,
     );
     const known = new Map(current.map((part) => [part.id, this.table.getById(part.id)]));
+    const displaced: number[] = [];
     for (const part of current) {
       const earlier = known.get(part.id);
       if (earlier !== undefined && isSameEpoch(epochOf(earlier.region), epochOf(part))) continue;
       const leader = part.peers.find((peer) => peer.id === earlier?.leader?.id);
       const kept = { leader, pendingPeers: earlier?.pendingPeers ?? [], term: earlier?.term ?? 0 };
-      this.#replace({ ...unreportedRegion(this.#detach(part)), ...kept });
+      displaced.push(...this.#replace({ ...unreportedRegion(this.#detach(part)), ...kept }));
     }
-    return current.length;
+    return { taken: current.length, displaced: displaced.filter((id) => !parts.some((part) => part.id === id)) };
   }
 
   /** Resolves once everything reported so far has been written, or could not be. */

@@ -411,7 +411,10 @@ export class SchedulerCore {
     this.#requireCluster();
     checkSplitParts(parts);
     this.placement.noteSplit(parts.map(({ id }) => id));
-    if (this.#regions.reportSplit(parts) > 0) return;
+    const { displaced, taken } = this.#regions.reportSplit(parts);
+    // The split may be the first news of a merge that came just before.
+    for (const regionId of displaced) this.placement.operators.forgetRegion(regionId);
+    if (taken > 0) return;
     throw new SchedulerError('regionNotFound', 'the parts of the split are no longer as they were');
   }
 

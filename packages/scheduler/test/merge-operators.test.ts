@@ -28,3 +28,22 @@ test('small regions merge where every store can, unless their keys stay apart', 
   reportBoth(false, true);
   expect(consider()).toEqual(['merges into 200']);
 });
+
+test('the operators of a merge end when the first news of it is a split of the merged region', async () => {
+  const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'));
+  await core.bootstrap(store(1), undefined);
+  await core.control.changeSettings({ splitMergeIntervalSec: 0, mergeScheduleLimit: 0, maxReplicas: 1 });
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, canMerge: true }));
+  const small = { approximateSize: 1000, approximateKeys: 10 };
+  core.regionHeartbeat({ ...report(region({ id: 100, end: 'm', peers: [peer(101, 1)] })), ...small });
+  core.regionHeartbeat({ ...report(region({ id: 200, start: 'm', peers: [peer(201, 1)] })), ...small });
+  const { operators } = core.placement;
+  operators.submit(checkMerge(core.getRegionById(100)!, core.placement.view(), () => {})!, () => 7);
+  expect(operators.unended()).toHaveLength(2);
+  core.reportSplit([
+    region({ id: 200, end: 'f', version: 4, peers: [peer(201, 1)] }),
+    region({ id: 300, start: 'f', version: 4, peers: [peer(301, 1)] }),
+  ]);
+  expect(core.getRegionById(100)).toBeUndefined();
+  expect(operators.unended()).toEqual([]);
+});
