@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { BoltReader } from '../src/snapshot/bolt-reader.ts';
 import { BoltWriter } from '../src/snapshot/bolt-writer.ts';
+import { checkBoltFile } from './bolt-invariants.ts';
 
 async function writeDatabase(buckets: Readonly<Record<string, readonly (readonly [string, Buffer])[]>>) {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-bolt-'));
@@ -46,6 +47,28 @@ test('reads what it has written: no pair, many levels of pages, values of many p
   expect(await readBucket(reader, 'empty')).toEqual([]);
   expect(await readBucket(reader, 'missing')).toEqual([]);
 });
+
+// Each pair fills a leaf, and the length of the keys decides how many children fill a branch.
+test.each([
+  { children: 2, keyBytes: 3_000, counts: upTo(35), levels: 5 },
+  { children: 3, keyBytes: 1_200, counts: upTo(60), levels: 5 },
+  { children: 5, keyBytes: 750, counts: upTo(60), levels: 4 },
+  { children: 123, keyBytes: 17, counts: [122, 123, 124, 125, 246, 247, 248], levels: 3 },
+])("every tree with $children children to a branch has bbolt's invariants", async ({ keyBytes, counts, levels }) => {
+  const value = Buffer.alloc(4_000 - keyBytes);
+  const pairsOf = (count: number) => upTo(count).map((index) => [`${index}`.padStart(keyBytes, '0'), value] as const);
+  // The buckets of one file: the page that lists them overflows too.
+  const { file } = await writeDatabase(
+    Object.fromEntries(counts.map((count) => [`${count}`.padEnd(99), pairsOf(count)])),
+  );
+  const buckets = checkBoltFile(await file.readFile());
+  expect(counts.map((count) => buckets.get(`${count}`.padEnd(99))?.pairs)).toEqual(counts);
+  expect(Math.max(...[...buckets.values()].map((bucket) => bucket.levels))).toBeGreaterThanOrEqual(levels);
+});
+
+function upTo(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index);
+}
 
 test('says of a damaged file that it is damaged, whatever is wrong', async () => {
   const pairs = Array.from({ length: 300 }, (_, index) => [String(index).padStart(4, '0'), Buffer.alloc(50)] as const);

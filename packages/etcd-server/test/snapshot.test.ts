@@ -1,11 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openEtcdBackend } from '@flotilla/coordination';
+import { mvccpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { readSnapshot } from '../src/index.ts';
+import { BoltWriter } from '../src/snapshot/bolt-writer.ts';
+import { historyKey } from '../src/snapshot/etcd-record.ts';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
@@ -56,6 +60,38 @@ test('a cluster that begins with a snapshot has its keys, revisions and leases',
   expect(await target.leases()).toEqual([leaseId]);
   const { revision } = await target.put({ key: Buffer.from('next'), value: Buffer.alloc(0) });
   expect(revision).toBeGreaterThan(expected.revision);
+});
+
+test.each([
+  { what: 'a whole history', revisions: [2n, 3n], meta: {}, compacted: 0n },
+  { what: 'a history with a gap', revisions: [2n, 5n, 6n], meta: {}, compacted: 5n },
+  { what: 'a finished compaction', revisions: [2n, 4n, 5n], meta: { finishedCompactRev: 4n }, compacted: 4n },
+  {
+    what: 'a compaction under way',
+    revisions: [3n, 4n, 5n],
+    meta: { finishedCompactRev: 2n, scheduledCompactRev: 4n },
+    compacted: 4n,
+  },
+])('an import of $what is compacted at revision $compacted', async ({ revisions, meta, compacted }) => {
+  const path = join(mkdtempSync(join(tmpdir(), 'flotilla-snapshot-')), 'db');
+  onTestFinished(() => rmSync(join(path, '..'), { recursive: true }));
+  const placeOf = (revision: bigint) => historyKey({ revision, sub: 0n, isDeletion: false });
+  const file = await open(path, 'wx');
+  const writer = new BoltWriter(file);
+  const keys = writer.bucket('key');
+  for (const modRevision of revisions) {
+    const kv = mvccpb.KeyValue.create({ key: Buffer.from(`${modRevision}`), modRevision, version: 1n });
+    await keys.put(placeOf(modRevision), mvccpb.KeyValue.encode(kv));
+  }
+  await keys.end();
+  const state = writer.bucket('meta');
+  for (const [name, revision] of Object.entries(meta)) await state.put(Buffer.from(name), placeOf(revision));
+  await state.end();
+  await writer.finish();
+  await file.close();
+  let compactRevision: bigint | undefined;
+  for await (const piece of readSnapshot(path)) compactRevision = piece.compactRevision;
+  expect(compactRevision).toBe(compacted);
 });
 
 test('says what is wrong with a file that is no snapshot', async () => {

@@ -133,9 +133,10 @@ export class BoltBucket {
       elements = [];
       bytes = pageHeaderBytes;
     };
-    for (const child of children) {
-      // A branch of one child would never come to an end.
-      if (elements.length > 1 && bytes + elementBytes + child.key.length > pageBytes) await endBranch();
+    for (const [position, child] of children.entries()) {
+      // bbolt panics when it rebalances below a branch of one child. A branch overflows its page rather than leave a child alone.
+      const mayEnd = elements.length > 1 && position < children.length - 1;
+      if (mayEnd && bytes + elementBytes + child.key.length > pageBytes) await endBranch();
       elements.push(child);
       bytes += elementBytes + child.key.length;
     }

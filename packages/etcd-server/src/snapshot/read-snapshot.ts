@@ -68,10 +68,14 @@ async function* piecesOf(reader: BoltReader): AsyncGenerator<coordinationpb.Dump
   });
   let compactRevision = 0n;
   for await (const { key, value } of reader.bucket(bucketNames.meta)) {
-    if (key.toString() === 'finishedCompactRev') compactRevision = parseHistoryKey(value)?.revision ?? 0n;
+    // A compaction that is only scheduled has been answered, and may have deleted a part of its records.
+    if (!['finishedCompactRev', 'scheduledCompactRev'].includes(key.toString())) continue;
+    const revision = parseHistoryKey(value)?.revision ?? 0n;
+    if (revision > compactRevision) compactRevision = revision;
   }
   let changes: coordinationpb.DumpedChange[] = [];
-  let last = compactRevision;
+  // Revision 1 is the empty store, and has no record.
+  let last = compactRevision > 1n ? compactRevision : 1n;
   for await (const { key, value } of reader.bucket(bucketNames.keys)) {
     const place = parseHistoryKey(key);
     if (place === undefined) throw new SnapshotError('damaged', 'the database is damaged: a key has no revision');
