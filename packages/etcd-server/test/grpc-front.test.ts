@@ -77,3 +77,38 @@ test('many large answers at once all arrive, although they are begun a few at a 
   session = connect(`http://${node.endpoint}`, { maxSessionMemory: 1_000 });
   expect(new Set(await Promise.all(Array.from({ length: 150 }, sizeOf)))).toEqual(new Set([512 * 1024]));
 });
+
+test('a large range is whole and of one revision, though it is overwritten and compacted all the while', async () => {
+  const range = { key: Buffer.from('large/'), rangeEnd: Buffer.from('large0') };
+  const put = async (index: number): Promise<bigint> => {
+    const pair = { key: Buffer.from(`large/${index}`), value: Buffer.alloc(220_000, index) };
+    return KV.put.response.decode((await send(KV.put.path, encoded(KV.put, pair))).answer).header?.revision ?? 0n;
+  };
+  const check = (response: etcdserverpb.RangeResponse | undefined): void => {
+    const kvs = response?.kvs ?? [];
+    expect(kvs.map(({ value }, index) => Buffer.alloc(220_000, index).equals(value))).toEqual(Array(10).fill(true));
+    expect(kvs.at(-1)?.modRevision).toBe(response?.header?.revision);
+  };
+  const readAll = async (): Promise<void> => {
+    for (const serializable of [false, true]) {
+      const { answer } = await send(KV.range.path, encoded(KV.range, { ...range, serializable }));
+      const response = KV.range.response.decode(answer);
+      expect(response.header?.memberId).toBeGreaterThan(0n);
+      check(response);
+    }
+    const success = [etcdserverpb.RequestOp.create({ requestRange: KV.range.request.create(range) })];
+    const { answer } = await send(KV.txn.path, encoded(KV.txn, { success }));
+    check(KV.txn.response.decode(answer).responses[0]?.responseRange);
+  };
+  for (let index = 0; index < 10; index += 1) await put(index);
+  await readAll();
+  let isRead = false;
+  const reading = readAll().finally(() => {
+    isRead = true;
+  });
+  const overwrite = async (): Promise<void> => {
+    for (let round = 0; round < 20 && !isRead; round += 1)
+      await send(KV.compact.path, encoded(KV.compact, { revision: await put(9) }));
+  };
+  await Promise.all([reading, overwrite()]);
+});

@@ -30,8 +30,8 @@ export interface UnaryMethod {
   readonly method: CodedMethod<any, any>;
   /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
   readonly isPaced?: boolean;
-  /** Rejects with what the caller is told. */
-  answer(request: Uint8Array, call: Call): Promise<Uint8Array>;
+  /** A large response may come in pieces, which are sent without being joined. Rejects with what the caller is told. */
+  answer(request: Uint8Array, call: Call): Promise<Uint8Array | readonly Uint8Array[]>;
 }
 
 /** A method with a stream of requests, of responses, or both. */

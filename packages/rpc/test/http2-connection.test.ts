@@ -301,3 +301,27 @@ test('takes a burst of requests over several turns of the event loop, and loses 
   expect(answers.every(({ body }, seed) => body.equals(patternOf(3, seed)))).toBe(true);
   expect(Math.max(...perTurn)).toBeLessThanOrEqual(256);
 });
+
+test('a large answer is framed as the socket takes it, so that a later small answer passes it', async () => {
+  const pieces = Array.from({ length: 5 }, (_, seed) => Buffer.alloc(1024 * 1024, seed));
+  const waiting: Http2Stream[] = [];
+  const { port } = await listen((stream) => {
+    stream.onEnd = () => {
+      if (waiting.push(stream) < 2) return;
+      waiting[0]?.respond(pieces);
+      waiting[1]?.respond(Buffer.from('small'));
+    };
+  });
+  const client = connectTo(port, { initialWindowSize: 2 ** 30 });
+  await once(client, 'connect');
+  client.setLocalWindowSize(2 ** 30);
+  const large = client.request(request).end();
+  const chunks: Buffer[] = [];
+  large.on('data', (chunk: Buffer) => chunks.push(chunk));
+  const ended = once(large, 'end');
+  const small = client.request(request).end().resume();
+  const bytesBefore = new Promise((resolve) => small.on('response', () => resolve(Buffer.concat(chunks).length)));
+  await ended;
+  expect(await bytesBefore).toBeLessThan(4 * 1024 * 1024);
+  expect(Buffer.concat(chunks).equals(Buffer.concat(pieces))).toBe(true);
+});

@@ -10,6 +10,7 @@ import type {
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
 import { freesSpace } from './frees-space.ts';
+import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
 import { loadStore } from './load-store.ts';
@@ -20,6 +21,7 @@ import { MvccStore } from './mvcc-store.ts';
 import { runQuery } from './query-run.ts';
 import { machineRange } from './record-key.ts';
 import { checkDepth, maxRequestBytes } from './request-check.ts';
+import { Turns } from './steps.ts';
 import { Upkeep } from './upkeep.ts';
 import { WatchHub } from './watch-hub.ts';
 
@@ -43,6 +45,7 @@ class CoordinationMachine implements RegionMachine {
   readonly #lessor: Lessor;
   readonly #watches: WatchHub;
   readonly #upkeep: Upkeep;
+  readonly #turns: Turns;
   readonly #accountsFollowers = new AccountsFollowers(() => this.#store.accounts);
   #store: MvccStore;
   /** The entry whose calls are being applied, and how many of them were. */
@@ -52,7 +55,8 @@ class CoordinationMachine implements RegionMachine {
     this.#host = host;
     this.#config = config;
     this.#store = new MvccStore({ reader: host.reader, recentBytes: config.recentBytes });
-    const { clock } = host.runtime;
+    const { clock, timers } = host.runtime;
+    this.#turns = new Turns(timers);
     this.#lessor = new Lessor({
       clock,
       leases: () => this.#store.leases,
@@ -115,13 +119,8 @@ class CoordinationMachine implements RegionMachine {
 
   read(payload: Uint8Array, leadership: MachineLeadership | undefined): Uint8Array {
     if (leadership !== undefined) this.#lessor.follow(leadership);
-    return answering(() => {
-      checkSize(payload);
-      checkDepth(payload, 'query');
-      const query = coordinationpb.Query.decode(payload);
-      const lessor = leadership === undefined ? undefined : this.#lessor;
-      return runQuery({ store: this.#store, lessor, watches: this.#watches }, query);
-    });
+    const lessor = leadership === undefined ? undefined : this.#lessor;
+    return answering(() => runQuery({ store: this.#store, lessor, watches: this.#watches }, decodeQuery(payload)));
   }
 
   tick(leadership: MachineLeadership | undefined): void {
@@ -134,7 +133,7 @@ class CoordinationMachine implements RegionMachine {
     const { accounts, dump, query } = decodeSubscription(payload);
     if (accounts !== undefined) return this.#accountsFollowers.subscribe();
     if (dump !== undefined) return new MachineDump(this.#host.reader, this.#store.compactRevision);
-    if (query.length > 0) return new SingleAnswer(this.read(query, undefined));
+    if (query.length > 0) return this.#answerHere(query);
     return this.#watches.subscribe(payload);
   }
 
@@ -142,6 +141,18 @@ class CoordinationMachine implements RegionMachine {
     this.#lessor.follow(undefined);
     this.#watches.close();
     this.#accountsFollowers.close();
+  }
+
+  #answerHere(payload: Uint8Array): MachineSubscription {
+    try {
+      const query = decodeQuery(payload);
+      if (query.largeAnswer === coordinationpb.LargeAnswer.InPieces)
+        return new LargeAnswer(this.#store, query, this.#turns);
+      const answer = runQuery({ store: this.#store, lessor: undefined, watches: this.#watches }, query);
+      return new SingleAnswer(answer);
+    } catch (error) {
+      return new SingleAnswer(refusalOf(error));
+    }
   }
 
   async #expire(leases: readonly Lease[]): Promise<void> {
@@ -174,8 +185,8 @@ function decodeSubscription(payload: Uint8Array): coordinationpb.Subscription {
 class SingleAnswer implements MachineSubscription {
   #answer: Uint8Array | undefined;
 
-  constructor(answer: Uint8Array) {
-    this.#answer = answer;
+  constructor(answer: coordinationpb.Answer) {
+    this.#answer = coordinationpb.Answer.encode(answer);
   }
 
   async next(): Promise<Uint8Array | undefined> {
@@ -189,21 +200,28 @@ class SingleAnswer implements MachineSubscription {
   }
 }
 
+function decodeQuery(payload: Uint8Array): coordinationpb.Query {
+  checkSize(payload);
+  checkDepth(payload, 'query');
+  return coordinationpb.Query.decode(payload);
+}
+
 function checkSize(payload: Uint8Array): void {
   if (payload.length > maxRequestBytes) throw new MachineError('RequestTooLarge');
 }
 
 /** The answer as bytes; a refusal, and a payload that is not a call, are answers too. */
 function answering(run: () => coordinationpb.Answer): Uint8Array {
-  return coordinationpb.Answer.encode(answerOf(run));
+  try {
+    return coordinationpb.Answer.encode(run());
+  } catch (error) {
+    return coordinationpb.Answer.encode(refusalOf(error));
+  }
 }
 
-function answerOf(run: () => coordinationpb.Answer): coordinationpb.Answer {
-  try {
-    return run();
-  } catch (error) {
-    if (error instanceof MachineError) return error.toAnswer();
-    if (error instanceof WireError) return new MachineError('Malformed').toAnswer();
-    throw error;
-  }
+/** Any other error is a defect, and is thrown again. */
+function refusalOf(error: unknown): coordinationpb.Answer {
+  if (error instanceof MachineError) return error.toAnswer();
+  if (error instanceof WireError) return new MachineError('Malformed').toAnswer();
+  throw error;
 }

@@ -47,6 +47,8 @@ export interface Version extends RecordPlace {
   /** Writes since the key was made; 0 marks a deletion. */
   readonly version: number;
   readonly lease: bigint;
+  /** The length of the record. */
+  readonly bytes: number;
   /** The record, for as long as the change is recent or not in the database yet. */
   record: Uint8Array | undefined;
 }
@@ -93,7 +95,8 @@ export class KeyHistory {
 
   /** The last change of a revision up to `revision`. */
   at(revision: number): Version | undefined {
-    return this.before({ revision: revision + 1, sub: 0 });
+    const { last } = this;
+    return last.revision <= revision ? last : this.before({ revision: revision + 1, sub: 0 });
   }
 
   /** The last change before a place in the history. */

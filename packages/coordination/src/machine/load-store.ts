@@ -7,7 +7,8 @@ import { LeaseTable } from './lease-table.ts';
 import { initialRevision, MvccStore } from './mvcc-store.ts';
 import { PurgeQueue } from './purge-queue.ts';
 import { machineRange, parseRecordKey, type RecordPlace } from './record-key.ts';
-import { sortInTurns } from './sort-in-turns.ts';
+import { sortInSteps } from './sort-in-steps.ts';
+import { Turns } from './steps.ts';
 
 /** Keys that are put into the index before others have their turn. */
 const indexTurnLength = 4_096;
@@ -33,7 +34,7 @@ class LoadedRecords {
     });
     switch (parsed.type) {
       case 'revision':
-        this.#addVersion(parsed, mvccpb.KeyValue.decode(value));
+        this.#addVersion(parsed, value);
         break;
       case 'lease': {
         const lease = coordinationpb.LeaseRecord.decode(value);
@@ -63,7 +64,8 @@ class LoadedRecords {
   }
 
   /** In the order of the history, as the records are. */
-  #addVersion(place: RecordPlace, kv: mvccpb.KeyValue): void {
+  #addVersion(place: RecordPlace, record: Uint8Array): void {
+    const kv = mvccpb.KeyValue.decode(record);
     const key = textOf(kv.key);
     const known = this.histories.get(key);
     const history = known ?? new KeyHistory(key);
@@ -75,6 +77,7 @@ class LoadedRecords {
       createRevision: Number(kv.createRevision),
       version: Number(kv.version),
       lease: kv.lease,
+      bytes: record.length,
       record: undefined,
     };
     if (previous !== undefined) this.leases.detach(previous.lease, history.key);
@@ -123,10 +126,11 @@ export async function loadStore(
 /** An index of the histories, none of which is empty. */
 async function indexOf(histories: ReadonlyMap<KeyText, KeyHistory>, timers: Runtime['timers']): Promise<KeyIndex> {
   const index = new KeyIndex();
-  const keys = await sortInTurns([...histories.keys()], timers);
+  const turns = new Turns(timers);
+  const keys = await turns.run(sortInSteps([...histories.keys()], (left, right) => (left < right ? -1 : 1)));
   for (const [position, key] of keys.entries()) {
     index.insert(histories.get(key) as KeyHistory);
-    if (position % indexTurnLength === indexTurnLength - 1) await new Promise<void>((resolve) => timers.defer(resolve));
+    if (position % indexTurnLength === indexTurnLength - 1) await turns.next();
   }
   return index;
 }

@@ -39,12 +39,13 @@ const messages: Readonly<Record<MachineErrorCode, string>> = {
   LoginFailed: 'the user or the password is wrong',
   Restoring: 'a backup is being restored',
   NotNew: 'the coordination machine holds data already, and a backup is for a new one',
+  AnswerIsLarge: 'the answer is large, and has to be read in pieces',
 };
 
 /** A call that the machine refuses before it has changed anything. Becomes its answer; never leaves the machine. */
 export class MachineError extends Error {
   readonly code: MachineErrorCode;
-  /** With `Compacted`: the oldest revision that is left. */
+  /** With `Compacted`: the oldest revision that is left. With `AnswerIsLarge`: the store's revision. */
   readonly revision: number;
 
   constructor(code: MachineErrorCode, options: { readonly detail?: string; readonly revision?: number } = {}) {

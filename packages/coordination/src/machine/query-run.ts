@@ -3,7 +3,8 @@ import type { Lessor } from './lessor.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkQueryPermission } from './permission-check.ts';
-import { headerOf, readRange } from './range-read.ts';
+import { headerOf, ReadAllowance, readRange } from './range-read.ts';
+import { type RangePage, stepWeight } from './range-selection.ts';
 import { checkRange, checkTransaction, isReadOnly } from './request-check.ts';
 import { planTransaction, readTransaction } from './transaction-run.ts';
 import type { WatchHub } from './watch-hub.ts';
@@ -22,20 +23,10 @@ const { create } = coordinationpb.Answer;
 export function runQuery(source: QuerySource, query: coordinationpb.Query): coordinationpb.Answer {
   const { range, txn, leaseTimeToLive, leaseKeepAlive, leaseLeases, watchProgress } = query;
   const { store } = source;
-  if (store.isRestoring) throw new MachineError('Restoring');
-  checkQueryPermission(store, query);
-  if (range !== undefined) {
-    checkRange(range);
-    const { maxBytes = 0, withoutCount = false } = query;
-    const page = { maxBytes: maxBytes === 0 ? Number.POSITIVE_INFINITY : maxBytes, withoutCount };
-    return create({ range: readRange(store, range, store.revision, page) });
-  }
-  if (txn !== undefined) {
-    checkTransaction(txn);
-    if (!isReadOnly(txn))
-      throw new MachineError('InvalidArgument', { detail: 'a transaction that writes is no query' });
-    return create({ txn: readTransaction(store, planTransaction(store, txn)) });
-  }
+  checkQuery(store, query);
+  const allowance = query.largeAnswer === coordinationpb.LargeAnswer.Refused ? new ReadAllowance() : undefined;
+  if (range !== undefined) return create({ range: readRange(store, range, store.revision, allowance, pageOf(query)) });
+  if (txn !== undefined) return create({ txn: readTransaction(store, planTransaction(store, txn), allowance) });
   if (leaseKeepAlive !== undefined) return keepAlive(source, leaseKeepAlive);
   if (leaseTimeToLive !== undefined) return timeToLive(source, leaseTimeToLive);
   if (leaseLeases !== undefined) return leases(source);
@@ -44,6 +35,24 @@ export function runQuery(source: QuerySource, query: coordinationpb.Query): coor
     return create({ watchProgress: { header: headerOf(store.revision), found } });
   }
   return answerServer(store, query);
+}
+
+/** @throws {MachineError} when the query is invalid, or may not be answered. */
+export function checkQuery(store: MvccStore, query: coordinationpb.Query): void {
+  const { range, txn } = query;
+  if (store.isRestoring) throw new MachineError('Restoring');
+  checkQueryPermission(store, query);
+  if (range !== undefined) checkRange(range);
+  else if (txn !== undefined) {
+    checkTransaction(txn);
+    if (!isReadOnly(txn))
+      throw new MachineError('InvalidArgument', { detail: 'a transaction that writes is no query' });
+  }
+}
+
+/** Whoever reads in pages gets no more in one than a few steps' work. */
+function pageOf({ maxBytes = 0, withoutCount = false }: coordinationpb.Query): RangePage {
+  return { maxBytes: maxBytes === 0 ? Number.POSITIVE_INFINITY : Math.min(maxBytes, 2 * stepWeight), withoutCount };
 }
 
 /** Answers what servers ask beside etcd's calls. */

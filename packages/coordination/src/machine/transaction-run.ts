@@ -3,7 +3,7 @@ import { assert } from '@flotilla/runtime';
 import { textOf, textRangeOf, type Version } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import { checkReadRevision, headerOf, readRange } from './range-read.ts';
+import { checkReadRevision, headerOf, type ReadAllowance, readRange } from './range-read.ts';
 import type { WriteTransaction } from './write-transaction.ts';
 
 const { CompareCompareResult: Result, CompareCompareTarget: Target } = etcdserverpb;
@@ -63,13 +63,17 @@ export function checkPutAgainst(store: MvccStore, request: etcdserverpb.PutReque
 }
 
 /** Carries out a plan without writes. */
-export function readTransaction(store: MvccStore, plan: TransactionPlan): etcdserverpb.TxnResponse {
+export function readTransaction(
+  store: MvccStore,
+  plan: TransactionPlan,
+  allowance?: ReadAllowance,
+): etcdserverpb.TxnResponse {
   const { create } = etcdserverpb.ResponseOp;
   const responses = plan.operations.map((operation) => {
     assert(operation.type === 'range' || operation.type === 'transaction', 'a plan that only reads writes');
     return operation.type === 'range'
-      ? create({ responseRange: readRange(store, operation.request, store.revision) })
-      : create({ responseTxn: readTransaction(store, operation.plan) });
+      ? create({ responseRange: readRange(store, operation.request, store.revision, allowance) })
+      : create({ responseTxn: readTransaction(store, operation.plan, allowance) });
   });
   return { header: headerOf(store.revision), succeeded: plan.succeeded, responses };
 }

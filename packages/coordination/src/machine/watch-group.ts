@@ -155,6 +155,7 @@ export class WatchGroup {
       createRevision: Number(kv.createRevision),
       version: Number(kv.version),
       lease: kv.lease,
+      bytes: record.length,
       record,
     };
     const event = { key, version, previous: history?.before(place) };

@@ -5,6 +5,8 @@ import type { MvccStore } from './mvcc-store.ts';
 import type { HistoryEvent } from './recent-history.ts';
 import { revisionKey } from './record-key.ts';
 
+type Change = Pick<Version, 'createRevision' | 'version' | 'lease'> & { readonly record: Uint8Array };
+
 /**
  * The changes of one revision. They show in the store as they are made, so whatever may refuse a command comes before the
  * first of them; nothing is taken back.
@@ -74,13 +76,14 @@ export class WriteTransaction {
     this.#add(history, { createRevision: 0, version: 0, lease: 0n, record });
   }
 
-  #add(history: KeyHistory, change: Omit<Version, 'revision' | 'sub'>): void {
+  #add(history: KeyHistory, change: Change): void {
     const version: Version = {
       revision: this.#writeRevision,
       sub: this.#events.length,
       createRevision: change.createRevision,
       version: change.version,
       lease: change.lease,
+      bytes: change.record.length,
       record: change.record,
     };
     const previous = history.isEmpty ? undefined : history.last;
@@ -88,7 +91,7 @@ export class WriteTransaction {
     this.#store.leases.attach(version.lease, history.key);
     this.#store.index.addVersion(history, version);
     this.#store.purgeQueue.add(history, version, previous);
-    this.#batch.put(revisionKey(version), version.record as Uint8Array);
+    this.#batch.put(revisionKey(version), change.record);
     this.#events.push({ key: history.key, version, previous });
   }
 }

@@ -105,9 +105,11 @@ export class GrpcFront {
       refuse(stream, this.#errorOf(error, served));
       return 0;
     };
-    const respond = (response: Uint8Array): number => {
-      stream.respond(frameOf(response));
-      return response.length;
+    const respond = (response: Uint8Array | readonly Uint8Array[]): number => {
+      const pieces = response instanceof Uint8Array ? [response] : response;
+      const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+      stream.respond(pieces.map((piece, position) => (position === 0 ? frameOf(piece, length) : asBuffer(piece))));
+      return length;
     };
     stream.onData = (chunk) => {
       if (stream.isOver) return;

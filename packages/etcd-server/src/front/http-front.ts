@@ -202,7 +202,8 @@ function ignore(): void {}
 
 async function serveUnary(response: ServerResponse, served: UnaryMethod, message: unknown, call: Call): Promise<void> {
   const { request, response: codec } = served.method;
-  const answer = codec.decode(await served.answer(request.encode(message), call));
+  const bytes = await served.answer(request.encode(message), call);
+  const answer = codec.decode(bytes instanceof Uint8Array ? bytes : Buffer.concat(bytes));
   const text = JSON.stringify(toJson(codec, answer));
   response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
 }

@@ -69,10 +69,10 @@ export class MachineAccess {
   }
 
   /** Follows the machine at this store's replica, or at another where there is none. */
-  follow(payload: Uint8Array): MachineStream & { readonly isLocal: boolean } {
+  follow(payload: Uint8Array, readPreference: 'any' | 'leader' = 'any'): MachineStream & { readonly isLocal: boolean } {
     const outcome = this.#store.subscribe(this.#keys.start, payload);
     if (outcome.type === 'refused') {
-      const stream = this.#client.subscribe(payload, { readPreference: 'any' });
+      const stream = this.#client.subscribe(payload, { readPreference });
       return { isLocal: false, next: () => stream.next(), close: () => stream.close() };
     }
     const { subscription } = outcome;

@@ -54,6 +54,14 @@ export class MachineRefusal extends EtcdError {
   }
 }
 
+/** The first byte of an answer that is a refusal. */
+const errorTag = 0x0a;
+
+/** The error that an encoded answer holds, if any. */
+export function refusalIn(answer: Uint8Array): coordinationpb.Error | undefined {
+  return answer[0] === errorTag ? coordinationpb.Answer.decode(answer).error : undefined;
+}
+
 /** The encoded message within an answer of the machine. @throws {MachineRefusal} when the answer is a refusal. */
 export function answerBody(answer: Uint8Array): Uint8Array {
   const reader = Reader.create(answer);

@@ -1,13 +1,12 @@
 import { isReadOnlyTransaction } from '@flotilla/coordination/machine';
 import { coordinationpb, etcdserverpb, Writer } from '@flotilla/protocol';
 import type { Call, ServedMethod, UnaryMethod } from '@flotilla/rpc/server';
-import { answerBody } from '../machine/machine-answer.ts';
+import { readInPieces } from '../machine/large-read.ts';
+import { answerBody, refusalIn } from '../machine/machine-answer.ts';
 import type { ServiceContext } from '../machine/machine-calls.ts';
 
 const { KV } = etcdserverpb;
 const callerField = 100;
-/** The first byte of an answer that is a refusal. */
-const errorTag = 0x0a;
 
 /** Which field of `Command` or `Query` holds a request. */
 const commandField = { put: 1, deleteRange: 2, txn: 3, compact: 4 } as const;
@@ -18,37 +17,41 @@ const queryField = { range: 1, txn: 2 } as const;
  * speaks in etcd's messages.
  */
 export function createKvService(context: ServiceContext): ServedMethod[] {
-  const { machine } = context;
-  const write = (payload: Uint8Array, call: Call): Promise<Uint8Array> => machine.write(payload, call);
-  const read = (payload: Uint8Array, call: Call): Promise<Uint8Array> => machine.read(payload, call);
-  const readSerializable = async (payload: Uint8Array, call: Call): Promise<Uint8Array> => {
+  const { headers, machine, tokens } = context;
+  const linearizable = (payload: Uint8Array, call: Call): Promise<Uint8Array> => machine.read(payload, call);
+  const serializable = async (payload: Uint8Array, call: Call): Promise<Uint8Array> => {
     const answer = await machine.readHere(payload);
     // A client that knows a revision of another member is not to learn that this one lags behind.
-    return answer === undefined || isFutureRevision(answer) ? machine.read(payload, call) : answer;
+    const isBehind = answer === undefined || refusalIn(answer)?.code === coordinationpb.ErrorCode.FutureRevision;
+    return isBehind ? machine.read(payload, call) : answer;
   };
-  const passOn = (
-    method: UnaryMethod['method'],
-    field: (request: Uint8Array) => readonly [number, typeof write],
-  ): UnaryMethod => ({
+  const write = async (field: number, request: Uint8Array, call: Call): Promise<Uint8Array> => {
+    const payload = wrap(field, request, await tokens.callerOf(call));
+    return headers.complete(answerBody(await machine.write(payload, call)));
+  };
+  const read = async (field: number, request: Uint8Array, call: Call, ask = linearizable): Promise<Uint8Array[]> => {
+    const pieces = await readInPieces(machine, wrap(field, request, await tokens.callerOf(call)), ask, call);
+    pieces[0] = headers.complete(pieces[0] as Uint8Array);
+    return pieces;
+  };
+  const served = (method: UnaryMethod['method'], answer: UnaryMethod['answer']): UnaryMethod => ({
     type: 'unary',
     method,
     // The answer to a put holds a value only on request, and then one that is no larger than requests are.
     isPaced: method !== KV.put && method !== KV.compact,
-    async answer(request, call) {
-      const [number, ask] = field(request);
-      const payload = wrap(number, request, await context.tokens.callerOf(call));
-      return context.headers.complete(answerBody(await ask(payload, call)));
-    },
+    answer,
   });
   return [
-    passOn(KV.range, (request) => {
-      const { serializable } = etcdserverpb.RangeRequest.decode(request);
-      return [queryField.range, serializable ? readSerializable : read];
+    served(KV.range, async (request, call) => {
+      const ask = etcdserverpb.RangeRequest.decode(request).serializable ? serializable : linearizable;
+      return read(queryField.range, request, call, ask);
     }),
-    passOn(KV.put, () => [commandField.put, write]),
-    passOn(KV.deleteRange, () => [commandField.deleteRange, write]),
-    passOn(KV.txn, (request) => (isReadOnlyTransaction(request) ? [queryField.txn, read] : [commandField.txn, write])),
-    passOn(KV.compact, () => [commandField.compact, write]),
+    served(KV.put, (request, call) => write(commandField.put, request, call)),
+    served(KV.deleteRange, (request, call) => write(commandField.deleteRange, request, call)),
+    served(KV.txn, async (request, call) =>
+      isReadOnlyTransaction(request) ? read(queryField.txn, request, call) : write(commandField.txn, request, call),
+    ),
+    served(KV.compact, (request, call) => write(commandField.compact, request, call)),
   ];
 }
 
@@ -62,9 +65,4 @@ export function wrap(field: number, request: Uint8Array, caller: Uint8Array | un
     .uint32((field << 3) | 2)
     .bytes(request);
   return (caller === undefined ? writer : writer.uint32((callerField << 3) | 2).bytes(caller)).finish();
-}
-
-function isFutureRevision(answer: Uint8Array): boolean {
-  const isError = answer[0] === errorTag;
-  return isError && coordinationpb.Answer.decode(answer).error?.code === coordinationpb.ErrorCode.FutureRevision;
 }

@@ -1,11 +1,11 @@
 /** Bytes before each message of gRPC: whether it is compressed, and its length. */
 export const prefixBytes = 5;
 
-/** A message as gRPC sends it. */
-export function frameOf(message: Uint8Array): Buffer {
+/** A message as gRPC sends it; with a greater `length`, the beginning of one. */
+export function frameOf(message: Uint8Array, length: number = message.length): Buffer {
   const frame = Buffer.allocUnsafe(prefixBytes + message.length);
   frame[0] = 0;
-  frame.writeUInt32BE(message.length, 1);
+  frame.writeUInt32BE(length, 1);
   frame.set(message, prefixBytes);
   return frame;
 }

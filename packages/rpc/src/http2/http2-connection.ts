@@ -29,7 +29,7 @@ export interface Http2ConnectionOptions {
   readonly onError: (error: Error) => void;
   /** Called when `unsentBytes` may have fallen. */
   readonly onSent?: () => void;
-  readonly timers: Pick<Timers, 'after'>;
+  readonly timers: Pick<Timers, 'after' | 'defer'>;
 }
 
 const prefaceBytes = 24;
@@ -51,6 +51,8 @@ const mostUnreadBytes = 64 * 1024 * 1024;
 const framesPerTurn = 256;
 const framesPerTurnOfCrowded = 16;
 const crowdedStreams = 1_024;
+/** A whole answer is copied into frames only while fewer bytes than these wait for the socket. */
+const mostFramedBytes = 1024 * 1024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
 
@@ -67,6 +69,8 @@ export class Http2Connection implements StreamConnection {
   readonly #streams = new TransientMap<number, Http2Stream>();
   /** Streams whose answers wait for the connection's flow-control window. */
   readonly #blocked = new Set<Http2Stream>();
+  /** Streams whose whole answers wait for the socket to take what was framed. */
+  readonly #ahead = new Set<Http2Stream>();
   readonly #resetHere = new Set<number>();
   #blockedBytes = 0;
   #outBytes = 0;
@@ -99,6 +103,7 @@ export class Http2Connection implements StreamConnection {
       this.#isFull = false;
       if (!this.#isResting) socket.resume();
       for (const stream of this.#streams.values()) if (stream.pending.length === 0) stream.tellDrained();
+      if (this.#ahead.size > 0) options.timers.defer(() => this.#sendAhead());
       options.onSent?.();
     });
     socket.on('data', (chunk: Buffer) => this.#take(chunk));
@@ -117,7 +122,7 @@ export class Http2Connection implements StreamConnection {
 
   /** Bytes that the client has not read yet. Of streams that wait for their window, only whole answers count. */
   get unsentBytes(): number {
-    return this.#socket.writableLength + this.#outBytes + this.#blockedBytes;
+    return this.#framedBytes + this.#blockedBytes;
   }
 
   /** Whether it has ended, or takes no requests any more. */
@@ -153,9 +158,15 @@ export class Http2Connection implements StreamConnection {
     while (pending.length > 0) {
       const room = Math.min(this.#sendWindow, stream.sendWindow);
       const bytes = pending[0] as Buffer;
-      if (room <= 0 && bytes.length > 0) {
-        if (this.#sendWindow <= 0) this.#blocked.add(stream);
-        if (stream.end !== undefined) this.#countUnsent(stream, bytes.length);
+      const isAhead = stream.hasStarted && stream.end !== undefined && this.#framedBytes >= mostFramedBytes;
+      if (isAhead || (room <= 0 && bytes.length > 0)) {
+        if (isAhead) this.#sendLater(stream);
+        else if (this.#sendWindow <= 0) this.#blocked.add(stream);
+        if (stream.end !== undefined)
+          this.#countUnsent(
+            stream,
+            pending.reduce((sum, { length }) => sum + length, 0),
+          );
         return;
       }
       const length = Math.min(bytes.length, Math.max(room, 0), maxPayloadBytes);
@@ -181,6 +192,27 @@ export class Http2Connection implements StreamConnection {
 
   reset(stream: Http2Stream, code: number): void {
     this.#forget(stream, code);
+  }
+
+  /** Bytes of frames that the system has not taken yet. */
+  get #framedBytes(): number {
+    return this.#socket.writableLength + this.#outBytes;
+  }
+
+  /** Goes on with a large answer in a later turn, once the socket has room, so that other answers pass it. */
+  #sendLater(stream: Http2Stream): void {
+    if (this.#ahead.size === 0) this.#options.timers.defer(() => this.#sendAhead());
+    this.#ahead.add(stream);
+  }
+
+  #sendAhead(): void {
+    // The socket's `drain` calls again.
+    if (this.#socket.writableNeedDrain) return;
+    const [first] = this.#ahead;
+    if (first === undefined) return;
+    this.#ahead.delete(first);
+    if (this.#ahead.size > 0) this.#options.timers.defer(() => this.#sendAhead());
+    this.#goOn(first);
   }
 
   #countUnsent(stream: Http2Stream, bytes: number): void {
@@ -223,6 +255,7 @@ export class Http2Connection implements StreamConnection {
   #forget(stream: Http2Stream, code: number | undefined): void {
     if (!this.#streams.delete(stream.id)) return;
     this.#blocked.delete(stream);
+    this.#ahead.delete(stream);
     if (code !== undefined) this.#reset(stream.id, code);
     stream.tellClosed();
     this.#endWhenIdle();
@@ -248,6 +281,7 @@ export class Http2Connection implements StreamConnection {
     for (const stream of this.#streams.values()) stream.tellClosed();
     this.#streams.clear();
     this.#blocked.clear();
+    this.#ahead.clear();
     const waiting = this.#whenClosed;
     this.#whenClosed = [];
     for (const callback of waiting) callback();

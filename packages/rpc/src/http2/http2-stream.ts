@@ -45,7 +45,7 @@ export class Http2Stream {
   takenBytes = 0;
   /** Bytes of the request that were received and not yet returned by a window update. */
   receivedBytes = 0;
-  /** Bytes of a whole answer that wait for the client's window. */
+  /** Bytes of a whole answer that wait for the client's window, or for their turn. */
   unsentBytes = 0;
 
   #isClosed = false;
@@ -85,10 +85,11 @@ export class Http2Stream {
     this.#connection.send(this);
   }
 
-  /** Sends a whole answer. */
-  respond(bytes: Buffer): void {
+  /** Sends a whole answer, which may be in pieces. */
+  respond(answer: Buffer | readonly Buffer[]): void {
     if (this.isOver) return;
-    this.pending.push(bytes);
+    if (Buffer.isBuffer(answer)) this.pending.push(answer);
+    else for (const piece of answer) this.pending.push(piece);
     this.finish();
   }
 
