@@ -16,6 +16,7 @@ import {
   wholeNumber,
 } from '@flotilla/program';
 import * as z from 'zod';
+import { retentionOf } from './history-retention.ts';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({
@@ -32,6 +33,8 @@ export const storageNodeSchema = z.object({
   maxPeerCount: wholeNumber(1, 15),
   coordination: z.enum(['on', 'off'], { error: 'expected on or off' }),
   etcdSnapshot: z.string().min(1, { error: 'expected a path' }).optional(),
+  etcdAutoCompactionMode: z.enum(['periodic', 'revision'], { error: 'expected periodic or revision' }).optional(),
+  etcdAutoCompactionRetention: z.string({ error: 'expected text, such as "30m" or "1000"' }).optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
   logLevel,
@@ -75,6 +78,7 @@ export const storageNodeSchema = z.object({
  *   first one on.
  * - `etcdSnapshot`: a snapshot of etcd, or the database of one that is stopped, with whose keys, leases and accounts a new cluster
  *   begins. Read by the first node at its first start, and never again.
+ * - `etcdAutoCompactionMode`, `etcdAutoCompactionRetention`: how much history of coordination's keys is kept, as with etcd's options.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past; ten seconds at least.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,
@@ -179,6 +183,11 @@ function contradictions(config: StorageNodeConfig): OptionViolation[] {
   }
   if (config.regionSplitBytes > config.regionMaxBytes) {
     refuse('regionSplitBytes', `must not exceed regionMaxBytes, which is ${config.regionMaxBytes}`);
+  }
+  if (retentionOf(config) === undefined) {
+    const isByRevision = config.etcdAutoCompactionMode === 'revision';
+    const expected = isByRevision ? 'a number of revisions' : 'a duration such as 30m, or a number of hours';
+    refuse('etcdAutoCompactionRetention', `expected ${expected}`);
   }
   if (config.advertise === undefined && isWildcard(config.listen)) {
     refuse('advertise', `is needed when listen is ${config.listen}: other stores cannot dial that`);

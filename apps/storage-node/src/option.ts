@@ -37,6 +37,16 @@ const clusterRows: readonly Row[] = [
     'locks, registry and configuration for applications; the same on all nodes, from the first on',
   ],
   ['etcdSnapshot', '<path>', 'a snapshot of etcd with which a new cluster begins'],
+  [
+    'etcdAutoCompactionMode',
+    '<periodic|revision>',
+    'whether the retention is a time, as it is unless given, or revisions',
+  ],
+  [
+    'etcdAutoCompactionRetention',
+    '<amount>',
+    "history of etcd's keys to keep, such as 30m; 0 keeps all; unless given, 10m and 100,000 revisions",
+  ],
   ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
 ];
 const logRows: readonly Row[] = [
@@ -75,6 +85,8 @@ const textKeys = new Set<NodeOption['key']>([
   'schedulerListen',
   'coordination',
   'etcdSnapshot',
+  'etcdAutoCompactionMode',
+  'etcdAutoCompactionRetention',
   'logLevel',
   'logFormat',
 ]);

@@ -37,6 +37,7 @@ import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
 import { toPartError } from './healing/damage-of-error.ts';
+import { retentionOf } from './history-retention.ts';
 import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
 import { StoreAddresses } from './store-addresses.ts';
@@ -117,7 +118,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       schedulerClient: scheduler,
       storeAddress: address,
       snapshotDirectory: directory.snapshotPath,
-      machines: config.coordination === 'on' ? [createCoordinationMachine()] : [],
+      machines: config.coordination === 'on' ? [createCoordinationMachine(retentionOf(config))] : [],
       firstData: await firstDataOf(parts),
       onFatal: fail,
       signal,

@@ -14,7 +14,7 @@ import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
 import { loadStore } from './load-store.ts';
-import { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from './machine-config.ts';
+import { type CoordinationMachineConfig, completeMachineConfig } from './machine-config.ts';
 import { MachineDump } from './machine-dump.ts';
 import { MachineError } from './machine-error.ts';
 import { MvccStore } from './mvcc-store.ts';
@@ -30,7 +30,7 @@ import { WatchHub } from './watch-hub.ts';
  * are `coordinationpb.Command` and `Query`, answered by `Answer`; a refusal is an answer too.
  */
 export function createCoordinationMachine(config: Partial<CoordinationMachineConfig> = {}): RegionMachineKind {
-  const complete = { ...defaultCoordinationMachineConfig, ...config };
+  const complete = completeMachineConfig(config);
   return {
     name: 'coordination',
     range: machineRange,
@@ -51,7 +51,7 @@ class CoordinationMachine implements RegionMachine {
   /** The entry whose calls are being applied, and how many of them were. */
   #entry = { index: -1, calls: 0 };
 
-  constructor(host: RegionMachineHost, config: CoordinationMachineConfig) {
+  constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>) {
     this.#host = host;
     this.#config = config;
     this.#store = new MvccStore({ reader: host.reader, recentBytes: config.recentBytes });
@@ -72,6 +72,7 @@ class CoordinationMachine implements RegionMachine {
       progressIntervalMs: config.progressIntervalMs,
     });
     this.#upkeep = new Upkeep(config, {
+      clock,
       store: () => this.#store,
       propose: (command) => this.#propose(command),
     });

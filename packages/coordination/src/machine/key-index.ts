@@ -78,8 +78,15 @@ export class KeyHistory {
     return this.#first === this.#versions.length;
   }
 
+  /** The changes that are not purged, the oldest first. */
+  get versions(): readonly Version[] {
+    return this.#versions.slice(this.#first);
+  }
+
   add(version: Version): void {
-    this.#versions.push(version);
+    // `push` reserves room for sixteen more, which most keys never have.
+    if (this.#versions.length < 8) this.#versions = this.#versions.concat(version);
+    else this.#versions.push(version);
   }
 
   /** Takes the oldest change away, which has to be `version`. */
@@ -88,7 +95,7 @@ export class KeyHistory {
       revision: version.revision,
     });
     this.#first += 1;
-    if (this.#first < 16 || this.#first * 2 < this.#versions.length) return;
+    if (this.#first * 2 < this.#versions.length) return;
     this.#versions = this.#versions.slice(this.#first);
     this.#first = 0;
   }
@@ -147,11 +154,27 @@ function rankOf(tree: KeyTree, key: KeyText): number {
   return rank;
 }
 
+/** Bytes of the heap for a key beside its text, and for a change with its place in the purge queue. Measured on Node.js 20. */
+const keyHeapBytes = 150;
+const versionHeapBytes = 150;
+
 /** Every key that has a change which is not purged, in byte order. */
 export class KeyIndex {
   readonly #tree: KeyTree = createTree();
   /** The keys whose last change is a deletion. */
   readonly #deleted: KeyTree = createTree();
+  #heapBytes = 0;
+  #recordBytes = 0;
+
+  /** An estimate of the memory that the index takes. */
+  get heapBytes(): number {
+    return this.#heapBytes;
+  }
+
+  /** The length of the records of all changes. */
+  get recordBytes(): number {
+    return this.#recordBytes;
+  }
 
   /** Keys held, deleted ones too. */
   get size(): number {
@@ -168,12 +191,14 @@ export class KeyIndex {
     if (found !== undefined) return found;
     const made = new KeyHistory(key);
     this.#tree.set(key, made);
+    this.#heapBytes += keyHeapBytes + key.length;
     return made;
   }
 
   /** Adds a change to a key's history, which the index holds. */
   addVersion(history: KeyHistory, version: Version): void {
     history.add(version);
+    this.#count(version, 1);
     if (version.version === 0) this.#deleted.set(history.key, history);
     else this.#deleted.delete(history.key);
   }
@@ -181,12 +206,24 @@ export class KeyIndex {
   /** Takes in a history that was filled elsewhere, of a key that the index does not hold; quickest in the order of the keys. */
   insert(history: KeyHistory): void {
     this.#tree.set(history.key, history);
+    this.#heapBytes += keyHeapBytes + history.key.length;
+    for (const version of history.versions) this.#count(version, 1);
     if (history.last.version === 0) this.#deleted.set(history.key, history);
   }
 
-  remove(history: KeyHistory): void {
+  /** Takes a key's oldest change away, and the key with its last one. */
+  purge(history: KeyHistory, version: Version): void {
+    history.purge(version);
+    this.#count(version, -1);
+    if (!history.isEmpty) return;
     this.#tree.delete(history.key);
     this.#deleted.delete(history.key);
+    this.#heapBytes -= keyHeapBytes + history.key.length;
+  }
+
+  #count(version: Version, sign: 1 | -1): void {
+    this.#heapBytes += sign * versionHeapBytes;
+    this.#recordBytes += sign * version.bytes;
   }
 
   /** Keys of the range that are there now, without looking at each. */

@@ -8,8 +8,12 @@ export interface CoordinationMachineConfig {
   readonly expireBatch: number;
   /** The most records that one command purges. */
   readonly purgeBatch: number;
-  /** The leader compacts what is older than this many revisions; 0 leaves compaction to callers. */
+  /** The leader compacts what is older than this many revisions, and than `retainedMs`; 0 leaves compaction to callers. */
   readonly retainedRevisions: number;
+  /** How long a revision stays readable after the next one was written. Ten minutes by default, and 0 where `retainedRevisions` is given. */
+  readonly retainedMs?: number;
+  /** While keys and their changes take more memory than this, the oldest history goes before `retainedMs` has passed. */
+  readonly retainedHeapBytes?: number;
   /** Bytes of the latest changes that are kept in memory for watches and reads, about. */
   readonly recentBytes: number;
   /** Bytes of a watch's piece, about; a revision that is larger is a piece by itself unless it may be cut. */
@@ -19,13 +23,21 @@ export interface CoordinationMachineConfig {
 }
 
 /** The defaults: etcd's, where etcd has them. */
-export const defaultCoordinationMachineConfig: CoordinationMachineConfig = {
+export const defaultCoordinationMachineConfig: Required<CoordinationMachineConfig> = {
   minLeaseTtlSeconds: 2,
   standstillMs: 1_000,
   expireBatch: 250,
   purgeBatch: 1_000,
   retainedRevisions: 100_000,
+  retainedMs: 600_000,
+  retainedHeapBytes: 256 * 1024 * 1024,
   recentBytes: 16 * 1024 * 1024,
   pieceBytes: 1024 * 1024,
   progressIntervalMs: 5_000,
 };
+
+/** Completes a configuration with the defaults. */
+export function completeMachineConfig(config: Partial<CoordinationMachineConfig>): Required<CoordinationMachineConfig> {
+  const byCountAlone = config.retainedRevisions === undefined ? {} : { retainedMs: 0 };
+  return { ...defaultCoordinationMachineConfig, ...byCountAlone, ...config };
+}

@@ -13,6 +13,9 @@ export const initialRevision = 1;
 /** Seconds of the shortest lease, until a leader has configured another. Source: etcd, with its default election timeout. */
 export const initialMinLeaseTtlSeconds = 2;
 
+/** Bytes of the heap for a lease, with the leader's timing of it. Measured on Node.js 20. */
+const leaseHeapBytes = 400;
+
 /** The dependencies of a store. */
 export interface MvccStoreOptions {
   readonly reader: MachineReader;
@@ -72,6 +75,11 @@ export class MvccStore {
   /** The oldest revision that can be read; 0 before the first compaction. */
   get compactRevision(): number {
     return this.#compactRevision;
+  }
+
+  /** An estimate of the memory that keys, their changes and leases take. It follows from the records alone. */
+  get heapBytes(): number {
+    return this.index.heapBytes + this.leases.size * leaseHeapBytes;
   }
 
   get minLeaseTtlSeconds(): number {
@@ -172,8 +180,7 @@ export class MvccStore {
       const obsolete = this.purgeQueue.take(this.#compactRevision);
       if (obsolete === undefined) return purged;
       const { history, version } = obsolete;
-      history.purge(version);
-      if (history.isEmpty) this.index.remove(history);
+      this.index.purge(history, version);
       batch.delete(revisionKey(version));
     }
     return limit;

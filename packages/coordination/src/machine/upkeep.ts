@@ -1,9 +1,12 @@
 import type { coordinationpb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
 import type { CoordinationMachineConfig } from './machine-config.ts';
 import type { MvccStore } from './mvcc-store.ts';
+import { Retention } from './retention.ts';
 
 /** The parts of the machine that the upkeep uses. */
 export interface UpkeepHost {
+  readonly clock: Runtime['clock'];
   readonly store: () => MvccStore;
   /** Logs a command; resolves once it was applied, or was refused, or nobody knows. Never rejects. */
   propose(command: Partial<coordinationpb.Command>): Promise<void>;
@@ -13,16 +16,19 @@ export interface UpkeepHost {
 export class Upkeep {
   readonly #config: CoordinationMachineConfig;
   readonly #host: UpkeepHost;
+  readonly #retention: Retention;
   #isLeading = false;
   #isProposed = false;
 
-  constructor(config: CoordinationMachineConfig, host: UpkeepHost) {
+  constructor(config: Required<CoordinationMachineConfig>, host: UpkeepHost) {
     this.#config = config;
     this.#host = host;
+    this.#retention = new Retention(config);
   }
 
   tick(isLeading: boolean): void {
     this.#isLeading = isLeading;
+    this.#retention.note(this.#host.store().revision, this.#host.clock.monotonicMs());
     this.#proceed();
   }
 
@@ -41,17 +47,14 @@ export class Upkeep {
   }
 
   #next(): Partial<coordinationpb.Command> | undefined {
-    const { minLeaseTtlSeconds, retainedRevisions, purgeBatch } = this.#config;
+    const { minLeaseTtlSeconds, purgeBatch } = this.#config;
     const store = this.#host.store();
     if (store.isRestoring) return undefined;
     if (store.minLeaseTtlSeconds !== minLeaseTtlSeconds) {
       return { configure: { minLeaseTtl: BigInt(minLeaseTtlSeconds) } };
     }
     if (store.purgeQueue.has(store.compactRevision)) return { purge: { limit: purgeBatch } };
-    const oldest = store.revision - retainedRevisions;
-    // Some at a time: compaction is a write of its own.
-    const isWorthIt = oldest - Math.max(store.compactRevision, 1) >= Math.max(1, retainedRevisions / 10);
-    if (retainedRevisions > 0 && isWorthIt) return { compact: { revision: BigInt(oldest), physical: false } };
-    return undefined;
+    const revision = this.#retention.due(store);
+    return revision === undefined ? undefined : { compact: { revision: BigInt(revision), physical: false } };
   }
 }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { KeyIndex, type Version } from '../../src/machine/key-index.ts';
 
 const version = (revision: number, isDeletion: boolean): Version => {
-  return { revision, sub: 0, createRevision: 1, version: isDeletion ? 0 : 1, lease: 0n, record: undefined };
+  return { revision, sub: 0, createRevision: 1, version: isDeletion ? 0 : 1, lease: 0n, bytes: 10, record: undefined };
 };
 
 test('counts the keys of a range that are there as a look at each would', () => {
