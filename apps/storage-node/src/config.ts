@@ -35,6 +35,7 @@ export const storageNodeSchema = z.object({
   etcdSnapshot: z.string().min(1, { error: 'expected a path' }).optional(),
   etcdAutoCompactionMode: z.enum(['periodic', 'revision'], { error: 'expected periodic or revision' }).optional(),
   etcdAutoCompactionRetention: z.string({ error: 'expected text, such as "30m" or "1000"' }).optional(),
+  etcdQuotaBackendBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER).optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
   logLevel,
@@ -79,6 +80,7 @@ export const storageNodeSchema = z.object({
  * - `etcdSnapshot`: a snapshot of etcd, or the database of one that is stopped, with whose keys, leases and accounts a new cluster
  *   begins. Read by the first node at its first start, and never again.
  * - `etcdAutoCompactionMode`, `etcdAutoCompactionRetention`: how much history of coordination's keys is kept, as with etcd's options.
+ * - `etcdQuotaBackendBytes`: the size of those keys, with values and history, beyond which the node raises etcd's alarm `NOSPACE`.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past; ten seconds at least.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,

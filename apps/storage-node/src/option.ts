@@ -47,6 +47,11 @@ const clusterRows: readonly Row[] = [
     '<amount>',
     "history of etcd's keys to keep, such as 30m; 0 keeps all; unless given, 10m and 100,000 revisions",
   ],
+  [
+    'etcdQuotaBackendBytes',
+    '<bytes>',
+    "size of etcd's keys, values and history beyond which puts are refused; unless given, none",
+  ],
   ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
 ];
 const logRows: readonly Row[] = [

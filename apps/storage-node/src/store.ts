@@ -37,6 +37,7 @@ import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
 import { toPartError } from './healing/damage-of-error.ts';
+import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
@@ -118,7 +119,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       schedulerClient: scheduler,
       storeAddress: address,
       snapshotDirectory: directory.snapshotPath,
-      machines: config.coordination === 'on' ? [createCoordinationMachine(retentionOf(config))] : [],
+      machines: config.coordination === 'on' ? [coordinationMachineOf(config)] : [],
       firstData: await firstDataOf(parts),
       onFatal: fail,
       signal,
@@ -134,6 +135,11 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   registerTransactionMetrics(parts.registry, transactions);
   await serve(parts, { store, transactions }, description, startTimeMs);
   return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
+}
+
+/** History that nobody asked for gives way before it can raise the alarm of a full heap. */
+function coordinationMachineOf(config: StorageNodeConfig) {
+  return createCoordinationMachine({ retainedHeapBytes: 0.8 * coordinationHeapBytes(), ...retentionOf(config) });
 }
 
 /** Opens the store, and retries while no leader of the scheduler answers. A retry is safe because `bootstrapStore` can resume at any step. */
@@ -207,6 +213,8 @@ async function serve(
           runtime,
           metrics: () => registry.metrics(),
           scratchDirectory: directory.path,
+          quotaBytes: config.etcdQuotaBackendBytes,
+          maxHeapBytes: coordinationHeapBytes(),
           databaseBytes: () => sizeOfDirectory(directory.kvPath),
           compactDatabase: async (signal) =>
             parts.databases.kv.space?.compact([dataRange('default', machineRange.start, machineRange.end)], signal),

@@ -4,6 +4,7 @@ export { openLocalNode } from './embedded/local-node.ts';
 export { secretKeyBytes } from './machine/accounts.ts';
 export { createCoordinationMachine } from './machine/coordination-machine.ts';
 export { followAccess } from './machine/follow-access.ts';
+export { freesSpace } from './machine/frees-space.ts';
 export type { CoordinationMachineConfig } from './machine/machine-config.ts';
 export { type MachineRecordPair, recordsOfDump } from './machine/machine-restore.ts';
 export { machineRange } from './machine/record-key.ts';

@@ -17,6 +17,7 @@ import { CallerTokens } from './machine/caller-tokens.ts';
 import { MachineAccess } from './machine/machine-access.ts';
 import { MachineCalls, type ServiceContext } from './machine/machine-calls.ts';
 import { ResponseHeaders } from './machine/response-header.ts';
+import { SpaceGuard, type SpaceLimits } from './machine/space-guard.ts';
 import { renewExposedKey } from './machine/token-key.ts';
 import { type CapabilityCheck, createAuthService } from './service/auth-service.ts';
 import { allKeepSecrets, checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
@@ -30,7 +31,7 @@ import { createMaintenanceService, etcdVersion } from './service/maintenance-ser
 import { createWatchService } from './service/watch-service.ts';
 
 /** The dependencies of the server, which closes none of them. */
-export interface EtcdServerOptions {
+export interface EtcdServerOptions extends SpaceLimits {
   /** A store of a cluster with a coordination machine. */
   readonly store: RaftStoreHandle;
   /** The same store as a client of this process reaches it. */
@@ -81,9 +82,11 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const context: ServiceContext = { accountChanges, machine, headers, tokens };
   const keepsSecrets = () => allKeepSecrets(schedulerClient, memberId, runtime);
   const keyRenewal = renewExposedKey(machine, keepsSecrets, runtime);
+  const checkCapability = (signal: AbortSignal) => checkCapabilities(schedulerClient, memberId, runtime, signal);
+  const space = new SpaceGuard({ ...options, machine, memberId, checkCapability });
   const { logger } = runtime;
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
-  const methods = guardMethods(createServices(context, options, keepsSecrets), guard);
+  const methods = guardMethods(createServices(context, options, keepsSecrets, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), runtime);
   const http = new HttpFront({ access, methods, pages: createPages(context, options), runtime, trusted });
@@ -93,6 +96,7 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     serveHttp1: (socket, identity) => http.accept(socket, identity),
     async close() {
       keyRenewal.cancel();
+      space.close();
       accountChanges.close();
       http.close();
       leaderGuard.close();
@@ -106,13 +110,14 @@ function createServices(
   context: ServiceContext,
   options: EtcdServerOptions,
   keepsSecrets: () => Promise<boolean>,
+  space: SpaceGuard,
 ): ServedMethod[] {
   const { runtime, schedulerClient, store } = options;
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
   };
   return [
-    ...createKvService(context),
+    ...createKvService(context, space),
     ...createWatchService(context, runtime),
     ...createLeaseService(context, runtime.timers),
     ...createClusterService(context, {

@@ -157,6 +157,8 @@ function rankOf(tree: KeyTree, key: KeyText): number {
 /** Bytes of the heap for a key beside its text, and for a change with its place in the purge queue. Measured on Node.js 20. */
 const keyHeapBytes = 150;
 const versionHeapBytes = 150;
+/** What the deletion of a key needs until it is written. One command may delete all keys. */
+const deletionHeapBytes = 750;
 
 /** Every key that has a change which is not purged, in byte order. */
 export class KeyIndex {
@@ -166,9 +168,9 @@ export class KeyIndex {
   #heapBytes = 0;
   #recordBytes = 0;
 
-  /** An estimate of the memory that the index takes. */
+  /** An estimate of the memory that the index needs, with room for deleting its keys. */
   get heapBytes(): number {
-    return this.#heapBytes;
+    return this.#heapBytes + (this.#tree.size - this.#deleted.size) * deletionHeapBytes;
   }
 
   /** The length of the records of all changes. */

@@ -12,7 +12,7 @@ export interface CoordinationMachineConfig {
   readonly retainedRevisions: number;
   /** How long a revision stays readable after the next one was written. Ten minutes by default, and 0 where `retainedRevisions` is given. */
   readonly retainedMs?: number;
-  /** While keys and their changes take more memory than this, the oldest history goes before `retainedMs` has passed. */
+  /** While keys and their changes need more memory than this, the oldest history goes before `retainedMs` has passed. */
   readonly retainedHeapBytes?: number;
   /** Bytes of the latest changes that are kept in memory for watches and reads, about. */
   readonly recentBytes: number;
@@ -30,7 +30,7 @@ export const defaultCoordinationMachineConfig: Required<CoordinationMachineConfi
   purgeBatch: 1_000,
   retainedRevisions: 100_000,
   retainedMs: 600_000,
-  retainedHeapBytes: 256 * 1024 * 1024,
+  retainedHeapBytes: 512 * 1024 * 1024,
   recentBytes: 16 * 1024 * 1024,
   pieceBytes: 1024 * 1024,
   progressIntervalMs: 5_000,

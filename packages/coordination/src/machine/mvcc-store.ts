@@ -77,7 +77,7 @@ export class MvccStore {
     return this.#compactRevision;
   }
 
-  /** An estimate of the memory that keys, their changes and leases take. It follows from the records alone. */
+  /** An estimate of the memory that keys, their changes and leases need. It follows from the records alone. */
   get heapBytes(): number {
     return this.index.heapBytes + this.leases.size * leaseHeapBytes;
   }

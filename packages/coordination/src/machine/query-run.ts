@@ -64,7 +64,8 @@ function answerServer(store: MvccStore, query: coordinationpb.Query): coordinati
   if (watchStart !== undefined) return create({ watchStart: { header } });
   if (administration !== undefined) {
     const isPurging = store.purgeQueue.has(store.compactRevision);
-    return create({ administration: { header, compactRevision: BigInt(store.compactRevision), isPurging } });
+    const usage = { recordBytes: store.index.recordBytes, heapBytes: store.heapBytes };
+    return create({ administration: { header, compactRevision: BigInt(store.compactRevision), isPurging, ...usage } });
   }
   if (plan !== undefined) return create({ plan: { header, members: store.server.plannedMembers } });
   throw new MachineError('Malformed');

@@ -4,6 +4,7 @@ import type { Call, ServedMethod, UnaryMethod } from '@flotilla/rpc/server';
 import { readInPieces } from '../machine/large-read.ts';
 import { answerBody, refusalIn } from '../machine/machine-answer.ts';
 import type { ServiceContext } from '../machine/machine-calls.ts';
+import type { SpaceGuard } from '../machine/space-guard.ts';
 
 const { KV } = etcdserverpb;
 const callerField = 100;
@@ -16,7 +17,7 @@ const queryField = { range: 1, txn: 2 } as const;
  * etcd's service `KV`. Requests go to the machine, and its answers to the caller, without being decoded on the way: the machine
  * speaks in etcd's messages.
  */
-export function createKvService(context: ServiceContext): ServedMethod[] {
+export function createKvService(context: ServiceContext, space: SpaceGuard): ServedMethod[] {
   const { headers, machine, tokens } = context;
   const linearizable = (payload: Uint8Array, call: Call): Promise<Uint8Array> => machine.read(payload, call);
   const serializable = async (payload: Uint8Array, call: Call): Promise<Uint8Array> => {
@@ -27,6 +28,7 @@ export function createKvService(context: ServiceContext): ServedMethod[] {
   };
   const write = async (field: number, request: Uint8Array, call: Call): Promise<Uint8Array> => {
     const payload = wrap(field, request, await tokens.callerOf(call));
+    if (space.isFull) await space.admit(payload);
     return headers.complete(answerBody(await machine.write(payload, call)));
   };
   const read = async (field: number, request: Uint8Array, call: Call, ask = linearizable): Promise<Uint8Array[]> => {
