@@ -24,6 +24,18 @@ async function call(path: string, body: Json = {}, token = ''): Promise<Json> {
   return { status: response.status, ...((await response.json()) as object) };
 }
 
+test('a large range, which is converted in pieces, has the JSON of its keys read one by one', async () => {
+  const keys = Array.from({ length: 7 }, (_, index) => base64(`large/${index}`));
+  for (const key of keys) await call('kv/put', { key, value: base64('v'.repeat(250_000)) });
+  const single: Json[] = [];
+  for (const key of keys) single.push(await call('kv/range', { key }));
+  const kvs = single.map((answer) => answer.kvs[0]);
+  const range = { key: base64('large/'), range_end: base64('large0') };
+  const common = { status: 200, header: single[0].header, count: '7' };
+  expect(await call('kv/range', range)).toEqual({ ...common, kvs });
+  expect(await call('kv/range', { ...range, limit: 6 })).toEqual({ ...common, kvs: kvs.slice(0, 6), more: true });
+});
+
 test('a member that is added is listed as not started, until it is removed', async () => {
   const url = 'http://127.0.0.1:7999';
   const { member } = await call('cluster/member/add', { peerURLs: [url], isLearner: true });

@@ -1,6 +1,6 @@
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Codec, WireError } from '@flotilla/protocol';
+import { type Codec, etcdserverpb, WireError } from '@flotilla/protocol';
 import { createHttp1Server } from '@flotilla/rpc';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
@@ -9,6 +9,7 @@ import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts'
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
 import { parseJsonValues } from './parse-json.ts';
+import { rangeJson } from './range-json.ts';
 
 /** A plain HTTP page: body, content type and status. */
 export interface Page {
@@ -111,7 +112,7 @@ export class HttpFront {
     const messages = await this.#parse(await readBody(request), served.method.request as Codec<unknown>);
     if (served.type === 'stream') return this.#serveStream(response, served, messages, call);
     if (messages.length > 1) throw new JsonMessageError('json: the body has more than one message');
-    return serveUnary(response, served, messages[0], call);
+    return serveUnary(response, served, messages[0], call, this.#runtime);
   }
 
   /** The messages of a body; an empty body is one empty message. */
@@ -200,9 +201,24 @@ const openPages: readonly string[] = ['/version', '/health'];
 
 function ignore(): void {}
 
-async function serveUnary(response: ServerResponse, served: UnaryMethod, message: unknown, call: Call): Promise<void> {
+async function serveUnary(
+  response: ServerResponse,
+  served: UnaryMethod,
+  message: unknown,
+  call: Call,
+  { timers }: Runtime,
+): Promise<void> {
   const { request, response: codec } = served.method;
   const bytes = await served.answer(request.encode(message), call);
+  if (!(bytes instanceof Uint8Array) && bytes.length > 1 && served.method === etcdserverpb.KV.range) {
+    response.writeHead(200, { 'Content-Type': 'application/json' });
+    for (const text of rangeJson(bytes)) {
+      if (response.destroyed) return;
+      if (!response.write(text)) await drained(response);
+      await new Promise<void>((resolve) => timers.defer(resolve));
+    }
+    return void response.end();
+  }
   const answer = codec.decode(bytes instanceof Uint8Array ? bytes : Buffer.concat(bytes));
   const text = JSON.stringify(toJson(codec, answer));
   response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
