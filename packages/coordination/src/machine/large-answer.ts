@@ -75,15 +75,15 @@ export class LargeAnswer implements MachineSubscription {
   }
 
   *#transaction({ succeeded, operations }: TransactionPlan, revision: number): Steps<Uint8Array[]> {
-    const pieces = [TxnResponse.encode(TxnResponse.create({ header: headerOf(revision), succeeded }))];
+    let pieces = [TxnResponse.encode(TxnResponse.create({ header: headerOf(revision), succeeded }))];
     for (const operation of operations) {
       yield;
       if (operation.type === 'range') {
         const response = yield* this.#range(operation.request, revision);
-        pieces.push(...nest(field.responses, nest(field.responseRange, response)));
+        pieces = pieces.concat(nest(field.responses, nest(field.responseRange, response)));
       } else if (operation.type === 'transaction') {
         const response = yield* this.#transaction(operation.plan, revision);
-        pieces.push(...nest(field.responses, nest(field.responseTxn, response)));
+        pieces = pieces.concat(nest(field.responses, nest(field.responseTxn, response)));
       }
     }
     return pieces;

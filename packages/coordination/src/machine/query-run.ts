@@ -52,7 +52,7 @@ export function checkQuery(store: MvccStore, query: coordinationpb.Query): void 
 
 /** Whoever reads in pages gets no more in one than a few steps' work. */
 function pageOf({ maxBytes = 0, withoutCount = false }: coordinationpb.Query): RangePage {
-  return { maxBytes: maxBytes === 0 ? Number.POSITIVE_INFINITY : Math.min(maxBytes, 2 * stepWeight), withoutCount };
+  return { maxBytes: maxBytes === 0 ? Number.POSITIVE_INFINITY : Math.min(maxBytes, 8 * stepWeight), withoutCount };
 }
 
 /** Answers what servers ask beside etcd's calls. */

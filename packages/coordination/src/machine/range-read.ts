@@ -18,7 +18,7 @@ export function checkReadRevision(store: MvccStore, asked: bigint): void {
 
 /** The work that the ranges of one query may take together, when its caller would rather read a large answer in pieces. */
 export class ReadAllowance {
-  #weight = stepWeight / 4;
+  #weight = stepWeight;
 
   /** @throws {MachineError} `AnswerIsLarge` when the allowance is used up. */
   select(store: MvccStore, request: etcdserverpb.RangeRequest, page?: RangePage): RangeSelection {

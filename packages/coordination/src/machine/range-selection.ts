@@ -27,8 +27,8 @@ export interface RangePage {
 
 const wholeRange: RangePage = { maxBytes: Number.POSITIVE_INFINITY, withoutCount: false };
 
-/** The weight of the records that one step reads. */
-export const stepWeight = 1024 * 1024;
+/** The weight of the records that one step reads. A put takes several turns of the event loop, and waits for a step in each. */
+export const stepWeight = 256 * 1024;
 /** Looking a record up takes as long as copying so many bytes. */
 const lookUpWeight = 2_048;
 /** The same for encoding a key without its value. */

@@ -83,7 +83,7 @@ test('an answer in pieces has the bytes of the answer at once, whatever is writt
   }
 });
 
-test('all ranges of a transaction see one revision, and no piece is much larger than 1 MiB', async () => {
+test('all ranges of a transaction see one revision, and no piece is much larger than a step', async () => {
   const replica = await filled(40, 100_000);
   const inner = etcdserverpb.TxnRequest.create({ success: [operation({ requestRange: rangeOf({ limit: 3n }) })] });
   const txn = etcdserverpb.TxnRequest.create({
@@ -99,7 +99,7 @@ test('all ranges of a transaction see one revision, and no piece is much larger 
     put(replica, 100 + step, Buffer.from('new'));
   });
   expect(bytes.equals(whole)).toBe(true);
-  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(1_200_000);
+  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(400_000);
 });
 
 test('a compaction beyond its revision ends a read, and an earlier one does not', async () => {

@@ -52,7 +52,7 @@ const framesPerTurn = 256;
 const framesPerTurnOfCrowded = 16;
 const crowdedStreams = 1_024;
 /** A whole answer is copied into frames only while fewer bytes than these wait for the socket. */
-const mostFramedBytes = 1024 * 1024;
+const mostFramedBytes = 256 * 1024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
 
