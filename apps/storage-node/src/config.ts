@@ -36,6 +36,11 @@ export const storageNodeSchema = z.object({
   etcdAutoCompactionMode: z.enum(['periodic', 'revision'], { error: 'expected periodic or revision' }).optional(),
   etcdAutoCompactionRetention: z.string({ error: 'expected text, such as "30m" or "1000"' }).optional(),
   etcdQuotaBackendBytes: wholeNumber(0, Number.MAX_SAFE_INTEGER).optional(),
+  etcdVersion: z
+    .string()
+    .regex(/^3\.\d{1,3}\.\d{1,3}$/, { error: 'expected a version such as 3.5.24' })
+    .optional(),
+  etcdProgressIntervalMs: wholeNumber(100, 86_400_000).optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
   logLevel,
@@ -81,6 +86,8 @@ export const storageNodeSchema = z.object({
  *   begins. Read by the first node at its first start, and never again.
  * - `etcdAutoCompactionMode`, `etcdAutoCompactionRetention`: how much history of coordination's keys is kept, as with etcd's options.
  * - `etcdQuotaBackendBytes`: the size of those keys, with values and history, beyond which the node raises etcd's alarm `NOSPACE`.
+ * - `etcdVersion`: the version of etcd that the node reports, by which clients decide what they use.
+ * - `etcdProgressIntervalMs`: how often an idle watch of etcd's clients is told the revision, if it asked for that.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
  * - `versionLifetimeMs`: how long old versions of transactional keys are kept, for snapshots of the past; ten seconds at least.
  * - `tickIntervalMs`, `electionTicks`, `heartbeatTicks`, `logGc…`, `region…Bytes`, `splitCheckIntervalMs`,

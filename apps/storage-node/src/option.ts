@@ -1,9 +1,10 @@
+import { defaultEtcdVersion } from '@flotilla/etcd-server';
 import { type ProgramOption, programOption, protectionRows, siteRows } from '@flotilla/program';
 import type { StorageNodeConfig } from './config.ts';
 
 /** One option of a node, in a group of the help. */
 export interface NodeOption extends ProgramOption<keyof StorageNodeConfig> {
-  readonly group: 'Node' | 'Cluster' | 'Logs' | 'Raft';
+  readonly group: 'Node' | 'Cluster' | "etcd's clients" | 'Logs' | 'Raft';
 }
 
 type Row = readonly [NodeOption['key'], NodeOption['argument'], NodeOption['description']];
@@ -54,6 +55,10 @@ const clusterRows: readonly Row[] = [
   ],
   ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
 ];
+const etcdRows: readonly Row[] = [
+  ['etcdVersion', '<version>', `the version of etcd that the node reports; ${defaultEtcdVersion} unless given`],
+  ['etcdProgressIntervalMs', '<ms>', 'how often idle watches are told the revision; ten minutes unless given'],
+];
 const logRows: readonly Row[] = [
   ['logLevel', '<level>', 'trace, debug, info, warn, error or fatal'],
   ['logFormat', '<format>', 'pretty, json, or auto: pretty on a terminal'],
@@ -92,6 +97,7 @@ const textKeys = new Set<NodeOption['key']>([
   'etcdSnapshot',
   'etcdAutoCompactionMode',
   'etcdAutoCompactionRetention',
+  'etcdVersion',
   'logLevel',
   'logFormat',
 ]);
@@ -101,6 +107,7 @@ export const nodeOptions: readonly NodeOption[] = [
   ...rowsOf('Node', nodeRows),
   ...[...protectionRows, ...siteRows].map((row) => ({ ...programOption('FLOTILLA_', row), group: 'Node' as const })),
   ...rowsOf('Cluster', clusterRows),
+  ...rowsOf("etcd's clients", etcdRows),
   ...rowsOf('Logs', logRows),
   ...rowsOf('Raft', raftRows),
 ];

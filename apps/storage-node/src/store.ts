@@ -211,6 +211,8 @@ async function serve(
           trusted: trustedSitesOfNode(config),
           removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
           runtime,
+          version: config.etcdVersion,
+          progressIntervalMs: config.etcdProgressIntervalMs,
           metrics: () => registry.metrics(),
           scratchDirectory: directory.path,
           quotaBytes: config.etcdQuotaBackendBytes,

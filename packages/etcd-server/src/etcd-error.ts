@@ -23,7 +23,7 @@ const { invalidArgument, notFound, failedPrecondition, outOfRange, resourceExhau
 
 /**
  * Errors as etcd's clients know them: Go's client finds its error values by the exact text, and retries by the code. Each text
- * stands after `etcdserver: `. Source: etcd 3.4.
+ * stands after `etcdserver: `. Source: etcd.
  */
 const errors = {
   emptyKey: [invalidArgument, 'key is not provided'],
@@ -66,6 +66,9 @@ const errors = {
   noLeader: [unavailable, 'no leader'],
   notLeader: [failedPrecondition, 'not leader'],
   badLeaderTransferee: [failedPrecondition, 'bad leader transferee'],
+  downgradeVersionMalformed: [invalidArgument, 'wrong downgrade target version format'],
+  downgradeVersionInvalid: [invalidArgument, 'invalid downgrade target version'],
+  noDowngrade: [failedPrecondition, 'no inflight downgrade job'],
   notCapable: [unavailable, 'not capable'],
   stopped: [unavailable, 'server stopped'],
   timeout: [unavailable, 'request timed out'],

@@ -1,21 +1,23 @@
 import { createMachineClient, type LocalStore } from '@flotilla/client';
 import { machineRange } from '@flotilla/coordination/machine';
-import { etcdserverpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import { recentCallersOf, type ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
 import type { PortNeighbour } from '@flotilla/server';
+import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
+import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
 import { GrpcFront } from './front/grpc-front.ts';
 import { guardMethods } from './front/guarded-method.ts';
-import { HttpFront, type Page } from './front/http-front.ts';
+import { HttpFront } from './front/http-front.ts';
 import { LeaderGuard } from './front/leader-guard.ts';
+import { jsonPage, type Pages } from './front/page.ts';
 import { AccountChanges } from './machine/account-changes.ts';
 import { CallerTokens } from './machine/caller-tokens.ts';
 import { MachineAccess } from './machine/machine-access.ts';
-import { MachineCalls, type ServiceContext } from './machine/machine-calls.ts';
+import type { ServiceContext } from './machine/machine-calls.ts';
 import { ResponseHeaders } from './machine/response-header.ts';
 import { SpaceGuard, type SpaceLimits } from './machine/space-guard.ts';
 import { renewExposedKey } from './machine/token-key.ts';
@@ -27,7 +29,8 @@ import { createHealthService } from './service/health-service.ts';
 import { createKvService } from './service/kv-service.ts';
 import { createLeaseService } from './service/lease-service.ts';
 import { createLockService } from './service/lock-service.ts';
-import { createMaintenanceService, etcdVersion } from './service/maintenance-service.ts';
+import { createMaintenanceService } from './service/maintenance-service.ts';
+import { createProbePages } from './service/probe-pages.ts';
 import { createWatchService } from './service/watch-service.ts';
 
 /** The dependencies of the server, which closes none of them. */
@@ -44,6 +47,10 @@ export interface EtcdServerOptions extends SpaceLimits {
   readonly access?: AccessList | undefined;
   /** Further names and sites from which a browser may use the JSON gateway. */
   readonly trusted?: TrustedSites | undefined;
+  /** The version of etcd that the server reports, such as `3.5.24`. It changes nothing that the server does. */
+  readonly version?: string | undefined;
+  /** The interval of progress notifications on an idle watch that asked for them; ten minutes by default. */
+  readonly progressIntervalMs?: number | undefined;
   /** Metrics that `/metrics` shows in addition to etcd's own. */
   readonly metrics: () => Promise<string>;
   /** Where snapshots are put together; they are gone once they are sent. */
@@ -56,8 +63,6 @@ export interface EtcdServerOptions extends SpaceLimits {
 
 /** How long calls under way may take to end when the server closes. */
 const closeGraceMs = 1_000;
-/** How long the cluster may take to show that it is healthy. */
-const healthTimeoutMs = 1_000;
 const paths = ['/etcdserverpb.', '/v3lockpb.', '/v3electionpb.', '/grpc.health.v1.'];
 
 /**
@@ -118,7 +123,7 @@ function createServices(
   };
   return [
     ...createKvService(context, space),
-    ...createWatchService(context, runtime),
+    ...createWatchService(context, runtime, options.progressIntervalMs),
     ...createLeaseService(context, runtime.timers),
     ...createClusterService(context, {
       stores: schedulerClient,
@@ -128,6 +133,8 @@ function createServices(
     }),
     ...createMaintenanceService(context, {
       ...options,
+      version: options.version ?? defaultEtcdVersion,
+      space: () => measureSpace(options),
       checkCapability,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
@@ -138,46 +145,24 @@ function createServices(
   ];
 }
 
-function createPages(
-  context: ServiceContext,
-  { metrics, runtime, databaseBytes }: EtcdServerOptions,
-): Readonly<Record<string, () => Promise<Page>>> {
-  const json = (status: number, value: unknown): Page => ({
-    status,
-    type: 'application/json',
-    text: JSON.stringify(value),
-  });
+function createPages({ machine }: ServiceContext, options: EtcdServerOptions): Pages {
+  const { metrics, runtime, databaseBytes, version = defaultEtcdVersion } = options;
+  const cluster = clusterVersionOf(version);
   return {
-    '/version': async () => ({
-      ...json(200, { etcdserver: etcdVersion, etcdcluster: '3.4.0' }),
-      headers: { [knowledgeHeader]: 'grants, secrets' },
-    }),
-    '/health': async () => {
-      const isHealthy = await checkHealth(context, runtime.timers);
-      return json(isHealthy ? 200 : 503, { health: String(isHealthy) });
+    ...createProbePages(machine, runtime.timers),
+    '/version': {
+      isOpen: true,
+      show: async () => ({
+        ...jsonPage(200, { etcdserver: version, etcdcluster: cluster, storage: cluster }),
+        headers: { [knowledgeHeader]: 'grants, secrets' },
+      }),
     },
-    '/metrics': async () => {
-      const own = renderMetrics(context.machine.replica, await databaseBytes(), etcdVersion);
-      return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', text: `${own}${await metrics()}` };
+    '/metrics': {
+      isOpen: false,
+      async show() {
+        const own = renderMetrics(machine.replica, await databaseBytes(), version);
+        return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', text: `${own}${await metrics()}` };
+      },
     },
   };
-}
-
-/** Whether the cluster answers a linearizable read, and nobody has raised an alarm. */
-async function checkHealth(context: ServiceContext, timers: Runtime['timers']): Promise<boolean> {
-  const patience = new AbortController();
-  const timer = timers.after(healthTimeoutMs, () => patience.abort());
-  const impatience = new Promise<never>((_resolve, reject) => {
-    patience.signal.addEventListener('abort', () => reject(patience.signal.reason), { once: true });
-  });
-  const alarm = etcdserverpb.AlarmRequest.create();
-  const call = { token: undefined, signal: patience.signal };
-  try {
-    const answer = await Promise.race([new MachineCalls(context).query(call, { alarm }, 'alarm'), impatience]);
-    return answer.alarms.length === 0;
-  } catch {
-    return false;
-  } finally {
-    timer.cancel();
-  }
 }

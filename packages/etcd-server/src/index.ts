@@ -1,4 +1,5 @@
 export { createEtcdServer, type EtcdServerOptions } from './etcd-server.ts';
+export { defaultEtcdVersion } from './etcd-version.ts';
 export { gatewayRoutes } from './front/gateway-routes.ts';
 export { fromJson, JsonMessageError, toJson } from './front/json-message.ts';
 export { parseJsonValues } from './front/parse-json.ts';

@@ -1,4 +1,6 @@
+import { etcdserverpb } from '@flotilla/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { gatewayRoutes } from '../src/index.ts';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: JSON of many kinds.
@@ -34,6 +36,54 @@ test('a large range, which is converted in pieces, has the JSON of its keys read
   const common = { status: 200, header: single[0].header, count: '7' };
   expect(await call('kv/range', range)).toEqual({ ...common, kvs });
   expect(await call('kv/range', { ...range, limit: 6 })).toEqual({ ...common, kvs: kvs.slice(0, 6), more: true });
+});
+
+async function page(path: string, { endpoint } = node): Promise<[number, string]> {
+  const response = await fetch(`http://${endpoint}${path}`);
+  return [response.status, await response.text()];
+}
+
+test('the node reports etcd 3.6, or the version that it is given', async () => {
+  const status = await call('maintenance/status');
+  expect(status).toMatchObject({ version: '3.6.6', storageVersion: '3.6.0', downgradeInfo: {} });
+  expect(Number(status.dbSizeQuota)).toBeGreaterThan(Number(status.dbSize));
+  const older = await startMemoryNode(undefined, { version: '3.5.24' });
+  const [, text] = await page('/version', older).finally(() => older.close());
+  expect(JSON.parse(text)).toEqual({ etcdserver: '3.5.24', etcdcluster: '3.5.0', storage: '3.5.0' });
+});
+
+test('every method has a route', async () => {
+  const { Auth, Cluster, KV, Lease, Maintenance, Watch } = etcdserverpb;
+  const paths = [Auth, Cluster, KV, Lease, Maintenance, Watch].flatMap(Object.values).map(({ path }) => path);
+  expect(Object.values(gatewayRoutes).map(({ path }) => path)).toEqual(expect.arrayContaining(paths));
+  expect(await call('auth/status')).toMatchObject({ status: 200 });
+  expect(await call('maintenance/hashkv')).toMatchObject({ status: 200, hash_revision: expect.any(String) });
+});
+
+test.each([
+  [{ action: 'VALIDATE', version: 'three' }, 3, 'wrong downgrade target version format'],
+  [{ action: 'ENABLE', version: '3.4' }, 3, 'invalid downgrade target version'],
+  [{ action: 'CANCEL' }, 9, 'no inflight downgrade job'],
+  [{ action: 'VALIDATE', version: '3.5.0' }, 9, 'restore a snapshot into that etcd'],
+])('the downgrade %j is refused with its reason', async (request, code, reason) => {
+  expect(await call('maintenance/downgrade', request)).toMatchObject({ code, error: expect.stringContaining(reason) });
+});
+
+test('the probes and the status tell of alarms, unless these are excluded', async () => {
+  const alarm = (action: string, type: string) => call('maintenance/alarm', { action, alarm: type, memberID: 1 });
+  expect(await page('/livez?verbose')).toEqual([200, '[+]serializable_read ok\nok\n']);
+  await alarm('ACTIVATE', 'NOSPACE');
+  expect(await page('/health')).toEqual([503, '{"health":"false","reason":"ALARM NOSPACE"}']);
+  expect(await page('/health?exclude=NOSPACE&serializable=true')).toEqual([200, '{"health":"true","reason":""}']);
+  expect(await page('/readyz')).toEqual([200, 'ok\n']);
+  expect((await call('maintenance/status')).errors).toEqual(['memberID:1 alarm:NOSPACE ']);
+  await alarm('ACTIVATE', 'CORRUPT');
+  expect(await page('/health?exclude=NOSPACE')).toEqual([503, expect.stringContaining('ALARM CORRUPT')]);
+  expect(await page('/readyz')).toEqual([503, expect.stringContaining('[-]data_corruption failed')]);
+  for (const path of ['/livez', '/readyz?exclude=data_corruption', '/readyz/linearizable_read']) {
+    expect(await page(path)).toEqual([200, 'ok\n']);
+  }
+  await alarm('DEACTIVATE', 'NONE');
 });
 
 test('a member that is added is listed as not started, until it is removed', async () => {

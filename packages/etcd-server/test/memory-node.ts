@@ -8,6 +8,7 @@ import { MemorySnapshotDirectory, openRaftStore } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
 import { formatListenAddress } from '@flotilla/server';
+import type { EtcdServerOptions } from '../src/index.ts';
 import { serveEtcd } from './readme-example.ts';
 
 /** A store in memory that serves etcd's protocol. */
@@ -18,7 +19,10 @@ export interface MemoryNode {
 }
 
 /** Starts a cluster of one and resolves once it answers; `dump` is what it begins with. */
-export async function startMemoryNode(dump?: AsyncIterable<coordinationpb.DumpPiece>): Promise<MemoryNode> {
+export async function startMemoryNode(
+  dump?: AsyncIterable<coordinationpb.DumpPiece>,
+  more: Partial<EtcdServerOptions> = {},
+): Promise<MemoryNode> {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const core = await SchedulerCore.open({ engine: new MemoryEngine(), runtime, config: { maxPeerCount: 1 } });
   const schedulerClient = new LocalSchedulerClient(core, runtime.timers);
@@ -35,7 +39,7 @@ export async function startMemoryNode(dump?: AsyncIterable<coordinationpb.DumpPi
     firstData: dump === undefined ? undefined : recordsOfDump(dump),
   });
   const scratchDirectory = mkdtempSync(join(tmpdir(), 'flotilla-etcd-'));
-  const server = await serveEtcd(store, schedulerClient, runtime, scratchDirectory);
+  const server = await serveEtcd(store, schedulerClient, runtime, { scratchDirectory, ...more });
   const endpoint = formatListenAddress(server.address);
   while (!(await fetch(`http://${endpoint}/health`)).ok) await runtime.timers.sleep(20);
   return {

@@ -2,14 +2,14 @@ import type { RaftStore } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { createLocalStore, defaultServerConfig, startGrpcServer } from '@flotilla/server';
-import { createEtcdServer } from '../src/index.ts';
+import { createEtcdServer, type EtcdServerOptions } from '../src/index.ts';
 
 /** Serves etcd's protocol over a store that has the coordination machine, on a port that the system chooses. */
 export function serveEtcd(
   store: RaftStore,
   schedulerClient: SchedulerClient,
   runtime: Runtime,
-  scratchDirectory: string,
+  options: Partial<EtcdServerOptions> & { scratchDirectory: string },
 ) {
   const neighbour = createEtcdServer({
     store,
@@ -17,8 +17,8 @@ export function serveEtcd(
     schedulerClient,
     runtime,
     metrics: async () => '',
-    scratchDirectory,
     databaseBytes: async () => 4_096,
+    ...options,
   });
   const listen = '127.0.0.1:0';
   return startGrpcServer({ services: [], listen, config: defaultServerConfig, runtime, neighbour });

@@ -10,7 +10,7 @@ let node: MemoryNode;
 let client: Client;
 
 beforeAll(async () => {
-  node = await startMemoryNode();
+  node = await startMemoryNode(undefined, { progressIntervalMs: 100 });
   client = new Client(node.endpoint, credentials.createInsecure());
 });
 
@@ -98,6 +98,61 @@ test('tells progress only behind the events that come before it', async () => {
   expect(seen).toEqual(revisions);
   expect(answer.watchId).toBe(-1n);
   expect(answer.header?.revision).toBeGreaterThanOrEqual(revisions.at(-1) ?? 0n);
+  stream.end();
+});
+
+test('tells no progress that a watch would be resumed wrongly from, while watches begin and keys change', async () => {
+  const first = (await put('q/0')).header?.revision ?? 0n;
+  const stream = new Stream();
+  const [watches, puts] = [12, 120];
+  const last = first + BigInt(puts);
+  const writing = (async () => {
+    for (let count = 1; count <= puts; count += 1) {
+      const written = put(`q/${count}`);
+      stream.send({ progressRequest: {} });
+      if (count % (puts / watches) === 0) {
+        const from = { key: bytes('q/'), rangeEnd: bytes('q0'), startRevision: first };
+        stream.send({ createRequest: WatchCreateRequest.create(from) });
+      }
+      await written;
+    }
+    stream.send({ progressRequest: {} });
+  })();
+  // Each revision has an event for each watch, so a watch stands exactly at its last event.
+  const places = new Map<bigint, bigint | undefined>();
+  for (let told = 0n; told < last || places.size < watches; ) {
+    const { created, events, header, watchId } = await stream.next();
+    if (created) places.set(watchId, first - 1n);
+    else if (events.length > 0) places.set(watchId, events.at(-1)?.kv?.modRevision);
+    else {
+      told = header?.revision ?? 0n;
+      for (const place of watchId === -1n ? places.values() : [places.get(watchId)]) expect(place).toBe(told);
+    }
+  }
+  await writing;
+  stream.end();
+});
+
+test('tells no progress to a watch whose first revision is still to come', async () => {
+  const revision = (await put('r')).header?.revision ?? 0n;
+  const stream = new Stream();
+  await stream.create('later', { startRevision: revision + 100n });
+  await stream.create('now');
+  stream.send({ progressRequest: {} });
+  expect(await stream.next()).toMatchObject({ watchId: 1n, header: { revision }, events: [] });
+  stream.end();
+});
+
+test('notifies idle watches in each interval, if they ask for that', async () => {
+  const stream = new Stream();
+  await stream.create('silent');
+  await stream.create('idle', { progressNotify: true });
+  const revision = (await put('other')).header?.revision;
+  for (let current = 0; current < 2; ) {
+    const { events, header, watchId } = await stream.next();
+    expect([watchId, events]).toEqual([1n, []]);
+    if (header?.revision === revision) current += 1;
+  }
   stream.end();
 });
 

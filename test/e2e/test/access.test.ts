@@ -28,7 +28,6 @@ const open: Readonly<Record<string, number>> = {
   '/etcdserverpb.Auth/Authenticate': 9,
   // Not offered to anybody, or under another name.
   '/healthpb.Health/Check': 12,
-  '/etcdserverpb.Maintenance/Downgrade': 12,
 };
 /** Streams that are answered message by message. */
 const streams = [Commands.run.path, Machines.follow.path];

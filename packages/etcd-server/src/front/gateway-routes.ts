@@ -7,7 +7,7 @@ const { Election } = v3electionpb;
 // biome-ignore lint/suspicious/noExplicitAny: a table holds the methods of many types.
 type AnyMethod = MethodDefinition<any, any>;
 
-/** Paths of the HTTP gateway below `/v3/`, as etcd 3.4 has them. */
+/** Paths of the HTTP gateway below `/v3/`, as etcd 3.6 has them. */
 export const gatewayRoutes: Readonly<Record<string, AnyMethod>> = {
   'kv/range': KV.range,
   'kv/put': KV.put,
@@ -32,10 +32,13 @@ export const gatewayRoutes: Readonly<Record<string, AnyMethod>> = {
   'maintenance/status': Maintenance.status,
   'maintenance/defragment': Maintenance.defragment,
   'maintenance/hash': Maintenance.hash,
+  'maintenance/hashkv': Maintenance.hashKV,
+  'maintenance/downgrade': Maintenance.downgrade,
   'maintenance/snapshot': Maintenance.snapshot,
   'maintenance/transfer-leadership': Maintenance.moveLeader,
   'auth/enable': Auth.authEnable,
   'auth/disable': Auth.authDisable,
+  'auth/status': Auth.authStatus,
   'auth/authenticate': Auth.authenticate,
   'auth/user/add': Auth.userAdd,
   'auth/user/get': Auth.userGet,

@@ -8,16 +8,9 @@ import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
+import type { Pages, ServedPage } from './page.ts';
 import { parseJsonValues } from './parse-json.ts';
 import { rangeJson } from './range-json.ts';
-
-/** A plain HTTP page: body, content type and status. */
-export interface Page {
-  readonly status: number;
-  readonly type: string;
-  readonly text: string;
-  readonly headers?: Readonly<Record<string, string>>;
-}
 
 /** The options of the HTTP gateway. */
 export interface HttpFrontOptions {
@@ -25,8 +18,7 @@ export interface HttpFrontOptions {
   /** The permissions of users identified by a certificate. */
   readonly access: AccessList;
   readonly trusted: TrustedSites;
-  /** By path. */
-  readonly pages: Readonly<Record<string, () => Promise<Page>>>;
+  readonly pages: Pages;
   readonly runtime: Runtime;
 }
 
@@ -60,7 +52,7 @@ const httpStatus: Partial<Record<GrpcCode, number>> = {
 /** Serves the same methods as JSON over HTTP/1.1, and pages for people and monitors, on connections that it is given. */
 export class HttpFront {
   readonly #methods: ReadonlyMap<string, ServedMethod>;
-  readonly #pages: HttpFrontOptions['pages'];
+  readonly #pages: Pages;
   readonly #access: AccessList;
   readonly #trusted: TrustedSites;
   readonly #runtime: Runtime;
@@ -94,13 +86,13 @@ export class HttpFront {
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
+    const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
     // Probes and other nodes ask for the open pages under any name.
-    const isProbe = openPages.includes(path) && request.headers.origin === undefined;
+    const isProbe = page?.isOpen === true && request.headers.origin === undefined;
     const refusal = isProbe ? undefined : siteRefusalOf(request, this.#trusted);
     if (refusal !== undefined) return sendText(response, 403, `${refusal}\n`);
     for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     if (request.method === 'OPTIONS') return void response.writeHead(200).end();
-    const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
     const identity = this.#sockets.get(request.socket);
     if (page !== undefined) return this.#showPage(request, response, page, identity);
     const served = this.#methods.get(methodPathOf(path) ?? '');
@@ -131,14 +123,14 @@ export class HttpFront {
   async #showPage(
     request: IncomingMessage,
     response: ServerResponse,
-    page: () => Promise<Page>,
+    page: ServedPage,
     identity: Identity | undefined,
   ): Promise<void> {
     if (request.method !== 'GET' && request.method !== 'HEAD') return sendText(response, 405, 'Method Not Allowed\n');
-    const isOpen = identity === undefined || openPages.includes(request.url ?? '');
+    const isOpen = identity === undefined || page.isOpen;
     const refusal = isOpen ? undefined : this.#access.refusalOf(identity, { type: 'monitor' });
     if (refusal !== undefined) return sendText(response, refusal.isTemporary ? 503 : 403, `${refusal.reason}\n`);
-    const { headers, status, type, text } = await page();
+    const { headers, status, type, text } = await page.show(new URLSearchParams(/\?.*/.exec(request.url ?? '')?.[0]));
     response.writeHead(status, { ...headers, 'Content-Type': type }).end(text);
   }
 
@@ -195,9 +187,6 @@ export class HttpFront {
     return etcdError('stopped');
   }
 }
-
-/** Pages that say nothing of the cluster but that it is there. */
-const openPages: readonly string[] = ['/version', '/health'];
 
 function ignore(): void {}
 

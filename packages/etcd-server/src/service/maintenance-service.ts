@@ -1,18 +1,19 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { etcdserverpb, type flotillapb } from '@flotilla/protocol';
+import { etcdserverpb } from '@flotilla/protocol';
 import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import { etcdError } from '../etcd-error.ts';
+import type { DatabaseSpace } from '../database-space.ts';
+import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import { clusterVersionOf } from '../etcd-version.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { readDump } from '../machine/machine-dump.ts';
+import { alarmNameOf, readMemberState } from '../machine/member-state.ts';
 import { writeSnapshot } from '../snapshot/write-snapshot.ts';
 import { hashHistory } from './history-hash.ts';
 
 const { Maintenance } = etcdserverpb;
 
-/** The version of etcd whose behaviour this server has. Clients decide by it what they may use. */
-export const etcdVersion = '3.4.23';
 /** The size of a snapshot chunk. Source: etcd. */
 const blobBytes = 32 * 1024;
 /** How long leadership may take to pass to another store. */
@@ -27,8 +28,9 @@ export interface MaintenanceOptions {
   readonly runtime: Runtime;
   /** Where a snapshot is put together. */
   readonly scratchDirectory: string;
-  /** Bytes of the node's database. */
-  readonly databaseBytes: () => Promise<number>;
+  /** The version of etcd that the server reports. */
+  readonly version: string;
+  readonly space: () => Promise<DatabaseSpace>;
   /** Gives the space of deleted records back to the file system. */
   readonly compactDatabase?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** The store that leads the machine's region, for a store that has no replica of it. */
@@ -43,13 +45,10 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
   const { machine, headers } = context;
   const administer = (call: Call) => calls.query(call, { administration: {} }, 'administration');
   return [
-    unary(Maintenance.status, async (_request, call) => {
-      const { revision } = calls.headerOf(
-        await calls.query({ ...anonymous, signal: call.signal }, { watchProgress: { watchId: 0n } }, 'watchProgress'),
-      );
-      const region = machine.replica.refresh();
-      const leader = region === undefined ? await options.findLeader(call.signal) : region.leader?.storeId;
-      return statusOf(region, leader, headers.of(revision), await options.databaseBytes());
+    unary(Maintenance.status, (_request, call) => readStatus(context, options, call.signal)),
+    unary(Maintenance.downgrade, async (request, call) => {
+      await administer(call);
+      throw refusalOfDowngrade(request, options.version);
     }),
     unary(Maintenance.alarm, async (request, call) => {
       const isQuestion = request.action === etcdserverpb.AlarmRequestAlarmAction.GET;
@@ -103,25 +102,44 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
   ];
 }
 
-const anonymous = { token: undefined };
-
-function statusOf(
-  region: flotillapb.RegionStatus | undefined,
-  leader: number | undefined,
-  header: etcdserverpb.ResponseHeader,
-  databaseBytes: number,
-): etcdserverpb.StatusResponse {
+async function readStatus(
+  { machine, headers }: ServiceContext,
+  { findLeader, space, version }: MaintenanceOptions,
+  signal: AbortSignal,
+): Promise<etcdserverpb.StatusResponse> {
+  // The status of a member without a leader is the one that operators need most.
+  const consistency = machine.replica.isLeaderless ? 'serializable' : 'linearizable';
+  const { revision, alarms } = await readMemberState(machine, consistency, signal);
+  const region = machine.replica.refresh();
+  const leader = region === undefined ? await findLeader(signal) : region.leader?.storeId;
+  const { total, inUse, quota } = await space();
   return etcdserverpb.StatusResponse.create({
-    header,
-    version: etcdVersion,
-    dbSize: BigInt(databaseBytes),
-    dbSizeInUse: BigInt(databaseBytes),
+    header: headers.of(revision),
+    version,
+    storageVersion: clusterVersionOf(version),
+    dbSize: BigInt(total),
+    dbSizeInUse: BigInt(inUse),
+    dbSizeQuota: BigInt(quota),
     leader: BigInt(leader ?? 0),
     raftIndex: BigInt(region?.lastIndex ?? 0),
     raftAppliedIndex: BigInt(region?.appliedIndex ?? 0),
     raftTerm: BigInt(region?.term ?? 0),
-    errors: leader === undefined ? ['etcdserver: no leader'] : [],
+    errors: [
+      ...(leader === undefined ? [etcdError('noLeader').message] : []),
+      ...alarms.map((alarm) => `memberID:${alarm.memberID} alarm:${alarmNameOf(alarm)} `),
+    ],
+    downgradeInfo: { enabled: false, targetVersion: '' },
   });
+}
+
+/** A downgrade prepares the data directory for the etcd before, which can never open a node's. What etcd refuses is refused in its words. */
+function refusalOfDowngrade({ action, version }: etcdserverpb.DowngradeRequest, ownVersion: string): EtcdError {
+  if (action === etcdserverpb.DowngradeRequestDowngradeAction.CANCEL) return etcdError('noDowngrade');
+  if (!/^\d+\.\d+(\.\d+)?$/.test(version)) return etcdError('downgradeVersionMalformed');
+  const [major, minor = 0] = ownVersion.split('.').map(Number);
+  if (clusterVersionOf(version) !== `${major}.${minor - 1}.0`) return etcdError('downgradeVersionInvalid');
+  const advice = 'restore a snapshot into that etcd, or start the nodes with --etcd-version to report its version';
+  return new EtcdError(grpcCode.failedPrecondition, `flotilla: no etcd can open a node's data directory: ${advice}`);
 }
 
 /** Hands leadership of the machine's region to another store. Asked of the leader alone, as in etcd. */

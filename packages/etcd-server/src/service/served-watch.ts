@@ -3,8 +3,6 @@ import type { Runtime } from '@flotilla/runtime';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { revisionOf } from '../machine/response-header.ts';
 
-/** The interval of progress notifications on an idle watch that asked for them. Source: etcd. */
-const progressIntervalMs = 600_000;
 /** The pause before a watch that was cut off is opened again. */
 const reopenPauseMs = 100;
 
@@ -39,7 +37,9 @@ export class ServedWatch {
   #readers: Reader[] = [];
   /** Everything up to here was sent. */
   #revision: bigint;
-  #sentMs: number;
+  #toldRevision = 0n;
+  #isIdle = true;
+  #isProgressWanted = false;
   #isWithinRevision = false;
 
   constructor(request: etcdserverpb.WatchCreateRequest, options: ServedWatchOptions) {
@@ -47,11 +47,32 @@ export class ServedWatch {
     this.#options = options;
     this.#machineId = BigInt(options.runtime.random.integer(1, 2 ** 48));
     this.#revision = request.startRevision - 1n;
-    this.#sentMs = options.runtime.clock.monotonicMs();
   }
 
   get revision(): bigint {
     return this.#revision;
+  }
+
+  /** The latest revision that the caller has heard of through this watch. */
+  get toldRevision(): bigint {
+    return this.#toldRevision;
+  }
+
+  /** Whether a caller who resumes this watch after the revision neither misses an event nor gets one that it has not asked for. */
+  isResumableAfter(revision: bigint): boolean {
+    return !this.#isWithinRevision && this.#revision >= revision && this.#request.startRevision - 1n <= revision;
+  }
+
+  /** Sends a progress notification as soon as the watch has caught up. */
+  tellProgress(): void {
+    this.#isProgressWanted = true;
+    void this.#askProgress();
+  }
+
+  /** Called once in each progress interval: notifies a watch that asked for it, and has had no events since the last call. */
+  endInterval(): void {
+    if (this.#isIdle && this.#request.progressNotify) this.tellProgress();
+    this.#isIdle = true;
   }
 
   /** Passes events on until the watch ends. Never rejects. */
@@ -122,10 +143,12 @@ export class ServedWatch {
     }
     this.#isWithinRevision = kind === 'fragment';
     const revision = revisionOf(piece);
-    const now = this.#options.runtime.clock.monotonicMs();
-    const isDue = this.#request.progressNotify && now - this.#sentMs >= progressIntervalMs;
-    if (kind === 'events' || kind === 'fragment' || (kind === 'progress' && isDue)) {
-      this.#sentMs = now;
+    const hasEvents = kind === 'events' || kind === 'fragment';
+    // A replica that has not reached the watch's place has no progress to tell.
+    if (hasEvents || (kind === 'progress' && this.#isProgressWanted && revision >= this.#revision)) {
+      if (hasEvents) this.#isIdle = false;
+      else this.#isProgressWanted = false;
+      this.#toldRevision = revision;
       await this.#options.send(piece);
     }
     if (revision > this.#revision) this.#revision = revision;
@@ -135,8 +158,10 @@ export class ServedWatch {
   }
 
   async #askProgress(): Promise<void> {
-    const query = coordinationpb.Query.create({ watchProgress: { watchId: this.#machineId } });
-    await this.#options.machine.read(coordinationpb.Query.encode(query)).catch(() => {});
+    const { machine } = this.#options;
+    const { create, encode } = coordinationpb.Query;
+    const query = encode(create({ watchProgress: { watchId: this.#machineId } }));
+    await (this.#stream?.isLocal === true ? machine.readHere(query) : machine.read(query)).catch(() => {});
   }
 }
 

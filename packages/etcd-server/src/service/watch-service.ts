@@ -4,12 +4,19 @@ import type { Runtime } from '@flotilla/runtime';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 import { WatchStream } from './watch-stream.ts';
 
+/** The interval of progress notifications on an idle watch that asked for them. Source: etcd. */
+const defaultProgressIntervalMs = 600_000;
+
 /** etcd's service `Watch`. */
-export function createWatchService(context: ServiceContext, runtime: Runtime): ServedMethod[] {
+export function createWatchService(
+  context: ServiceContext,
+  runtime: Runtime,
+  progressIntervalMs = defaultProgressIntervalMs,
+): ServedMethod[] {
   const calls = new MachineCalls(context);
   return [
     streamed(etcdserverpb.Watch.watch, async (stream) => {
-      const watches = new WatchStream({ ...context, calls, stream, runtime });
+      const watches = new WatchStream({ ...context, calls, stream, runtime, progressIntervalMs });
       try {
         for await (const request of stream.requests) await watches.handle(request);
         // A client that has sent its last request still wants to hear.

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { CallStream } from '@flotilla/rpc/server';
-import { onceAborted, type Runtime, untilAborted } from '@flotilla/runtime';
+import { onceAborted, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
 import type { MachineCalls, ServiceContext } from '../machine/machine-calls.ts';
 import { ServedWatch } from './served-watch.ts';
@@ -12,21 +12,31 @@ export interface WatchStreamOptions extends ServiceContext {
   readonly calls: MachineCalls;
   readonly stream: Stream;
   readonly runtime: Runtime;
+  /** The interval of progress notifications on an idle watch that asked for them. */
+  readonly progressIntervalMs: number;
 }
 
 /** Answers for no watch in particular have this id. */
 const noWatch = -1n;
 const zeroByte = Uint8Array.of(0);
+/** How often a request for progress waits for all watches to stand at one revision, before each tells its own. */
+const progressRounds = 4;
 
 /** The watches of one caller's stream: each has its id, and all their answers go into the stream. */
 export class WatchStream {
   readonly #options: WatchStreamOptions;
   readonly #watches = new Map<bigint, ServedWatch>();
   readonly #failure = new AbortController();
+  readonly #intervals: TimerHandle;
   #nextId = 0n;
+  /** The latest revision in an answer of the stream's own. */
+  #toldRevision = 0n;
 
   constructor(options: WatchStreamOptions) {
     this.#options = options;
+    this.#intervals = options.runtime.timers.every(options.progressIntervalMs, () => {
+      for (const watch of this.#watches.values()) watch.endInterval();
+    });
   }
 
   /** Takes one request. Resolves once it is answered, but for progress, which waits for the watches. */
@@ -48,6 +58,7 @@ export class WatchStream {
   }
 
   close(): void {
+    this.#intervals.cancel();
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
   }
@@ -66,13 +77,13 @@ export class WatchStream {
       if (!(error instanceof EtcdError) || !refusals.has(error.code)) throw error;
       return this.#refuse(reasonOf(error));
     }
+    if (request.startRevision < 0n) return this.#refuse(etcdError('compacted').message, header);
     if (isEmptyRange(request)) return this.#refuse('mvcc: watcher range is empty', header);
     if (request.watchId !== 0n && this.#watches.has(request.watchId)) {
       return this.#refuse('mvcc: duplicate watch ID provided on the WatchStream', header);
     }
     const watchId = request.watchId === 0n ? this.#unusedId() : request.watchId;
     const startRevision = request.startRevision > 0n ? request.startRevision : header.revision + 1n;
-    await this.#send({ header, watchId, created: true });
     const watch = new ServedWatch(
       { ...request, startRevision },
       {
@@ -85,7 +96,10 @@ export class WatchStream {
         torn: () => this.#fail(etcdError('noLeader')),
       },
     );
+    // Progress counts for the watch from the moment that the caller hears of it.
     this.#watches.set(watchId, watch);
+    this.#toldRevision = latest(this.#toldRevision, header.revision);
+    await this.#send({ header, watchId, created: true });
     const stopChecks = accountChanges.whileAllowed(stream, version, check, (refusal) => {
       if (this.#watches.get(watchId) !== watch) return;
       if (refusal.code === grpcCode.permissionDenied) void this.#cancel(watchId, reasonOf(refusal));
@@ -102,7 +116,10 @@ export class WatchStream {
     await this.#send({ header: this.#options.headers.of(watch.revision), watchId, canceled: true, cancelReason });
   }
 
-  /** Sends a revision that all watches of the stream have reached, so the client has every event before it. */
+  /**
+   * Sends a revision at which all watches of the stream stand. Clients resume each of them after that revision, so every event up to it
+   * must have been sent, and no later one.
+   */
   async #tellProgress(): Promise<void> {
     const { calls, stream } = this.#options;
     const { header } = await calls.query(
@@ -110,9 +127,18 @@ export class WatchStream {
       { watchProgress: { watchId: 0n } },
       'watchProgress',
     );
-    const revision = header?.revision ?? 0n;
-    await Promise.all([...this.#watches.values()].map((watch) => watch.reach(revision)));
-    await this.#send({ header: this.#options.headers.of(revision), watchId: noWatch });
+    let revision = header?.revision ?? 0n;
+    for (let round = 0; round < progressRounds; round += 1) {
+      await Promise.all([...this.#watches.values()].map((watch) => watch.reach(revision)));
+      // Meanwhile watches may have been created, or have gone further.
+      const watches = [...this.#watches.values()];
+      revision = watches.map((watch) => watch.toldRevision).reduce(latest, latest(revision, this.#toldRevision));
+      if (watches.every((watch) => watch.isResumableAfter(revision))) {
+        this.#toldRevision = revision;
+        return this.#send({ header: this.#options.headers.of(revision), watchId: noWatch });
+      }
+    }
+    for (const watch of this.#watches.values()) watch.tellProgress();
   }
 
   #fail(error: EtcdError): void {
@@ -142,6 +168,10 @@ const refusals: ReadonlyMap<number, string> = new Map([
   [grpcCode.invalidArgument, 'InvalidArgument'],
   [grpcCode.unauthenticated, 'Unauthenticated'],
 ]);
+
+function latest(one: bigint, other: bigint): bigint {
+  return one > other ? one : other;
+}
 
 function reasonOf({ code, message }: EtcdError): string {
   return `rpc error: code = ${refusals.get(code)} desc = ${message}`;
