@@ -12,6 +12,7 @@ export function bannerOf(node: StorageNode, config: StorageNodeConfig, version: 
   const rows = [
     ['data', config.dataDir, `cluster ${node.clusterId}, store ${node.storeId}`],
     ['clients', addresses.grpc, config.coordination === 'on' ? 'gRPC, and etcd’s clients' : 'gRPC'],
+    ...(addresses.etcd ?? []).map((url) => ['etcd', url, 'etcd’s clients']),
     ...(config.console === 'off' ? [] : [['console', `${scheme}://${addresses.http}/`, 'the cluster in a browser']]),
     ['http', addresses.http, '/livez /readyz /metrics /status'],
     ['scheduler', addresses.scheduler, where],

@@ -17,6 +17,7 @@ import {
 } from '@flotilla/program';
 import * as z from 'zod';
 import { retentionOf } from './history-retention.ts';
+import { etcdClientSchema, etcdClientViolations } from './etcd/client-options.ts';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({
@@ -40,6 +41,7 @@ export const storageNodeSchema = z.object({
     .string()
     .regex(/^3\.\d{1,3}\.\d{1,3}$/, { error: 'expected a version such as 3.5.24' })
     .optional(),
+  ...etcdClientSchema,
   etcdProgressIntervalMs: wholeNumber(100, 86_400_000).optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
@@ -86,6 +88,9 @@ export const storageNodeSchema = z.object({
  *   begins. Read by the first node at its first start, and never again.
  * - `etcdAutoCompactionMode`, `etcdAutoCompactionRetention`: how much history of coordination's keys is kept, as with etcd's options.
  * - `etcdQuotaBackendBytes`: the size of those keys, with values and history, beyond which the node raises etcd's alarm `NOSPACE`.
+ * - `etcdListen`, `etcdMetricsListen`: URLs with commas, at which only etcd's clients, or only their monitors, are served. `etcdName` and
+ *   `etcdAdvertise` are what etcd's member list shows of the node.
+ * - `etcdCertFile`, `etcdKeyFile`, `etcdTrustedCaFile`, `etcdClientCertAuth`: the TLS of those URLs, as etcd's options of these names.
  * - `etcdVersion`: the version of etcd that the node reports, by which clients decide what they use.
  * - `etcdProgressIntervalMs`: how often an idle watch of etcd's clients is told the revision, if it asked for that.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
@@ -223,7 +228,7 @@ function contradictions(config: StorageNodeConfig): OptionViolation[] {
     ] as const
   ).map((option) => [option as 'listen' | 'http' | 'schedulerListen', config[option as 'listen']] as const);
   const reachable = { program: 'flotilla-node', listeners: Object.fromEntries(listeners), advertise: config.advertise };
-  violations.push(...protectionViolations(config, reachable));
+  violations.push(...protectionViolations(config, reachable), ...etcdClientViolations(config));
   for (const [position, [option, where]] of listeners.entries()) {
     const taken = listeners.slice(0, position).find(([, other]) => other === where && portOf(where) !== 0);
     if (taken !== undefined) refuse(option, `is the same address as ${taken[0]}`);

@@ -20,6 +20,7 @@ import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { openDataDirectory, recordIdentity } from './data-directory.ts';
 import { openDatabases } from './databases.ts';
 import { refuseJoining, takeOverEmbedded } from './embedded-directory.ts';
+import { openClientPorts } from './etcd/client-ports.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { damageReportOf } from './healing/damage-report.ts';
 import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
@@ -131,6 +132,8 @@ async function start(context: StartContext): Promise<NodeRun> {
     }),
   );
   cleanup.push('the gRPC server', () => grpc.close());
+  const etcdPorts = await attempt("cannot serve etcd's clients", openClientPorts(config, runtime));
+  cleanup.push("the ports of etcd's clients", async () => etcdPorts.close());
   const listen = formatListenAddress(grpc.address);
   const address = config.advertise ?? listen;
   await refuseTwin(steps.directory, address, runtime);
@@ -153,6 +156,7 @@ async function start(context: StartContext): Promise<NodeRun> {
     directory,
     databases,
     grpc,
+    etcdPorts,
     scheduler,
     schedulerEndpoints: () => currentEndpoints(link),
     observe,
@@ -167,7 +171,9 @@ async function start(context: StartContext): Promise<NodeRun> {
   watch.watchStore(databases.kv);
   probe.watch(serving.store);
   probe.phase = 'serving';
-  return runOf({ ...context, host }, serving, link, { grpc: listen, http });
+  const { clientUrls: etcd, metricsUrls: etcdMetrics } = etcdPorts;
+  const further = { ...(etcd.length > 0 && { etcd }), ...(etcdMetrics.length > 0 && { etcdMetrics }) };
+  return runOf({ ...context, host }, serving, link, { grpc: listen, http, ...further });
 }
 
 async function openDirectory(
@@ -195,7 +201,7 @@ function runOf(
   context: StartContext & { readonly host: SchedulerHost },
   { store, transactions, failed }: ServingStore,
   link: SchedulerLink,
-  addresses: { readonly grpc: string; readonly http: string },
+  addresses: Omit<NodeAddresses, 'scheduler'>,
 ): NodeRun {
   const { runtime, watch } = context;
   const localStore = createLocalStore(store, defaultServerConfig, transactions);

@@ -141,6 +141,8 @@ function withBoundAddresses(config: StorageNodeConfig, { addresses, link }: Node
     ...config,
     listen: bound(config.listen, addresses.grpc),
     http: bound(config.http, addresses.http || config.http),
+    etcdListen: addresses.etcd?.join(','),
+    etcdMetricsListen: addresses.etcdMetrics?.join(','),
     schedulerListen: bound(config.schedulerListen, link.listen ?? config.schedulerListen),
   };
 }

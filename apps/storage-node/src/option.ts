@@ -56,6 +56,14 @@ const clusterRows: readonly Row[] = [
   ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
 ];
 const etcdRows: readonly Row[] = [
+  ['etcdListen', '<urls>', "further addresses, for etcd's clients alone, such as https://10.0.0.1:2379"],
+  ['etcdAdvertise', '<urls>', 'where the member list sends clients, if not to those addresses'],
+  ['etcdName', '<name>', "the node's name in the member list"],
+  ['etcdCertFile', '<path>', 'the certificate of the https:// addresses, as etcd takes it'],
+  ['etcdKeyFile', '<path>', 'the key of that certificate'],
+  ['etcdTrustedCaFile', '<path>', 'the authority that must have signed the certificate of every client there'],
+  ['etcdClientCertAuth', '', "the common name of a client's certificate is its user, once accounts are enabled"],
+  ['etcdMetricsListen', '<urls>', "addresses for etcd's /metrics and probes alone"],
   ['etcdVersion', '<version>', `the version of etcd that the node reports; ${defaultEtcdVersion} unless given`],
   ['etcdProgressIntervalMs', '<ms>', 'how often idle watches are told the revision; ten minutes unless given'],
 ];
@@ -98,6 +106,13 @@ const textKeys = new Set<NodeOption['key']>([
   'etcdAutoCompactionMode',
   'etcdAutoCompactionRetention',
   'etcdVersion',
+  'etcdListen',
+  'etcdAdvertise',
+  'etcdName',
+  'etcdCertFile',
+  'etcdKeyFile',
+  'etcdTrustedCaFile',
+  'etcdMetricsListen',
   'logLevel',
   'logFormat',
 ]);
@@ -114,7 +129,8 @@ export const nodeOptions: readonly NodeOption[] = [
 
 function rowsOf(group: NodeOption['group'], rows: readonly Row[]): NodeOption[] {
   return rows.map(([key, argument, description]) => {
-    const type = textKeys.has(key) ? 'text' : 'number';
+    const valueType = textKeys.has(key) ? 'text' : 'number';
+    const type = argument === '' ? 'flag' : valueType;
     return { ...programOption('FLOTILLA_', { key, argument, type, description }), group };
   });
 }

@@ -13,6 +13,9 @@ export interface NodeAddresses {
   readonly http: string;
   /** The cluster's scheduler. */
   readonly scheduler: string;
+  /** The URLs of `etcdListen` and of `etcdMetricsListen`, where those were given. */
+  readonly etcd?: readonly string[];
+  readonly etcdMetrics?: readonly string[];
 }
 
 /** How transactions of a client in the node's process behave. */

@@ -2,7 +2,7 @@ import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
 import { dataRange } from '@flotilla/engine';
-import { createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
+import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
@@ -36,6 +36,7 @@ import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { Databases } from './databases.ts';
 import { sizeOfDirectory } from './directory-size.ts';
+import { etcdMemberOf } from './etcd/client-ports.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
@@ -70,6 +71,7 @@ export interface StoreParts {
   readonly databases: Databases;
   /** The server of the node's port, which has served nothing of the store's yet. */
   readonly grpc: GrpcServer;
+  readonly etcdPorts: ClientPorts;
   readonly scheduler: SchedulerClient;
   /** Where the scheduler is reached now, each address as host:port. */
   readonly schedulerEndpoints: () => readonly string[];
@@ -118,6 +120,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       transport,
       schedulerClient: scheduler,
       storeAddress: address,
+      etcdMember: etcdMemberOf(config, parts.etcdPorts),
       snapshotDirectory: directory.snapshotPath,
       machines: config.coordination === 'on' ? [coordinationMachineOf(config)] : [],
       firstData: await firstDataOf(parts),
@@ -211,6 +214,7 @@ async function serve(
           trusted: trustedSitesOfNode(config),
           removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
           runtime,
+          ports: parts.etcdPorts,
           version: config.etcdVersion,
           progressIntervalMs: config.etcdProgressIntervalMs,
           metrics: () => registry.metrics(),
@@ -227,6 +231,7 @@ async function serve(
   if (runtime.certificates !== undefined) followUsers(parts, store);
   // Calls end before what they stand on.
   cleanup.push('the gRPC server', () => grpc.close());
+  cleanup.push("the ports of etcd's clients", async () => parts.etcdPorts.close());
 }
 
 /** Keeps the access list in step with the cluster. Without certificates callers are anonymous, and every call is allowed. */

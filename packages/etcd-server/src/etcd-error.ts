@@ -1,3 +1,5 @@
+import type { Call } from '@flotilla/rpc/server';
+
 /** Codes of gRPC that etcd's errors have. */
 export const grpcCode = {
   ok: 0,
@@ -93,4 +95,14 @@ export class EtcdError extends Error {
 export function etcdError(name: EtcdErrorName, options?: ErrorOptions): EtcdError {
   const [code, text] = errors[name];
   return new EtcdError(code, `etcdserver: ${text}`, options);
+}
+
+/** The error as its caller is told it. To the machine a common name without a user looks like an old token, which a client would renew for ever. */
+export function errorToldTo({ commonName, token }: Pick<Call, 'commonName' | 'token'>, error: unknown): unknown {
+  const isUnknownUser =
+    commonName !== undefined &&
+    token === undefined &&
+    error instanceof EtcdError &&
+    error.code === grpcCode.unauthenticated;
+  return isUnknownUser ? etcdError('permissionDenied') : error;
 }

@@ -21,6 +21,7 @@ import type { ServiceContext } from './machine/machine-calls.ts';
 import { ResponseHeaders } from './machine/response-header.ts';
 import { SpaceGuard, type SpaceLimits } from './machine/space-guard.ts';
 import { renewExposedKey } from './machine/token-key.ts';
+import type { ClientPorts } from './port/client-ports.ts';
 import { type CapabilityCheck, createAuthService } from './service/auth-service.ts';
 import { allKeepSecrets, checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
 import { createClusterService, type RemoveStore } from './service/cluster-service.ts';
@@ -47,6 +48,8 @@ export interface EtcdServerOptions extends SpaceLimits {
   readonly access?: AccessList | undefined;
   /** Further names and sites from which a browser may use the JSON gateway. */
   readonly trusted?: TrustedSites | undefined;
+  /** Ports of etcd's clients alone, which are served beside the connections that the node's port hands over. */
+  readonly ports?: ClientPorts | undefined;
   /** The version of etcd that the server reports, such as `3.5.24`. It changes nothing that the server does. */
   readonly version?: string | undefined;
   /** The interval of progress notifications on an idle watch that asked for them; ten minutes by default. */
@@ -94,16 +97,24 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const methods = guardMethods(createServices(context, options, keepsSecrets, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), runtime);
-  const http = new HttpFront({ access, methods, pages: createPages(context, options), runtime, trusted });
+  const common = { access, pages: createPages(context, options), runtime, trusted };
+  const http = new HttpFront({ ...common, methods });
+  const metrics = new HttpFront({ ...common, methods: [] });
+  options.ports?.serve({
+    grpc: (socket, connected) => grpc.accept(socket, connected),
+    http: (socket, connected) => http.accept(socket, connected),
+    metrics: (socket, connected) => metrics.accept(socket, connected),
+  });
   return {
     servesPath: (path) => paths.some((start) => path.startsWith(start)),
-    serveHttp2: (socket, identity) => grpc.accept(socket, identity),
-    serveHttp1: (socket, identity) => http.accept(socket, identity),
+    serveHttp2: (socket, identity) => grpc.accept(socket, { identity }),
+    serveHttp1: (socket, identity) => http.accept(socket, { identity }),
     async close() {
       keyRenewal.cancel();
       space.close();
       accountChanges.close();
       http.close();
+      metrics.close();
       leaderGuard.close();
       await grpc.close(closeGraceMs);
       await machine.close();

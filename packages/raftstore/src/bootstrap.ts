@@ -31,6 +31,8 @@ export interface BootstrapOptions {
   readonly client: SchedulerClient;
   /** Where other stores and clients reach this one. */
   readonly storeAddress: string;
+  /** How the store appears to etcd's clients, if not by its id and address. */
+  readonly etcdMember?: metapb.EtcdMember | undefined;
   /** The data of a new cluster, if this store makes its first region. */
   readonly firstData?: FirstData | undefined;
   readonly runtime: Runtime;
@@ -64,7 +66,8 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
     if (options.firstData !== undefined) await writeFirstData(options.kvEngine, options.firstData);
     prepared = await prepareFirstRegion(options, ident.storeId);
   }
-  const store = metapb.Store.create({ id: ident.storeId, address: options.storeAddress, hasCollections: true });
+  const { storeAddress: address, etcdMember } = options;
+  const store = metapb.Store.create({ id: ident.storeId, address, hasCollections: true, etcdMember });
   if (prepared !== undefined) await settleFirstRegion(options, store, prepared);
   const lineage = new StoreLineage({ kvEngine, runtime, ident });
   const told = await lineage.advance(true);

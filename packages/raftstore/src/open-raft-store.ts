@@ -30,6 +30,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
     logStore,
     client: schedulerClient,
     storeAddress,
+    etcdMember: options.etcdMember,
     firstData,
     runtime: options.runtime,
     signal,

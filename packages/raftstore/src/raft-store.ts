@@ -69,6 +69,8 @@ export interface OpenRaftStoreOptions {
   readonly schedulerClient: SchedulerClient;
   /** Where other stores and clients reach this one. */
   readonly storeAddress: string;
+  /** How the store appears to etcd's clients, if not by its id and address. */
+  readonly etcdMember?: metapb.EtcdMember | undefined;
   /** Where snapshot files live: a directory's path, or a twin of one. A path is needed for workers on threads. */
   readonly snapshotDirectory: string | SnapshotDirectory;
   /** Tells the room on the store's disks; by default the file systems' of the databases, where they have paths. */

@@ -12,7 +12,7 @@ export {
   openFramedConnection,
 } from './frame/framed-connection.ts';
 export { grpcStatus } from './grpc/grpc-status.ts';
-export { maxAnswerBytes, maxReceivedBytes } from './limits.ts';
+export { firstRequestMs, maxAnswerBytes, maxReceivedBytes } from './limits.ts';
 export { descriptorBudget } from './port/descriptor-budget.ts';
 export { createHttp1Server } from './port/http1-server.ts';
 export { formatListenAddress, type ListenAddress, parseListenAddress } from './port/listen-address.ts';

@@ -7,6 +7,8 @@ export interface Call {
   readonly token: string | undefined;
   /** The identity in the caller's certificate, where there are certificates. */
   readonly identity?: Identity | undefined;
+  /** The common name of a certificate that was made for etcd. It names a user of etcd's protocol, and is no identity in the cluster. */
+  readonly commonName?: string | undefined;
   /** Aborts when the caller has gone, or the call's deadline has passed. */
   readonly signal: AbortSignal;
 }

@@ -11,8 +11,8 @@ import {
   type RecentCallers,
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
-import type { Identity } from '@flotilla/security';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import type { ConnectedClient } from './connected-client.ts';
 import { endWhenGone } from './end-when-gone.ts';
 import { callerGone, GrpcCall } from './grpc-call.ts';
 import type { LeaderGuard } from './leader-guard.ts';
@@ -28,8 +28,7 @@ const mostRequestBytes = 128 * 1024 * 1024;
 const countedBytes = 4 * 1024;
 
 /** The identity and the budgets of a connection. */
-interface Client {
-  readonly identity: Identity | undefined;
+interface Client extends ConnectedClient {
   readonly paced: PacedCalls;
   requestBytes: number;
 }
@@ -50,10 +49,10 @@ export class GrpcFront {
     this.#runtime = runtime;
   }
 
-  /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
-  accept(socket: Socket, identity?: Identity): void {
+  /** Takes over a connection, from its first byte on. */
+  accept(socket: Socket, connected: ConnectedClient): void {
     const { logger, timers } = this.#runtime;
-    const client: Client = { identity, paced: new PacedCalls(() => connection.unsentBytes), requestBytes: 0 };
+    const client: Client = { ...connected, paced: new PacedCalls(() => connection.unsentBytes), requestBytes: 0 };
     const connection = new Http2Connection(socket, {
       timers,
       onStream: (stream) => this.#serve(stream, client),
@@ -89,11 +88,11 @@ export class GrpcFront {
     else if (served === undefined) refuse(stream, unknownMethod(path));
     else if (encoding !== 'identity') refuse(stream, undecodable(encoding));
     else if (served.type === 'unary') this.#serveUnary(stream, served, client);
-    else this.#serveStream(stream, served, client.identity);
+    else this.#serveStream(stream, served, client);
   }
 
   #serveUnary(stream: Http2Stream, served: UnaryMethod, client: Client): void {
-    const call = new GrpcCall(stream, client.identity, this.#runtime.timers);
+    const call = new GrpcCall(stream, client, this.#runtime.timers);
     const frames = new FrameReader(maxMessageBytes);
     let request: Uint8Array | undefined;
     let bytes = 0;
@@ -138,7 +137,7 @@ export class GrpcFront {
     };
   }
 
-  #serveStream(stream: Http2Stream, served: StreamMethod, identity: Identity | undefined): void {
+  #serveStream(stream: Http2Stream, served: StreamMethod, client: Client): void {
     const frames = new FrameReader(maxMessageBytes);
     const { request, response } = served.method;
     const requests = new MessageQueue<unknown>(longestQueue);
@@ -156,13 +155,14 @@ export class GrpcFront {
       stream.whenClosed(this.#leaderGuard.add((error) => requests.fail(error)));
     }
     stream.whenClosed(() => requests.fail(callerGone));
-    const call = new GrpcCall(stream, identity, this.#runtime.timers);
+    const call = new GrpcCall(stream, client, this.#runtime.timers);
     const sendBytes = (bytes: Uint8Array): Promise<void> => {
       return stream.isOver || stream.write(frameOf(bytes)) ? done : stream.drained();
     };
     const callStream: CallStream<unknown, unknown> = {
       token: call.token,
       identity: call.identity,
+      commonName: call.commonName,
       get signal() {
         return call.signal;
       },

@@ -2,7 +2,7 @@ import { etcdserverpb } from '@flotilla/protocol';
 import type { Call, ServedMethod } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, type Identity, isBound } from '@flotilla/security';
-import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import { EtcdError, errorToldTo, etcdError, grpcCode } from '../etcd-error.ts';
 import { methodAccess } from './method-access.ts';
 
 /** The dependencies of the permission checks. */
@@ -25,7 +25,8 @@ export function guardMethods(methods: readonly ServedMethod[], options: MethodGu
         const result = await answer();
         if (isOrder(path, request)) audit.note('order', nameOf(call), { call: path });
         return result;
-      } catch (error) {
+      } catch (cause) {
+        const error = errorToldTo(call, cause);
         const isRefusal = error instanceof EtcdError && refusals.includes(error.code);
         if (isRefusal) audit.note('refusal', nameOf(call), { call: path, reason: error.message });
         throw error;
@@ -68,8 +69,8 @@ async function check(
 }
 
 /** The caller's name for the log; a name from a token is not verified. */
-export function nameOf({ identity, token }: Pick<Call, 'identity' | 'token'>): string {
-  if (token === undefined) return describeIdentity(identity);
-  const name = Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString();
+export function nameOf({ commonName, identity, token }: Pick<Call, 'commonName' | 'identity' | 'token'>): string {
+  const name = token === undefined ? commonName : Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString();
+  if (name === undefined) return describeIdentity(identity);
   return describeIdentity({ type: 'user', name: name.replace(/[^\x20-\x7e]/g, '?').slice(0, 64) });
 }

@@ -6,6 +6,7 @@ import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '
 import type { Runtime } from '@flotilla/runtime';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
+import type { ConnectedClient } from './connected-client.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
 import type { Pages, ServedPage } from './page.ts';
@@ -57,7 +58,7 @@ export class HttpFront {
   readonly #trusted: TrustedSites;
   readonly #runtime: Runtime;
   readonly #server: Server;
-  readonly #sockets = new Map<Socket, Identity | undefined>();
+  readonly #sockets = new Map<Socket, ConnectedClient>();
 
   constructor({ access, methods, pages, runtime, trusted }: HttpFrontOptions) {
     this.#trusted = trusted;
@@ -72,8 +73,8 @@ export class HttpFront {
   }
 
   /** Takes over a connection, from its first byte on. */
-  accept(socket: Socket, identity?: Identity): void {
-    this.#sockets.set(socket, identity);
+  accept(socket: Socket, client: ConnectedClient): void {
+    this.#sockets.set(socket, client);
     socket.on('close', () => this.#sockets.delete(socket));
     this.#server.emit('connection', socket);
   }
@@ -93,14 +94,16 @@ export class HttpFront {
     if (refusal !== undefined) return sendText(response, 403, `${refusal}\n`);
     for (const [name, value] of Object.entries(commonHeaders)) response.setHeader(name, value);
     if (request.method === 'OPTIONS') return void response.writeHead(200).end();
-    const identity = this.#sockets.get(request.socket);
-    if (page !== undefined) return this.#showPage(request, response, page, identity);
+    const client = this.#sockets.get(request.socket);
+    // The connection has closed, and its requests must not run as nobody's.
+    if (client === undefined) return;
+    if (page !== undefined) return this.#showPage(request, response, page, client.identity);
     const served = this.#methods.get(methodPathOf(path) ?? '');
     // Two of etcd's parts answer here, each with its own words.
     const missing = path.startsWith('/v3') ? 'Not Found\n' : '404 page not found\n';
     if (served === undefined) return sendText(response, 404, missing);
     if (request.method !== 'POST') return sendText(response, 405, 'Method Not Allowed\n');
-    const call = callOf(request, response, identity);
+    const call = callOf(request, response, client);
     const messages = await this.#parse(await readBody(request), served.method.request as Codec<unknown>);
     if (served.type === 'stream') return this.#serveStream(response, served, messages, call);
     if (messages.length > 1) throw new JsonMessageError('json: the body has more than one message');
@@ -148,7 +151,7 @@ export class HttpFront {
       if (!response.write(line)) await drained(response);
     };
     const stream: CallStream<unknown, unknown> = {
-      ...{ token: call.token, identity: call.identity, signal: call.signal },
+      ...call,
       requests: each(messages),
       send,
       sendBytes: (bytes) => send(codec.decode(bytes)),
@@ -213,11 +216,11 @@ async function serveUnary(
   response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
 }
 
-function callOf(request: IncomingMessage, response: ServerResponse, identity: Identity | undefined): Call {
+function callOf(request: IncomingMessage, response: ServerResponse, client: ConnectedClient): Call {
   const gone = new AbortController();
   response.on('close', () => gone.abort());
   const token = request.headers.authorization;
-  return { token: token === '' ? undefined : token, identity, signal: gone.signal };
+  return { ...client, token: token === '' ? undefined : token, signal: gone.signal };
 }
 
 async function* each(messages: readonly unknown[]): AsyncGenerator<unknown> {

@@ -41,10 +41,16 @@ export class CallerTokens {
    * accounts, checks the permissions. A token takes precedence over a certificate: a caller who logs in means to act as
    * that user.
    */
-  async callerOf({ identity, token }: Pick<Call, 'identity' | 'token'>): Promise<Uint8Array | undefined> {
+  async callerOf({
+    commonName,
+    identity,
+    token,
+  }: Pick<Call, 'commonName' | 'identity' | 'token'>): Promise<Uint8Array | undefined> {
     const isCertified = identity !== undefined && isBound(identity);
     if (token === undefined) {
       if (isCertified) return callerBytes({ user: identity.name, loginRevision: Number.MAX_SAFE_INTEGER, isCertified });
+      // As in etcd, the name binds the caller only while accounts are enabled.
+      if (commonName !== undefined) return callerBytes({ user: commonName, loginRevision: Number.MAX_SAFE_INTEGER });
       return identity === undefined ? anonymous : undefined;
     }
     const login = await this.#loginOf(token);

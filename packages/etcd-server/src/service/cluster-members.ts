@@ -14,8 +14,9 @@ export async function listStores(
   const found = await stores.getAllStores(signal);
   return found
     .filter(({ state }) => state === metapb.StoreState.Up)
-    .map(({ id, address }) => {
-      const urls = [`${scheme}://${address}`];
-      return { ID: BigInt(id), name: `store-${id}`, peerURLs: urls, clientURLs: urls, isLearner: false };
+    .map(({ id, address, etcdMember }) => {
+      const peerURLs = [`${scheme}://${address}`];
+      const clientURLs = etcdMember?.clientUrls.length ? etcdMember.clientUrls : peerURLs;
+      return { ID: BigInt(id), name: etcdMember?.name || `store-${id}`, peerURLs, clientURLs, isLearner: false };
     });
 }

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { CallStream } from '@flotilla/rpc/server';
 import { onceAborted, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
-import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import { EtcdError, errorToldTo, etcdError, grpcCode } from '../etcd-error.ts';
 import type { MachineCalls, ServiceContext } from '../machine/machine-calls.ts';
 import { ServedWatch } from './served-watch.ts';
 
@@ -68,7 +68,10 @@ export class WatchStream {
     // No key stands for the first one, as in etcd.
     const request = asked.key.length === 0 ? { ...asked, key: zeroByte } : asked;
     const { key, rangeEnd } = request;
-    const check = () => calls.query(stream, { watchStart: { key, rangeEnd } }, 'watchStart');
+    const check = () =>
+      calls.query(stream, { watchStart: { key, rangeEnd } }, 'watchStart').catch((error: unknown) => {
+        throw errorToldTo(stream, error);
+      });
     const { version } = accountChanges;
     let header: etcdserverpb.ResponseHeader;
     try {

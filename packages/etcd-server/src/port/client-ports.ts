@@ -1,0 +1,115 @@
+import type { Socket } from 'node:net';
+import { formatListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
+import type { Runtime } from '@flotilla/runtime';
+import { CertificateError, refuseHttp1, refuseHttp2, tlsOpening } from '@flotilla/security';
+import type { ConnectedClient } from '../front/connected-client.ts';
+import { type ClientCertificates, ClientTls } from './client-tls.ts';
+
+/** The addresses to listen on, each as `http://host:port` or `https://host:port`. Port 0 lets the system choose. */
+export interface ClientPortsOptions {
+  /** For all of etcd's protocol. */
+  readonly clientUrls: readonly string[];
+  /** For `/metrics`, `/version` and the probes alone. */
+  readonly metricsUrls?: readonly string[] | undefined;
+  /** Needed for `https`. */
+  readonly certificates?: ClientCertificates | undefined;
+  readonly runtime: Runtime;
+}
+
+type Serve = (socket: Socket, client: ConnectedClient) => void;
+
+/** Who takes over the connections of the ports. */
+export interface ClientFronts {
+  readonly grpc: Serve;
+  readonly http: Serve;
+  readonly metrics: Serve;
+}
+
+/**
+ * Ports for etcd's clients alone, as an etcd has them. Flotilla's own protocols are not served there, so nobody who connects can act as a
+ * node. Connections are closed until a server has been given the ports.
+ */
+export class ClientPorts {
+  /** Where the ports listen, with the real port numbers. */
+  readonly clientUrls: string[] = [];
+  readonly metricsUrls: string[] = [];
+  readonly #runtime: Runtime;
+  readonly #tls: ClientTls | undefined;
+  readonly #openings: Http2Openings;
+  readonly #ports: { close(): void }[] = [];
+  #fronts: ClientFronts | undefined;
+
+  private constructor(runtime: Runtime, tls: ClientTls | undefined) {
+    // The cluster's certificates are not those of these ports.
+    const { certificates: _certificates, ...plain } = runtime;
+    this.#runtime = plain;
+    this.#tls = tls;
+    this.#openings = new Http2Openings(runtime.timers);
+  }
+
+  /** @throws {CertificateError}, or a {ServerError} when an address cannot be listened on. */
+  static async open({ certificates, clientUrls, metricsUrls = [], runtime }: ClientPortsOptions): Promise<ClientPorts> {
+    const ports = new ClientPorts(runtime, certificates && (await ClientTls.open(certificates, runtime)));
+    try {
+      for (const url of clientUrls) ports.clientUrls.push(await ports.#listen(url, 'grpc', 'http'));
+      for (const url of metricsUrls) ports.metricsUrls.push(await ports.#listen(url, undefined, 'metrics'));
+    } catch (error) {
+      ports.close();
+      throw error;
+    }
+    return ports;
+  }
+
+  /** Hands connections to a server from now on. */
+  serve(fronts: ClientFronts): void {
+    this.#fronts = fronts;
+  }
+
+  /** Takes no more connections. Those that were handed on are the server's to end. */
+  close(): void {
+    this.#fronts = undefined;
+    for (const port of this.#ports.splice(0)) port.close();
+    this.#openings.close();
+  }
+
+  async #listen(url: string, http2Front: 'grpc' | undefined, http1Front: 'http' | 'metrics'): Promise<string> {
+    const [scheme, address = ''] = url.split('://');
+    const handTo = (front: keyof ClientFronts | undefined, socket: Socket, client: ConnectedClient): void => {
+      if (front === undefined || this.#fronts === undefined) socket.destroy();
+      else this.#fronts[front](socket, client);
+    };
+    const serveHttp2: Serve = (socket, client) => {
+      if (this.#fronts === undefined) socket.destroy();
+      else this.#openings.open(socket, (opened) => handTo(http2Front, opened, client));
+    };
+    const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, client);
+    const port = await openListeningPort({
+      address: parseListenAddress(address),
+      runtime: this.#runtime,
+      ...(scheme === 'https' ? this.#secure(url, serveHttp2, serveHttp1) : inClear(serveHttp2, serveHttp1)),
+    });
+    this.#ports.push(port);
+    return `${scheme}://${formatListenAddress(port.address)}`;
+  }
+
+  #secure(url: string, serveHttp2: Serve, serveHttp1: Serve) {
+    if (this.#tls === undefined) throw new CertificateError(`${url} needs a certificate and its key`);
+    const serve = this.#tls.acceptor((socket, client) => {
+      (socket.alpnProtocol === 'h2' ? serveHttp2 : serveHttp1)(socket, client);
+    });
+    const reason = 'this address uses TLS: connect with https://';
+    const { protocols, serveOther } = inClear(
+      (socket) => refuseHttp2(socket, reason),
+      (socket) => refuseHttp1(socket, reason),
+    );
+    return { protocols: [{ name: 'TLS', opening: tlsOpening, serve }, ...protocols], serveOther };
+  }
+}
+
+function inClear(serveHttp2: Serve, serveHttp1: Serve) {
+  return {
+    protocols: [{ name: 'HTTP/2', opening: http2Preface, serve: (socket: Socket) => serveHttp2(socket, {}) }],
+    serveOther: (socket: Socket) => serveHttp1(socket, {}),
+  };
+}
