@@ -5,10 +5,11 @@ import { recentCallersOf, type ServedMethod } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { AccessList, Audit, type TrustedSites } from '@flotilla/security';
-import type { PortNeighbour } from '@flotilla/server';
+import type { MeasuredStore, PortNeighbour } from '@flotilla/server';
 import { measureSpace } from './database-space.ts';
 import { renderMetrics } from './etcd-metrics.ts';
 import { clusterVersionOf, defaultEtcdVersion } from './etcd-version.ts';
+import { CallMeter } from './front/call-meter.ts';
 import { GrpcFront } from './front/grpc-front.ts';
 import { guardMethods } from './front/guarded-method.ts';
 import { HttpFront } from './front/http-front.ts';
@@ -37,7 +38,7 @@ import { createWatchService } from './service/watch-service.ts';
 /** The dependencies of the server, which closes none of them. */
 export interface EtcdServerOptions extends SpaceLimits {
   /** A store of a cluster with a coordination machine. */
-  readonly store: RaftStoreHandle;
+  readonly store: RaftStoreHandle & MeasuredStore;
   /** The same store as a client of this process reaches it. */
   readonly localStore: LocalStore;
   readonly schedulerClient: SchedulerClient;
@@ -96,8 +97,9 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
   const methods = guardMethods(createServices(context, options, keepsSecrets, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
-  const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), runtime);
-  const common = { access, pages: createPages(context, options), runtime, trusted };
+  const meter = new CallMeter(methods);
+  const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), meter, runtime);
+  const common = { access, meter, pages: createPages(context, meter, options), runtime, trusted };
   const http = new HttpFront({ ...common, methods });
   const metrics = new HttpFront({ ...common, methods: [] });
   options.ports?.serve({
@@ -156,8 +158,8 @@ function createServices(
   ];
 }
 
-function createPages({ machine }: ServiceContext, options: EtcdServerOptions): Pages {
-  const { metrics, runtime, databaseBytes, version = defaultEtcdVersion } = options;
+function createPages({ machine }: ServiceContext, meter: CallMeter, options: EtcdServerOptions): Pages {
+  const { metrics, runtime, store, version = defaultEtcdVersion } = options;
   const cluster = clusterVersionOf(version);
   return {
     ...createProbePages(machine, runtime.timers),
@@ -171,7 +173,7 @@ function createPages({ machine }: ServiceContext, options: EtcdServerOptions): P
     '/metrics': {
       isOpen: false,
       async show() {
-        const own = renderMetrics(machine.replica, await databaseBytes(), version);
+        const own = renderMetrics({ machine, meter, space: await measureSpace(options), store, version });
         return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', text: `${own}${await metrics()}` };
       },
     },

@@ -69,6 +69,37 @@ test('a call ends at its deadline, and leaves the line of a lock', async () => {
   await expect.poll(async () => (await call(KV.range, line)).count, { timeout: 60_000 }).toBe(1n);
 });
 
+test("etcd's metrics follow the calls", async () => {
+  const scrape = async () => {
+    const lines = (await (await fetch(`http://${node.endpoint}/metrics`)).text()).split('\n');
+    return new Map(lines.map((line) => line.split(' ')).map(([series, value]) => [series, Number(value)]));
+  };
+  const before = await scrape();
+  const key = Buffer.from('measured');
+  await call(KV.put, { key, value: Buffer.alloc(10_000) });
+  await call(KV.range, { key });
+  await call(KV.put, { key, lease: 404n });
+  await fetch(`http://${node.endpoint}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ==","lease":404}' });
+  const after = await scrape();
+  const rise = (series: string): number => (after.get(series) ?? Number.NaN) - (before.get(series) ?? 0);
+  const put = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"';
+  expect(rise(`grpc_server_started_total{${put}}`)).toBe(3);
+  expect(rise(`grpc_server_handled_total{grpc_code="OK",${put}}`)).toBe(1);
+  expect(rise(`grpc_server_handled_total{grpc_code="NotFound",${put}}`)).toBe(2);
+  for (const way of ['received', 'sent']) {
+    expect(Math.round(rise(`etcd_network_client_grpc_${way}_bytes_total`) / 1_000)).toBe(10);
+  }
+  for (const series of [
+    'server_proposals_committed_total',
+    'server_proposals_applied_total',
+    'disk_wal_fsync_duration_seconds_count',
+  ]) {
+    expect(rise(`etcd_${series}`), series).toBeGreaterThan(0);
+  }
+  expect(after.get('etcd_server_leader_changes_seen_total')).toBe(1);
+  expect(after.get('etcd_server_proposals_pending')).toBe(0);
+});
+
 test('many large answers at once all arrive, although they are begun a few at a time', async () => {
   const key = Buffer.from('large');
   await call(KV.put, { key, value: Buffer.alloc(512 * 1024) });

@@ -53,6 +53,7 @@ export {
 } from './http-server.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
 export { createSchedulerMetrics, type SchedulerMetrics } from './metrics/scheduler-metrics.ts';
+export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';

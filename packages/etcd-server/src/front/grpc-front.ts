@@ -12,6 +12,7 @@ import {
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import type { CallMeter } from './call-meter.ts';
 import type { ConnectedClient } from './connected-client.ts';
 import { endWhenGone } from './end-when-gone.ts';
 import { callerGone, GrpcCall } from './grpc-call.ts';
@@ -38,11 +39,19 @@ export class GrpcFront {
   readonly #methods: ReadonlyMap<string, ServedMethod>;
   readonly #leaderGuard: LeaderGuard;
   readonly #callers: RecentCallers;
+  readonly #meter: CallMeter;
   readonly #runtime: Runtime;
   readonly #connections = new Set<Http2Connection>();
 
   /** `leaderGuard` ends streams that ask for a leader. */
-  constructor(methods: readonly ServedMethod[], leaderGuard: LeaderGuard, callers: RecentCallers, runtime: Runtime) {
+  constructor(
+    methods: readonly ServedMethod[],
+    leaderGuard: LeaderGuard,
+    callers: RecentCallers,
+    meter: CallMeter,
+    runtime: Runtime,
+  ) {
+    this.#meter = meter;
     this.#callers = callers;
     this.#leaderGuard = leaderGuard;
     this.#methods = new Map(methods.map((served) => [served.method.path, served]));
@@ -87,7 +96,13 @@ export class GrpcFront {
       stream.finish({ code: 0, message: '', httpStatus: 415 });
     else if (served === undefined) refuse(stream, unknownMethod(path));
     else if (encoding !== 'identity') refuse(stream, undecodable(encoding));
-    else if (served.type === 'unary') this.#serveUnary(stream, served, client);
+    else this.#serveMethod(stream, served, client);
+  }
+
+  #serveMethod(stream: Http2Stream, served: ServedMethod, client: Client): void {
+    this.#meter.start(served);
+    stream.whenClosed(() => this.#meter.end(served, stream.end?.code ?? grpcCode.cancelled));
+    if (served.type === 'unary') this.#serveUnary(stream, served, client);
     else this.#serveStream(stream, served, client);
   }
 
@@ -108,11 +123,13 @@ export class GrpcFront {
       const pieces = response instanceof Uint8Array ? [response] : response;
       const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
       stream.respond(pieces.map((piece, position) => (position === 0 ? frameOf(piece, length) : asBuffer(piece))));
+      this.#meter.sentBytes += length;
       return length;
     };
     stream.onData = (chunk) => {
       if (stream.isOver) return;
       bytes += chunk.length;
+      this.#meter.receivedBytes += chunk.length;
       if (bytes > countedBytes) {
         if (counted === 0) stream.whenClosed(release);
         client.requestBytes += bytes - counted;
@@ -143,6 +160,7 @@ export class GrpcFront {
     const requests = new MessageQueue<unknown>(longestQueue);
     requests.onDrain = () => stream.resume();
     stream.onData = (chunk) => {
+      this.#meter.receivedBytes += chunk.length;
       try {
         const messages = frames.push(chunk).map((bytes) => decodeLimited(request.decode, asBuffer(bytes)));
         if (messages.length > 0 && !requests.push(messages)) stream.pause();
@@ -157,6 +175,7 @@ export class GrpcFront {
     stream.whenClosed(() => requests.fail(callerGone));
     const call = new GrpcCall(stream, client, this.#runtime.timers);
     const sendBytes = (bytes: Uint8Array): Promise<void> => {
+      this.#meter.sentBytes += bytes.length;
       return stream.isOver || stream.write(frameOf(bytes)) ? done : stream.drained();
     };
     const callStream: CallStream<unknown, unknown> = {

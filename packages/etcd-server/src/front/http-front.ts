@@ -6,6 +6,7 @@ import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '
 import type { Runtime } from '@flotilla/runtime';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
+import type { CallMeter } from './call-meter.ts';
 import type { ConnectedClient } from './connected-client.ts';
 import { methodPathOf } from './gateway-routes.ts';
 import { fromJson, JsonMessageError, toJson } from './json-message.ts';
@@ -20,6 +21,7 @@ export interface HttpFrontOptions {
   readonly access: AccessList;
   readonly trusted: TrustedSites;
   readonly pages: Pages;
+  readonly meter: CallMeter;
   readonly runtime: Runtime;
 }
 
@@ -56,11 +58,13 @@ export class HttpFront {
   readonly #pages: Pages;
   readonly #access: AccessList;
   readonly #trusted: TrustedSites;
+  readonly #meter: CallMeter;
   readonly #runtime: Runtime;
   readonly #server: Server;
   readonly #sockets = new Map<Socket, ConnectedClient>();
 
-  constructor({ access, methods, pages, runtime, trusted }: HttpFrontOptions) {
+  constructor({ access, meter, methods, pages, runtime, trusted }: HttpFrontOptions) {
+    this.#meter = meter;
     this.#trusted = trusted;
     this.#access = access;
     this.#methods = new Map(methods.map((served) => [served.method.path, served]));
@@ -107,7 +111,40 @@ export class HttpFront {
     const messages = await this.#parse(await readBody(request), served.method.request as Codec<unknown>);
     if (served.type === 'stream') return this.#serveStream(response, served, messages, call);
     if (messages.length > 1) throw new JsonMessageError('json: the body has more than one message');
-    return serveUnary(response, served, messages[0], call, this.#runtime);
+    return this.#serveUnary(response, served, messages[0], call);
+  }
+
+  async #serveUnary(response: ServerResponse, served: UnaryMethod, message: unknown, call: Call): Promise<void> {
+    const { request, response: codec } = served.method;
+    const bytes = request.encode(message);
+    this.#meter.receivedBytes += bytes.length;
+    const answer = await this.#counted(served, served.answer(bytes, call));
+    const pieces = answer instanceof Uint8Array ? [answer] : answer;
+    for (const piece of pieces) this.#meter.sentBytes += piece.length;
+    if (pieces.length > 1 && served.method === etcdserverpb.KV.range) {
+      response.writeHead(200, { 'Content-Type': 'application/json' });
+      for (const text of rangeJson(pieces)) {
+        if (response.destroyed) return;
+        if (!response.write(text)) await drained(response);
+        await new Promise<void>((resolve) => this.#runtime.timers.defer(resolve));
+      }
+      return void response.end();
+    }
+    const text = JSON.stringify(toJson(codec, codec.decode(Buffer.concat(pieces))));
+    response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
+  }
+
+  async #counted<T>(served: ServedMethod, call: Promise<T>): Promise<T> {
+    this.#meter.start(served);
+    try {
+      const outcome = await call;
+      this.#meter.end(served, grpcCode.ok);
+      return outcome;
+    } catch (cause) {
+      const error = this.#errorOf(cause);
+      this.#meter.end(served, error.code);
+      throw error;
+    }
   }
 
   /** The messages of a body; an empty body is one empty message. */
@@ -161,7 +198,7 @@ export class HttpFront {
       fail = reject;
     });
     try {
-      await Promise.race([served.serve(stream), failure]);
+      await this.#counted(served, Promise.race([served.serve(stream), failure]));
       if (!response.headersSent) response.writeHead(200, { 'Content-Type': 'application/json' });
     } catch (error) {
       const { code, message: text } = this.#errorOf(error);
@@ -192,29 +229,6 @@ export class HttpFront {
 }
 
 function ignore(): void {}
-
-async function serveUnary(
-  response: ServerResponse,
-  served: UnaryMethod,
-  message: unknown,
-  call: Call,
-  { timers }: Runtime,
-): Promise<void> {
-  const { request, response: codec } = served.method;
-  const bytes = await served.answer(request.encode(message), call);
-  if (!(bytes instanceof Uint8Array) && bytes.length > 1 && served.method === etcdserverpb.KV.range) {
-    response.writeHead(200, { 'Content-Type': 'application/json' });
-    for (const text of rangeJson(bytes)) {
-      if (response.destroyed) return;
-      if (!response.write(text)) await drained(response);
-      await new Promise<void>((resolve) => timers.defer(resolve));
-    }
-    return void response.end();
-  }
-  const answer = codec.decode(bytes instanceof Uint8Array ? bytes : Buffer.concat(bytes));
-  const text = JSON.stringify(toJson(codec, answer));
-  response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
-}
 
 function callOf(request: IncomingMessage, response: ServerResponse, client: ConnectedClient): Call {
   const gone = new AbortController();

@@ -26,15 +26,15 @@ export class LocalReplica {
   #status: flotillapb.RegionStatus | undefined;
   #leaderId: number | undefined;
   #term = 0;
+  #ledTerm = 0;
+  #leaderChanges = 0;
 
   constructor(store: RaftStoreHandle, keys: MachineKeys) {
     this.#store = store;
     this.#keys = keys;
     this.#watching = store.leadershipChanges.subscribe((changes) => {
       for (const { regionId, term, leader } of changes) {
-        if (regionId !== this.#status?.region?.id) continue;
-        this.#term = term;
-        this.#leaderId = leader?.storeId;
+        if (regionId === this.#status?.region?.id) this.#note(term, leader?.storeId);
       }
     });
   }
@@ -47,11 +47,13 @@ export class LocalReplica {
         region !== undefined && Buffer.compare(region.startKey, start) === 0 && Buffer.compare(region.endKey, end) === 0
       );
     });
-    if (this.#status !== undefined) {
-      this.#term = this.#status.term;
-      this.#leaderId = this.#status.leader?.storeId;
-    }
+    if (this.#status !== undefined) this.#note(this.#status.term, this.#status.leader?.storeId);
     return this.#status;
+  }
+
+  /** The leaders that this store has seen, the first one included. */
+  get leaderChanges(): number {
+    return this.#leaderChanges;
   }
 
   /** The last term that this store has heard of. */
@@ -97,6 +99,14 @@ export class LocalReplica {
 
   close(): void {
     this.#watching.unsubscribe();
+  }
+
+  #note(term: number, leaderId: number | undefined): void {
+    this.#term = term;
+    this.#leaderId = leaderId;
+    if (leaderId === undefined || term <= this.#ledTerm) return;
+    this.#ledTerm = term;
+    this.#leaderChanges += 1;
   }
 
   async #call(payload: Uint8Array, isRead: boolean): Promise<LocalOutcome> {

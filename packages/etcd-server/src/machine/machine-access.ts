@@ -22,6 +22,8 @@ type Patience = Pick<Call, 'signal'>;
 /** The way to the coordination machine: this store's replica where it can answer, else another's. */
 export class MachineAccess {
   readonly replica: LocalReplica;
+  /** Commands that wait for their answer, and those that never got one. */
+  readonly proposals = { pending: 0, failed: 0 };
   readonly #store: RaftStoreHandle;
   readonly #client: MachineClient;
   readonly #keys: MachineKeys;
@@ -35,10 +37,18 @@ export class MachineAccess {
 
   /** Logs a command and returns the machine's answer. @throws {EtcdError} `timeout` when nobody knows whether it took effect. */
   async write(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
-    const outcome = await this.replica.write(payload);
-    if (outcome.type === 'answered') return outcome.answer;
-    if (outcome.type === 'unknown') throw etcdError('timeout', { cause: outcome.error });
-    return this.#ask(payload, { isRead: false, signal: call?.signal });
+    this.proposals.pending += 1;
+    try {
+      const outcome = await this.replica.write(payload);
+      if (outcome.type === 'answered') return outcome.answer;
+      if (outcome.type === 'unknown') throw etcdError('timeout', { cause: outcome.error });
+      return await this.#ask(payload, { isRead: false, signal: call?.signal });
+    } catch (error) {
+      this.proposals.failed += 1;
+      throw error;
+    } finally {
+      this.proposals.pending -= 1;
+    }
   }
 
   /** Answers a query linearizably. */

@@ -17,14 +17,15 @@ export function registerStoreHistogram(
     name,
     help,
     async get() {
-      return { name, help, type: 'histogram', aggregator: 'sum', values: valuesOf(name, read()) };
+      return { name, help, type: 'histogram', aggregator: 'sum', values: histogramValuesOf(name, read()) };
     },
     reset() {},
   };
   registry.registerMetric(metric as unknown as Metric);
 }
 
-function valuesOf(name: string, summary: LatencySummary): MetricValueWithName<string>[] {
+/** A histogram of the store as the samples that Prometheus reads, in seconds. */
+export function histogramValuesOf(name: string, summary: LatencySummary): MetricValueWithName<string>[] {
   const { buckets, count, totalMs } = summary;
   const values: MetricValueWithName<string>[] = [];
   let cumulative = 0;
