@@ -14,6 +14,7 @@ import { routeGrpcLogs } from '@flotilla/server';
 import { CommanderError } from 'commander';
 import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
+import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
@@ -29,15 +30,23 @@ const closeTimeoutMs = 20_000;
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   version: string;
 };
-const isTty = process.stdout.isTTY === true;
-const hasColour = showsColour(isTty, process.env);
+const etcdArguments = etcdArgumentsOf(process.argv.slice(2));
+const name = etcdArguments === undefined ? 'flotilla-node' : 'flotilla-etcd';
 
 // Whoever reads the output may go away, as a terminal does when it closes; the node goes on.
 process.stdout.on('error', () => {});
 process.stderr.on('error', () => {});
 
-function commandLineOrExit(): CommandLine<StorageNodeConfig> {
+function commandLineOrExit(): CommandLine<StorageNodeConfig> & {
+  readonly etcd?: Extract<EtcdCommand, { type: 'run' }>;
+} {
   try {
+    if (etcdArguments !== undefined) {
+      const command = readEtcdCommand(etcdArguments, process.env, version);
+      if (command.type === 'run') return { config: command.config, printConfig: false, etcd: command };
+      process.stdout.write(command.text);
+      process.exit(0);
+    }
     return readCommandLine(storageNodeProgram, process.argv.slice(2), process.env, {
       version,
       writeOut: (text) => process.stdout.write(text),
@@ -46,21 +55,25 @@ function commandLineOrExit(): CommandLine<StorageNodeConfig> {
   } catch (error) {
     if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : exitCode.invalidOptions);
     if (!(error instanceof OptionsError)) throw error;
-    process.stderr.write(`flotilla-node: ${error.lines.length === 1 ? 'an option is' : 'options are'} invalid\n`);
+    process.stderr.write(`${name}: ${error.lines.length === 1 ? 'an option is' : 'options are'} invalid\n`);
     for (const line of error.lines) process.stderr.write(`  ${line}\n`);
-    process.stderr.write('(flotilla-node --help lists the options)\n');
+    process.stderr.write(`(${name} --help lists the options)\n`);
     process.exit(exitCode.invalidOptions);
   }
 }
 
-const { config, printConfig } = commandLineOrExit();
+const { config, etcd, printConfig } = commandLineOrExit();
 if (printConfig) {
   process.stdout.write(`${JSON.stringify(config, undefined, 2)}\n`);
   process.exit(0);
 }
 
+const destination = etcd?.logOutput === 'stderr' ? process.stderr : undefined;
+const isTty = (destination ?? process.stdout).isTTY === true;
+const hasColour = showsColour(isTty, process.env);
 const isPretty = isPrettyLog(config, isTty);
-const logger = createProgramLogger(config, { isTerminal: isTty, showsColour: hasColour });
+const logger = createProgramLogger(config, { isTerminal: isTty, showsColour: hasColour, destination });
+for (const variable of etcd?.ignored ?? []) logger.warn('a variable is no option, and is ignored', { variable });
 routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
 const starting = new AbortController();
@@ -97,9 +110,12 @@ const requestStop = stopOnRequest(process, {
 try {
   // Only what was started by another Node program has a channel to it, as the nodes of a playground have.
   const playground = process.send === undefined ? undefined : new PlaygroundLink(process, portOf(config.http));
-  started = startStorageNode(config, runtime, { version, signal: starting.signal, playground });
+  const ports = etcd === undefined ? {} : { withoutHttp: !etcd.hasHttp, withoutSchedulerPort: true };
+  started = startStorageNode(config, runtime, { version, signal: starting.signal, playground, ...ports });
   const node = await started;
-  if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));
+  // Test frameworks wait for these words of etcd's.
+  if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
+  else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));
   else logger.info('the node is ready', { ...node.addresses, clusterId: node.clusterId, storeId: node.storeId });
   outcome = refuse(await node.failed);
   requestStop();
@@ -113,7 +129,7 @@ try {
 /** Reports why the node stops, as one readable line or as a JSON log line. The stack is included only where it helps. */
 function refuse(error: NodeError): ExitCode {
   if (error.code === 'internal') logger.fatal(error.message, { error });
-  else if (isPretty) process.stderr.write(`flotilla-node: ${error.message}\n`);
+  else if (isPretty) process.stderr.write(`${name}: ${error.message}\n`);
   else logger.fatal(error.message, { code: error.code });
   return error.exitCode;
 }

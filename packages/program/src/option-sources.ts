@@ -29,7 +29,7 @@ export class OptionsError extends Error {
  * @throws {OptionsError} with every violation at once.
  */
 export function configFromSources<Config extends object>(
-  program: Pick<ProgramDescription<Config>, 'options' | 'resolve'>,
+  program: Pick<ProgramDescription<Config>, 'resolve'> & { readonly options: readonly ProgramOption[] },
   sources: OptionSources,
 ): Config {
   const fromFile = readFileValues(sources.file);

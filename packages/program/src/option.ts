@@ -4,7 +4,7 @@ export interface ProgramOption<Key extends string = string> {
   readonly key: Key;
   readonly flag: `--${string}`;
   readonly argument: string;
-  readonly environment: `FLOTILLA_${string}`;
+  readonly environment: `${'FLOTILLA' | 'ETCD'}_${string}`;
   /** A `flag` takes no argument: it is there or not. */
   readonly type: 'text' | 'number' | 'flag';
   readonly description: string;

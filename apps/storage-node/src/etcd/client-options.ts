@@ -61,8 +61,8 @@ export function etcdClientViolations(config: ClientOptions): OptionViolation[] {
     'etcdTrustedCaFile',
     "is needed to verify the clients' certificates",
   );
-  const advertised = urlList(config.etcdAdvertise ?? config.etcdListen);
-  refuseIf(advertised.map(addressOfUrl).some(isWildcard), 'etcdAdvertise', 'must be an address that clients can dial');
+  const isUnnamed = config.etcdAdvertise === undefined && clientUrls.map(addressOfUrl).some(isWildcard);
+  refuseIf(isUnnamed, 'etcdAdvertise', 'is needed: the member list must have an address that clients can dial');
   const unguarded = clientUrls.filter((url) => !isSecure(url) || etcdTrustedCaFile === undefined);
   const cure = "use https:// with an authority for the clients' certificates";
   if (config.certs !== undefined) {
