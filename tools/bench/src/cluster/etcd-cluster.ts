@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Timers } from '@flotilla/runtime';
@@ -17,6 +18,12 @@ export function findEtcd(path: string): string | undefined {
     }
   }
   return undefined;
+}
+
+/** The version that an etcd reports. */
+export function versionOfEtcd(command: string): string {
+  const { stdout } = spawnSync(command, ['--version'], { encoding: 'utf8' });
+  return /^etcd Version: (\S+)/m.exec(stdout ?? '')?.[1] ?? 'of an unknown version';
 }
 
 /** Three etcd processes, durable as by default. */

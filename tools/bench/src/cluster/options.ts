@@ -13,15 +13,15 @@ export type SystemName = (typeof clusterSystems)[number] | 'etcdClient';
 /** The operations that clients can run. */
 export const operations = ['put', 'get'] as const;
 /** The operations that etcd's client can run. */
-export const etcdOperations = [...operations, 'txn', 'watch', 'lease'] as const;
+export const etcdOperations = [...operations, 'txn', 'watch', 'lease', 'apiserver'] as const;
 /**
  * Transactions of 1, 4 or 16 keys: `write` puts keys with hardly any contention; `count` reads and increments counters,
  * out of a hundred that all clients share.
  */
 export const transactionOperations = ['write1', 'write4', 'write16', 'count1', 'count4', 'count16'] as const;
 /**
- * A put, a linearizable get, a put under a comparison, a put and its event at a watch that the client has, or the grant and the end of
- * a lease.
+ * A put, a linearizable get, a put under a comparison, a put and its event at a watch that the client has, the grant and the end of
+ * a lease, or a write as Kubernetes' API server makes it.
  */
 export type OperationName = (typeof etcdOperations)[number] | (typeof transactionOperations)[number];
 
@@ -77,7 +77,7 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
   --profile DIR       have each storage node write a CPU profile there
   --json              print everything that was measured as JSON
 
-npm run bench -- etcd takes the same, with --only etcd, etcdClient, put, get, txn, watch, lease;
+npm run bench -- etcd takes the same, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
 npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
 
 /**

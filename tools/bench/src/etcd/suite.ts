@@ -1,4 +1,5 @@
 import { mkdirSync } from 'node:fs';
+import { versionOfEtcd } from '../cluster/etcd-cluster.ts';
 import { measureClusters } from '../cluster/measure.ts';
 import { parseEtcdOptions } from '../cluster/options.ts';
 import { renderSummary, summarize } from '../cluster/report.ts';
@@ -19,6 +20,13 @@ export async function runEtcdSuite(print: (line: string) => void, args: readonly
       await Promise.all(parts.workshop.children.map((child) => child.stop()));
     }
     const summary = summarize(result);
-    print(options.isJson ? JSON.stringify({ options, ...summary, ...result }) : renderSummary(summary));
+    const isCompared = summary.rows.some(({ system }) => system === 'etcd');
+    const etcdVersion = isCompared && parts.etcdCommand !== undefined ? versionOfEtcd(parts.etcdCommand) : undefined;
+    const heading = etcdVersion === undefined ? '' : `etcd ${etcdVersion} (${parts.etcdCommand})\n\n`;
+    print(
+      options.isJson
+        ? JSON.stringify({ options, etcdVersion, ...summary, ...result })
+        : `${heading}${renderSummary(summary)}`,
+    );
   });
 }
