@@ -17,6 +17,8 @@ export interface ProcessOptions {
   readonly input?: string | Uint8Array | undefined;
   /** All that the process sees of an environment, beside `NO_COLOR`: settings of whoever runs the tests must not reach it. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** The program to run in the place of Node. */
+  readonly command?: string | undefined;
   /** A command and its arguments that execute what follows them in their own place, such as `nsenter --net=FILE`. */
   readonly launcher?: readonly string[] | undefined;
   /** A file that output and errors are added to, for a process that says too much to keep. */
@@ -46,7 +48,7 @@ export class ProcessUnderTest {
   /** Starts `node` with `args`. */
   constructor(name: string, args: readonly string[], options: ProcessOptions = {}) {
     this.name = name;
-    this.#child = start([...(options.launcher ?? []), process.execPath, ...args], options);
+    this.#child = start([...(options.launcher ?? []), options.command ?? process.execPath, ...args], options);
     running.add(this.#child);
     // A process that does not read its input ends with the pipe full; its exit code tells what matters.
     this.#child.stdin?.on('error', () => {});

@@ -1,0 +1,83 @@
+import { join } from 'node:path';
+import { findFreePorts, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
+import { programs } from '../programs.ts';
+
+/** The fields of the gateway's answers that are read here. */
+interface Answer {
+  readonly header?: { readonly member_id?: string; readonly revision?: string };
+  readonly leader?: string;
+  readonly raftAppliedIndex?: string;
+  readonly hash?: number;
+}
+
+const count = 3;
+
+/** Three nodes that are started with etcd's command line. */
+export class Members {
+  readonly clientUrls: readonly string[];
+  readonly #peerUrls: readonly string[];
+  readonly #directory: string;
+  readonly #processes: ProcessUnderTest[] = [];
+
+  private constructor(directory: string, urls: readonly string[]) {
+    this.#directory = directory;
+    this.clientUrls = urls.slice(0, count);
+    this.#peerUrls = urls.slice(count);
+  }
+
+  static async start(directory: string): Promise<Members> {
+    const members = new Members(
+      directory,
+      (await findFreePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`),
+    );
+    await Promise.all(members.clientUrls.map((_url, position) => members.run(position)));
+    return members;
+  }
+
+  /** Starts a member, and waits until it is ready and has a replica. */
+  async run(position: number): Promise<void> {
+    const name = `member-${position}`;
+    const args = [
+      ...[programs.node, 'etcd', `--name=${name}`, `--data-dir=${join(this.#directory, name)}`],
+      ...[`--listen-client-urls=${this.clientUrls[position]}`, `--listen-peer-urls=${this.#peerUrls[position]}`],
+      `--initial-cluster=${this.#peerUrls.map((url, each) => `member-${each}=${url}`).join(',')}`,
+      '--watch-progress-notify-interval=5s',
+    ];
+    this.#processes[position] = new ProcessUnderTest(name, args, { logPath: join(this.#directory, `${name}.log`) });
+    const hasReplica = async () => (await this.#ask(position, 'maintenance/status')).raftAppliedIndex !== undefined;
+    const isReady = async () => (await fetch(`${this.clientUrls[position]}/readyz`)).ok && hasReplica();
+    await waitUntil(`${name} to be ready`, isReady, 180_000);
+  }
+
+  /** Kills the member that leads, and returns its position. */
+  async killLeader(): Promise<number> {
+    const leader = await waitUntil('a leader', async () => {
+      const all = await this.#askAll('maintenance/status');
+      const position = all.findIndex(({ header, leader: id }) => id !== undefined && id === header?.member_id);
+      return position !== -1 && position;
+    });
+    await this.#processes[leader]?.stop('SIGKILL');
+    return leader;
+  }
+
+  /** Whether all members have the same history up to the present revision. */
+  async areAlike(): Promise<boolean> {
+    const revision = (await this.#ask(0, 'maintenance/status')).header?.revision;
+    return new Set((await this.#askAll('maintenance/hashkv', { revision })).map(({ hash }) => hash)).size === 1;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#processes.map((each) => each.stop('SIGKILL')));
+  }
+
+  #askAll(route: string, body = {}): Promise<Answer[]> {
+    return Promise.all(this.clientUrls.map((_url, position) => this.#ask(position, route, body)));
+  }
+
+  async #ask(position: number, route: string, body = {}): Promise<Answer> {
+    const url = `${this.clientUrls[position]}/v3/${route}`;
+    const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
+    if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
+    return (await response.json()) as Answer;
+  }
+}
