@@ -16,8 +16,8 @@ import {
   wholeNumber,
 } from '@flotilla/program';
 import * as z from 'zod';
-import { retentionOf } from './history-retention.ts';
 import { etcdClientSchema, etcdClientViolations } from './etcd/client-options.ts';
+import { retentionOf } from './history-retention.ts';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({

@@ -147,7 +147,7 @@ function createServices(
     ...createMaintenanceService(context, {
       ...options,
       version: options.version ?? defaultEtcdVersion,
-      space: () => measureSpace(options),
+      space: () => measureSpace(options, context.machine),
       checkCapability,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
@@ -173,7 +173,7 @@ function createPages({ machine }: ServiceContext, meter: CallMeter, options: Etc
     '/metrics': {
       isOpen: false,
       async show() {
-        const own = renderMetrics({ machine, meter, space: await measureSpace(options), store, version });
+        const own = renderMetrics({ machine, meter, space: await measureSpace(options, machine), store, version });
         return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', text: `${own}${await metrics()}` };
       },
     },

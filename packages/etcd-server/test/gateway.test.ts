@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { gatewayRoutes } from '../src/index.ts';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
@@ -50,6 +50,18 @@ test('the node reports etcd 3.6, or the version that it is given', async () => {
   const older = await startMemoryNode(undefined, { version: '3.5.24' });
   const [, text] = await page('/version', older).finally(() => older.close());
   expect(JSON.parse(text)).toEqual({ etcdserver: '3.5.24', etcdcluster: '3.5.0', storage: '3.5.0' });
+});
+
+test('with a quota, the status has the size that counts against it', async () => {
+  const limited = await startMemoryNode(undefined, { quotaBytes: 1_000_000 });
+  onTestFinished(() => limited.close());
+  const post = (path: string, body: Json) =>
+    fetch(`http://${limited.endpoint}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
+  await post('kv/put', { key: base64('a'), value: base64('v'.repeat(100_000)) });
+  expect(await (await post('maintenance/status', {})).json()).toMatchObject({
+    dbSize: expect.stringMatching(/^100\d{3}$/),
+    dbSizeQuota: '1000000',
+  });
 });
 
 test('every method has a route', async () => {

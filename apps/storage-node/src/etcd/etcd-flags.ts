@@ -27,6 +27,7 @@ const honoured: readonly Row[] = [
   ['host-whitelist', '<names>', 'further names under which HTTP requests are accepted on loopback'],
   ['auto-compaction-mode', '<periodic|revision>', 'whether the retention is a time or revisions (default: periodic)'],
   ['auto-compaction-retention', '<amount>', 'the history to keep, such as 30m (default: 0, which keeps all)'],
+  ['quota-backend-bytes', '<bytes>', 'the size of keys, values and history that raises NOSPACE (default: none)'],
   ['watch-progress-notify-interval', '<duration>', 'how often idle watches are told the revision (default: 10m)'],
   ['experimental-watch-progress-notify-interval', '<duration>', 'the same, by its name before etcd 3.6'],
   ['heartbeat-interval', '<ms>', "the time between a leader's heartbeats (default: 100)"],
@@ -84,7 +85,7 @@ const refusals: readonly (readonly [names: RegExp, advice: string])[] = [
   [/^config-file$/, 'give the options as flags or as ETCD_ variables'],
   [/^wal-dir$/, 'the raft log is in the folder log of --data-dir'],
   [/^(auth-token|bcrypt-cost|cipher-suites|client-(crl|cert|key)-|tls-|self-signed-|listen-client-http-urls)/, ''],
-  [/^(quota-|backend-|compact|corrupt-check-|bootstrap-defrag-|snapshot-catchup-|memory-mlock)/, ''],
+  [/^(backend-|compact|corrupt-check-|bootstrap-defrag-|snapshot-catchup-|memory-mlock)/, ''],
   [/^(experimental-|enable-|proxy|v2-|grpc-keepalive-|socket-reuse-|raft-|max-|warning-|distributed-tracing-)/, ''],
   [/^(log-|debug$|downgrade-check-time|initial-election-tick-advance)/, ''],
 ];

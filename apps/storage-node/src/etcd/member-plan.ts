@@ -43,6 +43,7 @@ const derived = {
   heartbeatTicks: 'heartbeat-interval',
   electionTicks: 'election-timeout',
   logGcThreshold: 'snapshot-count',
+  etcdQuotaBackendBytes: 'quota-backend-bytes',
 } as const;
 
 /** etcd's options as they were given, by flag, and what is wrong with them. */
@@ -100,6 +101,7 @@ export function planMember(values: Readonly<Record<string, unknown>>): EtcdMembe
       ...membersOf(given, name),
       ...timesOf(given),
       ...logsOf(given),
+      etcdQuotaBackendBytes: quotaOf(given),
     }),
   };
   refuseDataOfEtcd(given, String(node.dataDir));
@@ -195,6 +197,11 @@ function timesOf(given: GivenOptions): NodeValues {
     logGcMaxEntries: Math.max(entries ?? 0, defaultStorageNodeConfig.logGcMaxEntries),
     etcdProgressIntervalMs: intervals[0] ?? intervals[1],
   };
+}
+
+/** 0 is the default, and a negative number turns the quota off. */
+function quotaOf(given: GivenOptions): number | undefined {
+  return /^(0|-\d+)$/.test(given.text('quota-backend-bytes') ?? '0') ? undefined : given.count('quota-backend-bytes');
 }
 
 function logsOf(given: GivenOptions): NodeValues {

@@ -32,12 +32,12 @@ test("without options a member has etcd's defaults", () => {
 test("flags have Go's syntax, and win over variables", () => {
   const environment = { ETCD_NAME: 'lost', ETCD_DATA_DIR: '/data', ETCD_SERVICE_HOST: '10.96.0.7', ETCD_WAL_DIR: '' };
   const line = `-name=a --unsafe-no-fsync --pre-vote=true --cert-file= --heartbeat-interval 500 --election-timeout 5000
-    --watch-progress-notify-interval 1m30s --etcd-version 3.5.24`;
+    --watch-progress-notify-interval 1m30s --etcd-version 3.5.24 --quota-backend-bytes 8589934592`;
   expect(read(line, environment)).toMatchObject({
     ignored: ['ETCD_SERVICE_HOST'],
     config: {
       ...{ etcdName: 'a', dataDir: '/data', etcdVersion: '3.5.24', etcdProgressIntervalMs: 90_000 },
-      ...{ tickIntervalMs: 100, heartbeatTicks: 5, electionTicks: 50 },
+      ...{ tickIntervalMs: 100, heartbeatTicks: 5, electionTicks: 50, etcdQuotaBackendBytes: 8 * 1024 ** 3 },
     },
   });
 });

@@ -109,10 +109,12 @@ async function readStatus(
 ): Promise<etcdserverpb.StatusResponse> {
   // The status of a member without a leader is the one that operators need most.
   const consistency = machine.replica.isLeaderless ? 'serializable' : 'linearizable';
-  const { revision, alarms } = await readMemberState(machine, consistency, signal);
+  const [{ revision, alarms }, { total, inUse, quota }] = await Promise.all([
+    readMemberState(machine, consistency, signal),
+    space(),
+  ]);
   const region = machine.replica.refresh();
   const leader = region === undefined ? await findLeader(signal) : region.leader?.storeId;
-  const { total, inUse, quota } = await space();
   return etcdserverpb.StatusResponse.create({
     header: headers.of(revision),
     version,
