@@ -271,7 +271,7 @@ async function serveHttp(
         metrics,
       };
     },
-    addRoutes: config.console === 'off' ? undefined : (app, refusalOf) => pages.addRoutes(app, refusalOf),
+    addRoutes: config.console === 'off' ? undefined : (...parts) => pages.addRoutes(...parts),
     runtime,
   });
   const server = await attempt('cannot serve HTTP', starting);

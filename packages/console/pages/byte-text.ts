@@ -88,6 +88,11 @@ export function read(typed: string, format: ByteFormat): Uint8Array {
   return encoder.encode(typed);
 }
 
+/** Whether bytes are a JSON text. */
+export function holdsJson(bytes: Uint8Array): boolean {
+  return isJson(textOf(bytes) ?? '');
+}
+
 function isJson(text: string): boolean {
   try {
     JSON.parse(text);

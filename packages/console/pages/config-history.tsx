@@ -11,13 +11,13 @@ export function ConfigHistoryCard({ name, latest }: { readonly name: string; rea
   const [failure, setFailure] = useState('');
   const [target, setTarget] = useState<ConfigVersionView | undefined>(undefined);
   useEffect(() => {
-    get<ConfigHistory>(`/api/config/history?${new URLSearchParams({ key: name })}`).then(setHistory, (error: Error) => {
+    get<ConfigHistory>(`api/config/history?${new URLSearchParams({ key: name })}`).then(setHistory, (error: Error) => {
       setFailure(error.message);
     });
   }, [name, latest]);
   const rollBack = async (version: string): Promise<void> => {
     setTarget(undefined);
-    await post('/api/config/rollback', { key: name, version }).then(
+    await post('api/config/rollback', { key: name, version }).then(
       () => setFailure(''),
       (error: Error) => setFailure(error.message),
     );

@@ -1,41 +1,63 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { DataValue, PairView } from '../src/api/data.ts';
-import { type ByteFormat, fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
+import { useAnswer } from './answer.ts';
+import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
+import { type DataPlace, linkTo, placeOf } from './data-place.ts';
+import { type KeyFormat, KeyFormatSelect, keyExamples, nameOfKey } from './key-format.tsx';
 import { useKeyList } from './key-list.ts';
+import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
 import type { PageProps } from './page.ts';
-import { bytes } from './quantity.ts';
-import { get } from './request.ts';
+import { bytes, moment, span } from './quantity.ts';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 
-/** The page that lists users' keys by prefix and shows their values. */
-export function DataBrowser({ rest: chosen }: PageProps) {
-  const [typed, setTyped] = useState('');
-  const [format, setFormat] = useState<ByteFormat>('text');
+/** The page that lists raw keys and the keys of collections by prefix, and shows their values. */
+export function DataBrowser({ rest }: PageProps) {
+  const place = placeOf(rest);
   const [round, setRound] = useState(0);
-  const { page, failure, showMore } = useKeyList(typed, format, round);
+  return (
+    <>
+      <KeySpaceBar collection={place.collection} round={round} />
+      <KeyBrowser key={place.collection ?? ''} place={place} round={round} onChange={() => setRound(round + 1)} />
+    </>
+  );
+}
+
+interface KeyBrowserProps {
+  readonly place: DataPlace;
+  /** Rises with each change. */
+  readonly round: number;
+  readonly onChange: () => void;
+}
+
+function KeyBrowser({ place, round, onChange }: KeyBrowserProps) {
+  const { collection, key: chosen } = place;
+  const [typed, setTyped] = useState('');
+  const [format, setFormat] = useState<KeyFormat>('text');
+  const { page, failure, showMore } = useKeyList(collection, typed, format, round);
   const isEditable = page?.isEditable ?? false;
   const [isNew, setNew] = useState(false);
   const [news, setNews] = useState('');
   const done = (outcome: EditOutcome): void => {
     setNew(false);
     setNews(outcome === 'left' ? '' : `The key was ${outcome}.`);
-    if (chosen !== '') location.hash = '#/data';
-    if (outcome !== 'left') setRound(round + 1);
+    if (chosen !== undefined) location.hash = linkTo({ collection });
+    if (outcome !== 'left') onChange();
   };
+  const editing = { collection, isEditable, onDone: done };
+  const isRawKeyMissing = collection === undefined && page?.prefix && page.pairs[0]?.key !== page.prefix;
   return (
     <>
       <div class="controls">
         <label>
           Keys that begin with
-          <input type="search" value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+          <input
+            type="search"
+            placeholder={keyExamples[format]}
+            value={typed}
+            onInput={(event) => setTyped(event.currentTarget.value)}
+          />
         </label>
-        <label>
-          as
-          <select value={format} onChange={(event) => setFormat(event.currentTarget.value as ByteFormat)}>
-            <option value="text">text</option>
-            <option value="hex">hex</option>
-          </select>
-        </label>
+        <KeyFormatSelect format={format} hasTuples={collection !== undefined} onChange={setFormat} />
         {isEditable && (
           <button type="button" onClick={() => setNew(true)}>
             New key
@@ -45,11 +67,11 @@ export function DataBrowser({ rest: chosen }: PageProps) {
       <p role="status" class={failure === '' && news === '' ? 'notice hidden' : 'notice'}>
         {failure || news}
       </p>
-      {isNew && <ValueEditor pair={undefined} isEditable onDone={done} />}
-      {chosen !== '' && !isNew && (
-        <ChosenKey key={`${chosen} ${round}`} name={chosen} isEditable={isEditable} onDone={done} />
-      )}
-      {page === undefined ? <p class="soft">Asking the cluster …</p> : <PairTable pairs={page.pairs} chosen={chosen} />}
+      {isRawKeyMissing && <ElsewhereHint name={page.prefix} />}
+      {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={page?.pairs[0]?.tuple ? 'tuple' : format} />}
+      {chosen !== undefined && !isNew && <ChosenKey key={`${chosen} ${round}`} {...editing} name={chosen} />}
+      {page === undefined && failure === '' && <p class="soft">Asking the cluster …</p>}
+      {page !== undefined && <PairTable pairs={page.pairs} place={place} />}
       {page?.hasMore && (
         <button type="button" onClick={showMore}>
           Show more
@@ -59,28 +81,40 @@ export function DataBrowser({ rest: chosen }: PageProps) {
   );
 }
 
-function PairTable({ pairs, chosen }: { readonly pairs: readonly PairView[]; readonly chosen: string }) {
+function PairTable({ pairs, place }: { readonly pairs: readonly PairView[]; readonly place: DataPlace }) {
   if (pairs.length === 0) return <p class="soft">There are no such keys.</p>;
+  const { collection } = place;
   return (
     <div class="scroll">
-      <table class="pairs">
+      <table class={collection === undefined ? 'pairs' : 'pairs entries'}>
         <thead>
           <tr>
             <th scope="col">Key</th>
             <th scope="col">Value</th>
+            {collection !== undefined && (
+              <>
+                <th scope="col" class="version">
+                  Version
+                </th>
+                <th scope="col" class="expiry">
+                  Expires
+                </th>
+              </>
+            )}
             <th scope="col" class="number">
               Size
             </th>
           </tr>
         </thead>
         <tbody>
-          {pairs.map(({ key, value, valueBytes }) => (
-            <tr key={key} class={key === chosen ? 'chosen' : undefined}>
+          {pairs.map((pair) => (
+            <tr key={pair.key} class={pair.key === place.key ? 'chosen' : undefined}>
               <th scope="row">
-                <a href={`#/data/${encodeURIComponent(key)}`}>{labelOf(fromBase64(key)) || '(empty key)'}</a>
+                <a href={linkTo({ collection, key: pair.key })}>{nameOfKey(pair)}</a>
               </th>
-              <td>{previewOf(fromBase64(value), valueBytes)}</td>
-              <td class="number">{bytes(valueBytes)}</td>
+              <td>{previewOf(fromBase64(pair.value), pair.valueBytes)}</td>
+              {collection !== undefined && <EntryCells pair={pair} />}
+              <td class="number">{bytes(pair.valueBytes)}</td>
             </tr>
           ))}
         </tbody>
@@ -89,26 +123,40 @@ function PairTable({ pairs, chosen }: { readonly pairs: readonly PairView[]; rea
   );
 }
 
+function EntryCells({ pair: { expiresAtMs, version } }: { readonly pair: PairView }) {
+  return (
+    <>
+      <td class="version">
+        <code>{version}</code>
+      </td>
+      <td title={expiresAtMs === undefined ? undefined : moment(expiresAtMs)}>
+        {expiresAtMs === undefined ? 'never' : `in ${span(expiresAtMs - Date.now())}`}
+      </td>
+    </>
+  );
+}
+
 function previewOf(beginning: Uint8Array, valueBytes: number): string {
   return beginning.length < valueBytes ? labelOfBeginning(beginning) : labelOf(beginning);
 }
 
 interface ChosenKeyProps {
+  readonly collection: string | undefined;
   /** The key, as base64. */
   readonly name: string;
   readonly isEditable: boolean;
   readonly onDone: (outcome: EditOutcome) => void;
 }
 
-function ChosenKey({ name, isEditable, onDone }: ChosenKeyProps) {
-  const [answer, setAnswer] = useState<DataValue | string | undefined>(undefined);
-  useEffect(() => {
-    get<DataValue>(`/api/data/value?${new URLSearchParams({ key: name })}`).then(setAnswer, (error: Error) => {
-      setAnswer(error.message);
-    });
-  }, [name]);
+function ChosenKey({ name, ...editing }: ChosenKeyProps) {
+  const answer = useAnswer<DataValue>('api/data/value', { in: editing.collection, key: name });
   if (answer === undefined) return null;
-  if (typeof answer === 'string') return <p class="notice">{answer}</p>;
-  if (answer.value === null) return <p class="notice">This key is gone.</p>;
-  return <ValueEditor pair={{ key: name, value: answer.value }} isEditable={isEditable} onDone={onDone} />;
+  if (answer instanceof Error) return <p class="notice">{answer.message}</p>;
+  if (answer.value !== null) return <ValueEditor {...editing} pair={{ ...answer, key: name, value: answer.value }} />;
+  return (
+    <>
+      <p class="notice">This key is gone.</p>
+      {editing.collection === undefined && <ElsewhereHint name={name} />}
+    </>
+  );
 }

@@ -124,7 +124,7 @@ function SettingForm({ settings }: { readonly settings: readonly SettingView[] }
     event.preventDefault();
     setAnswer(undefined);
     setAnswer(
-      await post<SettingPreview>('/api/settings/preview', { name, value }).catch((error: Error) => error.message),
+      await post<SettingPreview>('api/settings/preview', { name, value }).catch((error: Error) => error.message),
     );
   };
   return (

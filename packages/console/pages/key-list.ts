@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { DataPage } from '../src/api/data.ts';
-import { type ByteFormat, read, toBase64 } from './byte-text.ts';
-import { get } from './request.ts';
+import { type KeyFormat, keyOfTyped } from './key-format.tsx';
+import { get, RequestError } from './request.ts';
 
 /** The keys with a prefix, as far as they have been read. */
 export interface KeyList {
   /** Undefined until the first answer. */
-  readonly page: DataPage | undefined;
+  readonly page: (DataPage & { readonly prefix: string }) | undefined;
   readonly failure: string;
   showMore(): void;
 }
@@ -17,35 +17,41 @@ const typingMs = 150;
 const retryMs = 3_000;
 
 /** Lists the keys that begin with `typed`, anew for each `round`. A late answer to an earlier search is dropped. */
-export function useKeyList(typed: string, format: ByteFormat, round: number): KeyList {
+export function useKeyList(collection: string | undefined, typed: string, format: KeyFormat, round: number): KeyList {
   const [list, setList] = useState<KeyList>({ page: undefined, failure: '', showMore: () => {} });
   useEffect(() => {
     let isCurrent = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const fail = (failure: string): void => setList((before) => ({ ...before, failure }));
+    const fail = (failure: string): void => {
+      if (isCurrent) setList((before) => ({ ...before, failure }));
+    };
     const load = async (prefix: string, known: DataPage['pairs']): Promise<void> => {
       try {
-        const found = await get<DataPage>(
-          `/api/data?${new URLSearchParams({ prefix, after: known.at(-1)?.key ?? '' })}`,
-        );
+        const found = await get<DataPage>('api/data', { in: collection, prefix, after: known.at(-1)?.key });
         const pairs = [...known, ...found.pairs];
-        if (isCurrent) setList({ page: { ...found, pairs }, failure: '', showMore: () => void load(prefix, pairs) });
+        const showMore = (): void => void load(prefix, pairs);
+        if (isCurrent) setList({ page: { ...found, pairs, prefix }, failure: '', showMore });
       } catch (error) {
         if (!isCurrent) return;
+        if (error instanceof RequestError && error.isFinal) {
+          setList({ page: undefined, failure: `These keys cannot be read: ${error.message}`, showMore: () => {} });
+          return;
+        }
         fail(`These keys cannot be read now, and are asked for again: ${(error as Error).message}`);
         clearTimeout(timer);
         timer = setTimeout(load, retryMs, prefix, known);
       }
     };
-    try {
-      timer = setTimeout(load, typingMs, toBase64(read(typed, format)), []);
-    } catch (error) {
-      fail((error as Error).message);
-    }
+    timer = setTimeout(() => {
+      keyOfTyped(typed, format).then(
+        (prefix) => load(prefix, []),
+        (error: Error) => fail(error.message),
+      );
+    }, typingMs);
     return () => {
       isCurrent = false;
       clearTimeout(timer);
     };
-  }, [typed, format, round]);
+  }, [collection, typed, format, round]);
   return list;
 }

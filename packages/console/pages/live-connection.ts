@@ -17,7 +17,7 @@ const silenceMs = 2.5 * aliveIntervalMs;
  * costs the node nothing, and takes none of the six connections that a browser allows for one host.
  */
 export function follow<Topic extends string>(query: string, listener: Listener<Topic>): () => void {
-  const url = `/api/live?${query}`;
+  const url = `api/live?${query}`;
   let source: EventSource | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const close = (): void => {

@@ -24,7 +24,7 @@ export function PlaygroundPage() {
   const [failure, setFailure] = useState('');
   const { playground, glance, regions } = live.values;
   const order = (node: string, action: PlaygroundAction): void => {
-    const sent = post('/api/playground', { node, action });
+    const sent = post('api/playground', { node, action });
     const others = playground?.nodes.filter(({ name, state }) => name !== node && hasConsole(state)) ?? [];
     const other = others.find(({ state }) => state === 'running') ?? others[0];
     if (other !== undefined && node === playground?.here && ['kill', 'pause', 'cutOff'].includes(action)) {

@@ -10,7 +10,7 @@ export function useRegionOfKey(key: string): number | null {
     setRegionId(null);
     if (key === '') return undefined;
     let isCurrent = true;
-    get<DataRegion>(`/api/data/region?${new URLSearchParams({ key: toBase64(read(key, 'text')) })}`).then(
+    get<DataRegion>('api/data/region', { key: toBase64(read(key, 'text')) }).then(
       (found) => isCurrent && setRegionId(found.regionId),
       () => {
         // The page already says that the node or the scheduler does not answer.

@@ -1,3 +1,16 @@
+// Paths are relative to the page, which a reverse proxy may serve under a prefix.
+
+/** An answer other than 200. */
+export class RequestError extends Error {
+  /** Whether the request itself is at fault, so that sending it again would not help. */
+  readonly isFinal: boolean;
+
+  constructor(message: string, status: number) {
+    super(message);
+    this.isFinal = status < 500;
+  }
+}
+
 /** Sends a POST request with a JSON body; rejects with the node's error message. */
 export async function post<Answer>(path: string, body: unknown): Promise<Answer> {
   const response = await fetch(path, {
@@ -8,13 +21,18 @@ export async function post<Answer>(path: string, body: unknown): Promise<Answer>
   return answerOf(response);
 }
 
-/** Sends a GET request; rejects with the node's error message. */
-export async function get<Answer>(path: string): Promise<Answer> {
-  return answerOf(await fetch(path));
+/** Sends a GET request with those parameters that are defined; rejects with the node's error message. */
+export async function get<Answer>(
+  path: string,
+  query: Readonly<Record<string, string | undefined>> = {},
+): Promise<Answer> {
+  const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]]));
+  return answerOf(await fetch(given.length === 0 ? path : `${path}?${new URLSearchParams(given)}`));
 }
 
 async function answerOf<Answer>(response: Response): Promise<Answer> {
-  const answer: unknown = await response.json();
-  if (response.ok) return answer as Answer;
-  throw new Error((answer as { readonly error?: string }).error ?? `the node answers ${response.status}`);
+  if (response.ok) return (await response.json()) as Answer;
+  // A proxy whose node is away answers with a page of its own.
+  const { error } = (await response.json().catch(() => ({}))) as { readonly error?: string };
+  throw new RequestError(error ?? `the node answers ${response.status}`, response.status);
 }

@@ -63,7 +63,7 @@ export function Shell() {
 function usePlayground(): boolean {
   const [isPlayground, setPlayground] = useState(false);
   useEffect(() => {
-    get<Playground>('/api/playground').then(
+    get<Playground>('api/playground').then(
       ({ nodes }) => setPlayground(nodes.length > 0),
       () => {},
     );

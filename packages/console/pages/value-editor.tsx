@@ -1,6 +1,9 @@
 import { useState } from 'preact/hooks';
-import { type ByteFormat, formatOf, fromBase64, labelOf, read, textOf, toBase64, write } from './byte-text.ts';
+import type { EntryFacts } from '../src/api/data.ts';
+import { type ByteFormat, formatOf, fromBase64, holdsJson, read, textOf, toBase64, write } from './byte-text.ts';
 import { useCardFocus } from './card-focus.ts';
+import { EntryFactList, type ExpiryChoice, ExpiryField, ttlOf } from './entry-fields.tsx';
+import { KeyField, type KeyFormat, keyOfTyped, nameOfKey } from './key-format.tsx';
 import { bytes } from './quantity.ts';
 import { Question } from './question.tsx';
 import { post } from './request.ts';
@@ -10,8 +13,12 @@ export type EditOutcome = 'written' | 'deleted' | 'left';
 
 /** The properties of the value editor. */
 export interface ValueEditorProps {
+  /** `undefined` for a raw key. */
+  readonly collection: string | undefined;
+  /** The format in which a new key is typed at first. */
+  readonly keyFormat?: KeyFormat;
   /** Key and value as base64; `undefined` for a new key. */
-  readonly pair: { readonly key: string; readonly value: string } | undefined;
+  readonly pair: (EntryFacts & { readonly key: string; readonly value: string }) | undefined;
   readonly isEditable: boolean;
   readonly onDone: (outcome: EditOutcome) => void;
 }
@@ -26,17 +33,17 @@ const formats: readonly (readonly [ByteFormat, string])[] = [
 ];
 
 /** Shows a value, and changes it after a confirmation. */
-export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
+export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, onDone }: ValueEditorProps) {
   const [stored] = useState(() => fromBase64(pair?.value ?? ''));
-  const [newKey, setNewKey] = useState('');
-  const [format, setFormat] = useState<ByteFormat>(() => formatOf(stored));
-  const [typed, setTyped] = useState(() => write(stored, format));
-  // The exact bytes behind the text, until that is edited: viewing a value in another format must not change it.
-  const [exact, setExact] = useState<Uint8Array | undefined>(stored);
-  const current = (): Uint8Array => exact ?? read(typed, format);
+  const [newKey, setNewKey] = useState({ typed: '', format: keyFormat });
+  const hasExpiry = pair?.expiresAtMs !== undefined;
+  const [expiry, setExpiry] = useState<ExpiryChoice>({ kind: hasExpiry ? 'kept' : 'never', seconds: '3600' });
+  // Programs read a collection's values as JSON unless they say otherwise, also plain strings and numbers.
+  const [expectsJson] = useState(() => collection !== undefined && (pair === undefined || holdsJson(stored)));
+  const { current, format, isBinary, showAs, type, typed } = useTypedValue(stored, expectsJson);
   const [failure, setFailure] = useState('');
   const [question, setQuestion] = useState<'put' | 'delete' | undefined>(undefined);
-  const name = pair === undefined ? newKey : labelOf(fromBase64(pair.key));
+  const name = pair === undefined ? newKey.typed : nameOfKey(pair);
 
   const attempt = (action: () => void): void => {
     try {
@@ -46,17 +53,21 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
       setFailure((error as Error).message);
     }
   };
-  const showAs = (next: ByteFormat): void => {
-    setTyped(write(current(), next));
-    setExact(current());
-    setFormat(next);
+  const askToSave = (): void => {
+    // Both throw for bad input.
+    current();
+    ttlOf(expiry);
+    setQuestion('put');
   };
   const change = async (): Promise<void> => {
     try {
-      const key = pair?.key ?? toBase64(read(newKey, 'text'));
-      const before = pair?.value ?? null;
+      const key = pair?.key ?? (await keyOfTyped(newKey.typed, newKey.format));
+      const shown =
+        collection === undefined
+          ? { before: pair?.value ?? null }
+          : { in: collection, ifVersion: pair?.version ?? null, ...(question === 'put' ? ttlOf(expiry) : {}) };
       const value = question === 'put' ? { value: toBase64(current()) } : {};
-      await post(`/api/data/${question}`, { key, before, ...value });
+      await post(`api/data/${question}`, { key, ...shown, ...value });
       onDone(question === 'put' ? 'written' : 'deleted');
     } catch (error) {
       setQuestion(undefined);
@@ -77,18 +88,10 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
           Close
         </button>
       </header>
-      {pair === undefined && (
-        <label class="wide">
-          Key
-          <input type="text" value={newKey} onInput={(event) => setNewKey(event.currentTarget.value)} />
-        </label>
-      )}
+      {pair === undefined && <KeyField value={newKey} hasTuples={collection !== undefined} onChange={setNewKey} />}
+      {pair?.version !== undefined && <EntryFactList facts={pair} />}
       <div class="controls">
-        <FormatSwitch
-          format={format}
-          isBinary={exact !== undefined && textOf(exact) === undefined}
-          onChange={(next) => attempt(() => showAs(next))}
-        />
+        <FormatSwitch format={format} isBinary={isBinary} onChange={(next) => attempt(() => showAs(next))} />
         <span class="soft">{bytes(stored.length)}</span>
       </div>
       <textarea
@@ -97,25 +100,17 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
         rows={Math.min(20, Math.max(4, typed.split('\n').length))}
         readOnly={!isEditable}
         value={typed}
-        onInput={(event) => {
-          setTyped(event.currentTarget.value);
-          setExact(undefined);
-        }}
+        onInput={(event) => type(event.currentTarget.value)}
       />
+      {isEditable && collection !== undefined && (
+        <ExpiryField choice={expiry} hasExpiry={hasExpiry} onChange={setExpiry} />
+      )}
       <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
         {failure}
       </p>
       {isEditable && (
         <div class="controls">
-          <button
-            type="button"
-            onClick={() =>
-              attempt(() => {
-                current();
-                setQuestion('put');
-              })
-            }
-          >
+          <button type="button" onClick={() => attempt(askToSave)}>
             Save …
           </button>
           {pair !== undefined && (
@@ -134,14 +129,51 @@ export function ValueEditor({ pair, isEditable, onDone }: ValueEditorProps) {
         >
           <p>
             <strong>{name || '(empty key)'}</strong>
+            {collection !== undefined && ` in the collection ${collection}`}
           </p>
-          {question === 'put' && stored.includes(carriageReturn) && !current().includes(carriageReturn) && (
-            <p>The carriage returns of the old value will be gone. To keep them, edit the value as hex.</p>
-          )}
+          {question === 'put' && <ValueWarnings stored={stored} value={current()} expectsJson={expectsJson} />}
           <p>Applications see the change at once, and there is no way back.</p>
         </Question>
       )}
     </section>
+  );
+}
+
+/** The text of a value while it is edited. `current` and `showAs` throw when the text does not fit its format. */
+function useTypedValue(stored: Uint8Array, expectsJson: boolean) {
+  const [format, setFormat] = useState<ByteFormat>(() => (expectsJson ? 'json' : formatOf(stored)));
+  const [typed, setTyped] = useState(() => write(stored, format));
+  // The exact bytes behind the text, until that is edited: viewing a value in another format must not change it.
+  const [exact, setExact] = useState<Uint8Array | undefined>(stored);
+  const current = (): Uint8Array => exact ?? read(typed, format);
+  const showAs = (next: ByteFormat): void => {
+    setTyped(write(current(), next));
+    setExact(current());
+    setFormat(next);
+  };
+  const type = (text: string): void => {
+    setTyped(text);
+    setExact(undefined);
+  };
+  return { current, format, isBinary: exact !== undefined && textOf(exact) === undefined, showAs, type, typed };
+}
+
+interface ValueWarningsProps {
+  readonly stored: Uint8Array;
+  readonly value: Uint8Array;
+  readonly expectsJson: boolean;
+}
+
+function ValueWarnings({ stored, value, expectsJson }: ValueWarningsProps) {
+  return (
+    <>
+      {expectsJson && !holdsJson(value) && (
+        <p>This value is not JSON. A program that reads the collection as JSON will fail on it.</p>
+      )}
+      {stored.includes(carriageReturn) && !value.includes(carriageReturn) && (
+        <p>The carriage returns of the old value will be gone. To keep them, edit the value as hex.</p>
+      )}
+    </>
   );
 }
 

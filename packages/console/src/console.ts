@@ -3,14 +3,16 @@ import type { Demand } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Playground, PlaygroundOrder } from './api/playground.ts';
 import { ClusterAccess, type ConsoleCluster } from './cluster/cluster-access.ts';
+import { type Allows, readsAllCollections } from './data/key-permission.ts';
 import { failureOf } from './http/failure.ts';
-import { LiveFeed } from './http/live-feed.ts';
+import { LiveFeed, type Topic } from './http/live-feed.ts';
 import { streamLive } from './http/live-stream.ts';
 import { servePageFiles } from './http/page-files.ts';
 import { addPlaygroundRoute } from './http/playground-route.ts';
-import { demandsOf } from './http/request-demand.ts';
+import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
 import { addRequestRoutes } from './http/request-routes.ts';
+import { withoutCollectionBounds } from './region/hidden-bounds.ts';
 import { createTopics, type FindTopic } from './topics.ts';
 
 /** The playground that the node runs in. */
@@ -37,13 +39,14 @@ export interface ConsoleOptions {
 export interface Console {
   /**
    * Adds the pages and their API to an HTTP server. `refusalOf` returns the reason why the sender of a request lacks a permission; without
-   * it, every request is allowed.
+   * it, every request is allowed. `allows` asks the same without logging a refusal, for answers that leave something out.
    */
-  addRoutes(app: FastifyInstance, refusalOf?: RefusalOfVisitor): void;
+  addRoutes(app: FastifyInstance, refusalOf?: RefusalOfVisitor, allows?: AllowsVisitor): void;
   close(): Promise<void>;
 }
 
 type RefusalOfVisitor = (request: FastifyRequest, demand: Demand) => string | undefined;
+type AllowsVisitor = (request: FastifyRequest, demand: Demand) => boolean;
 
 /** How long connections to the cluster and cached data are kept after the last viewer has left. */
 const restAfterMs = 30_000;
@@ -71,7 +74,15 @@ class NodeConsole implements Console {
     this.#options = options;
   }
 
-  addRoutes(app: FastifyInstance, refusalOfVisitor: RefusalOfVisitor = () => undefined): void {
+  addRoutes(
+    app: FastifyInstance,
+    refusalOfVisitor: RefusalOfVisitor = () => undefined,
+    allows: AllowsVisitor = (request, demand) => refusalOfVisitor(request, demand) === undefined,
+  ): void {
+    const allowsOf =
+      (request: FastifyRequest): Allows =>
+      (demand) =>
+        allows(request, demand);
     servePageFiles(app);
     app.register(async (api) => {
       api.addHook('onRequest', async (request, reply) => {
@@ -93,11 +104,16 @@ class NodeConsole implements Console {
         }
         return undefined;
       });
-      api.get('/api/live', (request, reply) => this.#live(request, reply));
-      api.get('/api/:topic', async (request, reply) => this.#read(request, reply));
-      const { isEditable, playground } = this.#options;
+      api.get('/api/live', (request, reply) => this.#live(request, reply, allowsOf(request)));
+      api.get('/api/:topic', async (request, reply) => this.#read(request, reply, allowsOf(request)));
+      const { isEditable, playground, runtime } = this.#options;
       if (playground !== undefined) addPlaygroundRoute(api, playground);
-      addRequestRoutes(api, { access: () => (this.#opened as Opened).access, isEditable });
+      addRequestRoutes(api, {
+        access: () => (this.#opened as Opened).access,
+        allowsOf,
+        isEditable,
+        timers: runtime.timers,
+      });
       api.setErrorHandler(async (error, _request, reply) => {
         const { statusCode, message } = failureOf(error);
         return reply.code(statusCode).send({ error: message });
@@ -127,9 +143,9 @@ class NodeConsole implements Console {
     return this.#opened;
   }
 
-  #live(request: FastifyRequest, reply: FastifyReply): void {
+  #live(request: FastifyRequest, reply: FastifyReply, allows: Allows): void {
     const names = [(request.query as Readonly<Record<string, unknown>>)['topic'] ?? []].flat().map(String);
-    const feeds = names.flatMap((name) => this.#feedOf(name) ?? []);
+    const feeds = names.flatMap((name) => this.#feedOf(name, allows) ?? []);
     if (feeds.length === 0 || feeds.length !== names.length) {
       void reply.code(404).send({ error: 'topic: expected names of answers, such as glance' });
       return;
@@ -139,19 +155,24 @@ class NodeConsole implements Console {
     reply.raw.once('close', () => this.#restLater());
   }
 
-  #feedOf(name: string): LiveFeed | undefined {
-    const { findTopic, feeds } = this.#opened as Opened;
-    const known = feeds.get(name);
-    const topic = findTopic(name);
-    if (known !== undefined || topic === undefined) return known;
-    const feed = new LiveFeed(name, topic, this.#options.runtime);
-    feeds.set(name, feed);
+  #feedOf(name: string, allows: Allows): LiveFeed | undefined {
+    const { feeds } = this.#opened as Opened;
+    const topic = this.#topicOf(name, allows);
+    if (topic === undefined) return undefined;
+    const key = hidesBounds(name, allows) ? `${name} without collections` : name;
+    const feed = feeds.get(key) ?? new LiveFeed(name, topic, this.#options.runtime);
+    feeds.set(key, feed);
     return feed;
   }
 
-  async #read(request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
-    const { topic: name } = request.params as { readonly topic: string };
+  #topicOf(name: string, allows: Allows): Topic | undefined {
     const topic = this.#opened?.findTopic(name);
+    return topic !== undefined && hidesBounds(name, allows) ? withoutCollectionBounds(topic) : topic;
+  }
+
+  async #read(request: FastifyRequest, reply: FastifyReply, allows: Allows): Promise<unknown> {
+    const { topic: name } = request.params as { readonly topic: string };
+    const topic = this.#topicOf(name, allows);
     if (topic === undefined) return reply.code(404).send({ error: `there is no /api/${name}` });
     const reading = new AbortController();
     reply.raw.once('close', () => reading.abort());
@@ -172,6 +193,10 @@ class NodeConsole implements Console {
       void access?.close();
     });
   }
+}
+
+function hidesBounds(topic: string, allows: Allows): boolean {
+  return regionTopics.test(topic) && !allows(readsAllCollections);
 }
 
 /** The path of the route that handles a request. The URL itself may spell that path in many ways, such as with escaped letters. */

@@ -22,8 +22,10 @@ export interface HttpServerOptions {
   readonly readiness: () => Readiness;
   /** The content of `/status`; bytes and bigints are turned into text. */
   readonly status: () => unknown;
-  /** Adds further routes; `refusalOf` checks the permissions of a request's sender. */
-  readonly addRoutes?: ((app: FastifyInstance, refusalOf: RefusalOfRequest) => void) | undefined;
+  /** Adds further routes; `refusalOf` checks the permissions of a request's sender, and `allows` does so without logging. */
+  readonly addRoutes?:
+    | ((app: FastifyInstance, refusalOf: RefusalOfRequest, allows: Visitors['allows']) => void)
+    | undefined;
   /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
   /** Further names and sites from which a browser may ask for `/metrics` and `/status`. */
@@ -97,7 +99,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     if (statusCode >= 500) runtime.logger.error('an HTTP request failed', { url: request.url, error });
     return reply.code(statusCode).send({ error: statusCode >= 500 ? 'internal error' : error.message });
   });
-  options.addRoutes?.(app, visitors.refusalOf);
+  options.addRoutes?.(app, visitors.refusalOf, visitors.allows);
   await app.ready();
   const sockets = new Set<Socket>();
   const serve = (socket: Socket, identity?: Identity): void => {

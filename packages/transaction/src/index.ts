@@ -35,7 +35,8 @@ export type {
 export type { CollectionOptions } from './collection/collection-shape.ts';
 export type { CollectionView, TransactionCollection } from './collection/collection-view.ts';
 export { ConditionError } from './collection/condition-error.ts';
-export type { TupleKey } from './collection/tuple-key.ts';
+export { type KeyPlaces, type KeySearchOptions, searchKey } from './collection/key-search.ts';
+export { decodeTuple, encodeTuple, type TupleKey } from './collection/tuple-key.ts';
 export type { ValueSchema } from './collection/value-codec.ts';
 export {
   clusterKeyOf,

@@ -193,6 +193,41 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
   );
 
   test(
+    'leads from a missing raw key to its collection, and changes keys there',
+    async () => {
+      const name = 'a:b/<c> 100%';
+      const orders = sample.db.collection(name);
+      const version = await orders.put('1042', 'Endurance', { ttlMs: 86_400_000 });
+      const { expiresAt } = await orders.getEntry('1042');
+      const page = await open('data');
+      const save = async (value: string): Promise<void> => {
+        await page.getByRole('textbox', { name: 'Value' }).fill(value);
+        await page.getByRole('button', { name: 'Save …' }).click();
+        await page.getByRole('button', { name: 'Write it' }).click();
+        await page.getByRole('cell', { name: value }).waitFor();
+      };
+      await page.getByRole('searchbox').fill('1042');
+      await page.getByRole('status').getByRole('link', { name }).click();
+      await page.locator('.editor').getByText(version).waitFor();
+      await page.getByRole('button', { name: 'New key' }).waitFor();
+      await save('"Aurora"');
+      expect(await orders.getEntry('1042')).toMatchObject({ value: 'Aurora', expiresAt });
+
+      await page.getByRole('textbox', { name: 'Name of a collection' }).fill('scores');
+      await page.getByRole('button', { name: 'Open' }).click();
+      await page.getByText('There are no such keys.').waitFor();
+      await page.getByRole('button', { name: 'New key' }).click();
+      await page.locator('.editor').getByRole('combobox', { name: /^as/ }).selectOption('tuple');
+      await page.getByRole('textbox', { name: 'Key' }).fill('["eu",7]');
+      await save('4711');
+      expect(await sample.db.collection('scores', { keys: 'tuple' }).get(['eu', 7])).toBe(4711);
+      await page.getByRole('link', { name: '["eu", 7]' }).click();
+      await page.locator('.editor:focus').waitFor();
+    },
+    limitMs,
+  );
+
+  test(
     'says that its node hangs, or why it refuses, and disconnects while it is hidden',
     async () => {
       const page = await browser.newPage();

@@ -8,6 +8,7 @@ import { createRawClient } from '@flotilla/client';
 import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
+import { createTransactionClient } from '@flotilla/transaction';
 import { freePorts, until } from '../../../discovery/test/sample-registry.mjs';
 
 const binOf = (app) => fileURLToPath(new URL(`../../../${app}`, import.meta.url));
@@ -67,12 +68,15 @@ export async function connectSample({ scheduler }) {
   const runtime = createSystemRuntime({ logger: silentLogger });
   const schedulerClient = await GrpcSchedulerClient.connect({ endpoints: [scheduler], runtime });
   const client = createRawClient({ schedulerClient, runtime });
+  const db = createTransactionClient({ schedulerClient, runtime });
   return {
     scheduler,
     client,
+    db,
     runtime,
     schedulerClient,
     close: async () => {
+      await db.close();
       await client.close();
       await schedulerClient.close();
     },

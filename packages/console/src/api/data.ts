@@ -1,7 +1,37 @@
-// What the page "Data" shows and sends, as JSON. Keys and values are base64, so that any bytes can be.
+// What the page "Data" shows and sends, as JSON. Keys and values are base64, so that any bytes can be. With `in`, the name of a
+// collection, a request is about that collection; without it, about raw keys.
+
+/** What a key of a collection has beside its value. Raw keys have none of these. */
+export interface EntryFacts {
+  readonly version?: string;
+  /** Unix time in milliseconds; absent when the key does not expire. */
+  readonly expiresAtMs?: number;
+  /** The key as a tuple, such as `["user", 7]`, when its bytes are those of one. */
+  readonly tuple?: string;
+}
+
+/** The answer of `/api/data/spaces`: where the sender may read. */
+export interface DataSpaces {
+  /** Whether the sender has a permission for any raw key. */
+  readonly hasRaw: boolean;
+  /** The collections that hold keys and that the sender may read whole. */
+  readonly collections: readonly string[];
+}
+
+/** The answer of `/api/data/elsewhere?key=…`: the key spaces beside the raw one that have the key, as far as the sender may read it. */
+export interface DataElsewhere {
+  readonly collections: readonly string[];
+  readonly isTransactional: boolean;
+  readonly isInCoordination: boolean;
+}
+
+/** The answer of `/api/data/tuple?text=…`: the bytes of a tuple. */
+export interface DataTuple {
+  readonly key: string;
+}
 
 /** A key with the beginning of its value. */
-export interface PairView {
+export interface PairView extends EntryFacts {
   readonly key: string;
   readonly value: string;
   /** The size of the whole value. */
@@ -18,7 +48,7 @@ export interface DataPage {
 }
 
 /** The answer of `/api/data/value?key=…`; `null` when there is no such key. */
-export interface DataValue {
+export interface DataValue extends EntryFacts {
   readonly value: string | null;
 }
 
@@ -36,6 +66,21 @@ export interface DataPut {
 export interface DataDelete {
   readonly key: string;
   readonly before: string | null;
+}
+
+/** The body of `POST /api/data/delete` in a collection. If the key has another version by now, nothing is changed. */
+export interface EntryDelete {
+  readonly in: string;
+  readonly key: string;
+  /** The version that was shown, `null` for an absent key. */
+  readonly ifVersion: string | null;
+}
+
+/** The body of `POST /api/data/put` in a collection. */
+export interface EntryPut extends EntryDelete {
+  readonly value: string;
+  /** The time to live from now on; `null` for no expiry. Without it, the key's expiry stays. */
+  readonly ttlMs?: number | null;
 }
 
 /** The answer of `/api/data/region?key=…`; `null` while the scheduler knows no region for the key. */

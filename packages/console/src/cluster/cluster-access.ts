@@ -9,6 +9,7 @@ import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { LostMajority, OperatorClient, SchedulerClient } from '@flotilla/scheduler-client';
+import { createTransactionClient, type KeyCollection, type WholeTransactionClient } from '@flotilla/transaction';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -26,6 +27,9 @@ export interface ConsoleCluster {
   readonly history: StoreHistory;
 }
 
+/** A collection whose keys and values are taken as they are stored. */
+export type ByteCollection = KeyCollection<Uint8Array, Uint8Array>;
+
 /** The console's clients of the cluster, each opened when it is first needed. */
 export class ClusterAccess {
   readonly cluster: ConsoleCluster;
@@ -35,6 +39,7 @@ export class ClusterAccess {
   #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
+  #transactions: WholeTransactionClient<Uint8Array> | undefined;
   #coordinator: Coordinator | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
@@ -91,6 +96,19 @@ export class ClusterAccess {
     return this.#client;
   }
 
+  /** The client for transactions and collections. */
+  get transactions(): WholeTransactionClient<Uint8Array> {
+    const { schedulerClient, localStore } = this.cluster;
+    const config = { timeoutMs: 10_000 };
+    this.#transactions ??= createTransactionClient({ schedulerClient, localStore, runtime: this.#runtime, config });
+    return this.#transactions;
+  }
+
+  /** @throws {TransactionError} with code `invalidArgument` for a name that no collection can have. */
+  collection(name: string): ByteCollection {
+    return this.transactions.collection(name, { keys: 'bytes', values: 'bytes' });
+  }
+
   /** The client for locks, services and configuration. */
   get coordinator(): Coordinator {
     const { schedulerClient, localStore } = this.cluster;
@@ -104,6 +122,7 @@ export class ClusterAccess {
     this.#channels?.close();
     await this.#coordinator?.close();
     await this.#client?.close();
+    await this.#transactions?.close();
     const operators = await this.#operators?.catch(() => undefined);
     await operators?.close();
   }

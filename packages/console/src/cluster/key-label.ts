@@ -1,6 +1,15 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { transactionalKeyPrefix } from '@flotilla/region';
+import {
+  compareKeys,
+  isReservedKey,
+  lockNameOfFence,
+  reservedEnd,
+  reservedStart,
+  splitEntryKey,
+  transactionalKeyPrefix,
+} from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
+import { tupleTextOf } from '../data/tuple-text.ts';
 
 /** A range of the cluster's keys. */
 export interface ClusterRange {
@@ -18,15 +27,18 @@ export function labelOfRange(range: ClusterRange): string {
   if (Buffer.from(range.startKey).toString('latin1') === 'm') return 'coordination';
   const parts: string[] = [];
   const users = userKeys.outerRange(range);
-  if (users !== undefined) parts.push(spanOf(users, 'all keys'));
+  if (users !== undefined) parts.push(spanOf(users));
   if (transactionalKeys.outerRange(range) !== undefined) {
     const startKey = userKeyOf(range.startKey) ?? noKey;
     const endKey = userKeyOf(range.endKey) ?? noKey;
-    if (users === undefined || startKey.length + endKey.length > 0) {
-      parts.push(`transactions: ${spanOf({ startKey, endKey }, 'all keys')}`);
-    }
+    if (users === undefined || startKey.length + endKey.length > 0) parts.push(...transactionalParts(startKey, endKey));
   }
-  return parts.join('; ') || 'no keys of users';
+  return parts.join('; ') || 'internal records';
+}
+
+/** A label of a range without the names and keys of collections, which always come last. */
+export function labelWithoutCollections(label: string): string {
+  return label.replace(/(^|; )collections: .*$/s, '$1collections');
 }
 
 /** A key as text, shortened; bytes that are no text as hexadecimal digits. */
@@ -37,10 +49,33 @@ export function labelOfKey(key: Uint8Array): string {
 
 const noKey = new Uint8Array(0);
 
-function spanOf({ startKey, endKey }: ClusterRange, whole: string): string {
-  if (startKey.length === 0 && endKey.length === 0) return whole;
-  if (startKey.length === 0) return `up to ${labelOfKey(endKey)}`;
-  return endKey.length === 0 ? `from ${labelOfKey(startKey)}` : `${labelOfKey(startKey)} – ${labelOfKey(endKey)}`;
+/** The keys of collections lie among the last transactional keys, and are named apart from the others. */
+function transactionalParts(startKey: Uint8Array, endKey: Uint8Array): string[] {
+  const [startsInside, endsInside] = [isReservedKey(startKey), isReservedKey(endKey)];
+  const parts: string[] = [];
+  if (!startsInside) parts.push(`transactions: ${spanOf({ startKey, endKey: endsInside ? noKey : endKey })}`);
+  if (compareKeys(startKey, reservedEnd) < 0 && (endKey.length === 0 || compareKeys(endKey, reservedStart) > 0)) {
+    const inside = { startKey: startsInside ? startKey : noKey, endKey: endsInside ? endKey : noKey };
+    parts.push(`collections: ${spanOf(inside, labelOfReservedKey)}`);
+  }
+  return parts;
+}
+
+/** `NAME/key` for a key of a collection, as the command line has it. */
+function labelOfReservedKey(stored: Uint8Array): string {
+  const entry = splitEntryKey(stored);
+  if (entry !== undefined) {
+    const tuple = tupleTextOf(entry.key);
+    return `${labelOfKey(Buffer.from(entry.name))}/${labelOfKey(tuple === undefined ? entry.key : Buffer.from(tuple))}`;
+  }
+  const lockName = lockNameOfFence(stored);
+  return lockName === undefined ? labelOfKey(stored) : `the fence of ${labelOfKey(lockName)}`;
+}
+
+function spanOf({ startKey, endKey }: ClusterRange, labelOf = labelOfKey): string {
+  if (startKey.length === 0 && endKey.length === 0) return 'all keys';
+  if (startKey.length === 0) return `up to ${labelOf(endKey)}`;
+  return endKey.length === 0 ? `from ${labelOf(startKey)}` : `${labelOf(startKey)} – ${labelOf(endKey)}`;
 }
 
 function textOf(key: Uint8Array): string {

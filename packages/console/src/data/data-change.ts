@@ -1,17 +1,28 @@
 import type { RawClient } from '@flotilla/client';
+import { ConditionError } from '@flotilla/transaction';
 import * as z from 'zod';
+import type { ByteCollection } from '../cluster/cluster-access.ts';
 
-const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
+/** The schema of bytes, which are sent as base64. */
+export const bytes = z.base64().transform((text) => Buffer.from(text, 'base64'));
 
 /** The schema of a put request. */
 export const dataPut = z.object({ key: bytes, value: bytes, before: bytes.nullable() });
 /** The schema of a delete request. */
 export const dataDelete = z.object({ key: bytes, before: bytes.nullable() });
+/** The schema of a delete request in a collection. */
+export const entryDelete = z.object({ key: bytes, ifVersion: z.string().nullable() });
+/** The schema of a put request in a collection. */
+export const entryPut = entryDelete.extend({ value: bytes, ttlMs: z.number().nullish() });
 
 /** The value of a key has changed since it was shown. */
 export class ChangedMeanwhileError extends Error {
   override readonly name = 'ChangedMeanwhileError';
   readonly code = 'conflict';
+
+  constructor(wasAbsent: boolean) {
+    super(`the key ${wasAbsent ? 'exists already' : 'was changed meanwhile'}; look at it again`);
+  }
 }
 
 /**
@@ -26,10 +37,32 @@ export async function changeData(
 ): Promise<void> {
   const present = await client.get(key);
   const isSame = present === undefined ? before === null : before !== null && Buffer.compare(present, before) === 0;
-  if (!isSame) {
-    const isNew = before === null;
-    throw new ChangedMeanwhileError(`the key ${isNew ? 'exists already' : 'was changed meanwhile'}; look at it again`);
-  }
+  if (!isSame) throw new ChangedMeanwhileError(before === null);
   if (value === undefined) await client.delete(key);
   else await client.put(key, value);
+}
+
+/**
+ * Writes a key of a collection, or deletes it when no value is given, provided the key still has the version that was shown.
+ *
+ * @throws {ChangedMeanwhileError} when the version has changed; nothing is written then.
+ */
+export async function changeEntry(
+  collection: ByteCollection,
+  { ifVersion, key, ttlMs, value }: z.infer<typeof entryDelete> & { value?: Buffer; ttlMs?: number | null | undefined },
+): Promise<void> {
+  try {
+    if (value === undefined) await collection.delete(key, { ifVersion });
+    else if (ttlMs !== undefined || ifVersion === null) {
+      await collection.put(key, value, { ifVersion, ttlMs: ttlMs ?? undefined });
+    } else {
+      // Only `update` keeps an expiry exactly. It runs the function again if the key changes before the write.
+      await collection.update(key, async () => {
+        if ((await collection.getEntry(key))?.version !== ifVersion) throw new ChangedMeanwhileError(false);
+        return value;
+      });
+    }
+  } catch (error) {
+    throw error instanceof ConditionError ? new ChangedMeanwhileError(ifVersion === null) : error;
+  }
 }

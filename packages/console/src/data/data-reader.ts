@@ -1,7 +1,10 @@
-import { KeySpace, type RawClient, rawKeyPrefix } from '@flotilla/client';
-import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
+import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
+import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import type { DataPage, DataRegion, DataValue } from '../api/data.ts';
+import { clusterKeyOf, type Entry } from '@flotilla/transaction';
+import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
+import type { ByteCollection } from '../cluster/cluster-access.ts';
+import { tupleTextOf } from './tuple-text.ts';
 
 const pairsOfPage = 100;
 /** The number of leading bytes of a value that a list shows. */
@@ -15,12 +18,22 @@ export async function readData(
 ): Promise<Omit<DataPage, 'isEditable'>> {
   // Only the prefix was checked against the permissions, so a cursor before it must not widen the range.
   const start = after.length === 0 || compareKeys(after, prefix) < 0 ? prefix : successorOf(after);
-  const pairs: DataPage['pairs'][number][] = [];
-  for await (const { key, value } of client.scan({ start, end: prefixEnd(prefix), limit: pairsOfPage + 1 })) {
-    const shown = base64(value.subarray(0, shownBytes));
-    pairs.push({ key: base64(key), value: shown, valueBytes: value.length });
-  }
-  return { pairs: pairs.slice(0, pairsOfPage), hasMore: pairs.length > pairsOfPage };
+  return pageOf(client.scan({ start, end: prefixEnd(prefix), limit: pairsOfPage + 1 }), () => ({}));
+}
+
+/** One page of a collection's keys that begin with `prefix`, behind `after` if that is given. */
+export function readEntries(
+  collection: ByteCollection,
+  prefix: Uint8Array,
+  after: Uint8Array | undefined,
+): Promise<Omit<DataPage, 'isEditable'>> {
+  return pageOf(collection.scan({ prefix, after, limit: pairsOfPage + 1 }), factsOf);
+}
+
+/** The whole value of a collection's key, with its version and expiry. */
+export async function readEntry(collection: ByteCollection, key: Uint8Array): Promise<DataValue> {
+  const entry = await collection.getEntry(key);
+  return entry === undefined ? { value: null } : { value: base64(entry.value), ...factsOf(entry) };
 }
 
 /** The whole value of a key. */
@@ -30,9 +43,38 @@ export async function readValue(client: RawClient, key: Uint8Array): Promise<Dat
 }
 
 /** The region whose range contains a user's key, whether the key exists or not. */
-export async function readRegionOfKey(scheduler: SchedulerClient, key: Uint8Array): Promise<DataRegion> {
-  const found = await scheduler.getRegion(new KeySpace(rawKeyPrefix).inner(key));
+export async function readRegionOfKey(
+  scheduler: SchedulerClient,
+  collection: string | undefined,
+  key: Uint8Array,
+): Promise<DataRegion> {
+  const found = await scheduler.getRegion(
+    collection === undefined
+      ? new KeySpace(rawKeyPrefix).inner(key)
+      : clusterKeyOf(Buffer.concat([collectionPrefix(collection), key])),
+  );
   return { regionId: found?.region.id ?? null };
+}
+
+async function pageOf<Found extends Pair>(
+  scan: AsyncIterable<Found>,
+  factsOfPair: (pair: Found) => EntryFacts,
+): Promise<Omit<DataPage, 'isEditable'>> {
+  const pairs: PairView[] = [];
+  for await (const pair of scan) {
+    const shown = base64(pair.value.subarray(0, shownBytes));
+    pairs.push({ key: base64(pair.key), value: shown, valueBytes: pair.value.length, ...factsOfPair(pair) });
+  }
+  return { pairs: pairs.slice(0, pairsOfPage), hasMore: pairs.length > pairsOfPage };
+}
+
+function factsOf({ expiresAt, key, version }: Entry<Uint8Array, Uint8Array>): EntryFacts {
+  const tuple = tupleTextOf(key);
+  return {
+    version,
+    ...(expiresAt === undefined ? {} : { expiresAtMs: expiresAt.getTime() }),
+    ...(tuple === undefined ? {} : { tuple }),
+  };
 }
 
 function base64(bytes: Uint8Array): string {

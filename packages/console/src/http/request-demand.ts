@@ -1,5 +1,5 @@
-import { prefixEnd } from '@flotilla/region';
-import { type Demand, type KeyArea, spanOfKey, spanOfRange } from '@flotilla/security';
+import type { Demand, KeyArea } from '@flotilla/security';
+import { readsPrefix, usesKey } from '../data/key-permission.ts';
 
 /** The parts of a request that decide which permissions it needs. */
 export interface AskedRequest {
@@ -14,8 +14,10 @@ const monitor: Demand = { type: 'monitor' };
 const noKey = new Uint8Array(0);
 const seesAll = (area: KeyArea): Demand => ({ type: 'keys', area, access: 'read', start: noKey, end: undefined });
 
-/** The topics that show the bounds of regions, which are users' keys. */
-const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
+/** The topics that show the bounds of regions, which are users' keys. Bounds in collections are hidden from those who may not read them. */
+export const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
+/** The routes whose answers hold only what the sender may read. */
+const narrowedPaths: readonly string[] = ['/api/data/spaces', '/api/data/elsewhere', '/api/data/tuple'];
 
 /** The permissions that a request needs where senders are authenticated. */
 export function demandsOf({ body, method, path, query }: AskedRequest): readonly Demand[] {
@@ -23,8 +25,11 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
   const asked = query as Readonly<Record<string, unknown>>;
   if (method !== 'GET' && method !== 'HEAD') return demandsOfChange(path, body);
   if (path.startsWith('/api/config/')) return [seesAll('coordination')];
-  if (path === '/api/data') return [readsPrefix(bytesOf(asked['prefix']))];
-  if (path === '/api/data/value' || path === '/api/data/region') return [usesKey('read', asked['key'])];
+  if (path === '/api/data') return [readsPrefix(collectionOf(asked), bytesOf(asked['prefix']))];
+  if (narrowedPaths.includes(path)) return [{ type: 'membership' }];
+  if (path === '/api/data/value' || path === '/api/data/region') {
+    return [usesKey('read', collectionOf(asked), bytesOf(asked['key']))];
+  }
   const topics = topic === 'live' ? [asked['topic'] ?? []].flat().map(String) : [decodeURIComponent(topic)];
   return topics.length === 0 ? [monitor] : topics.flatMap(demandsOfTopic);
 }
@@ -36,17 +41,14 @@ function demandsOfTopic(topic: string): readonly Demand[] {
 
 function demandsOfChange(path: string, body: unknown): readonly Demand[] {
   if (path === '/api/settings/preview') return [monitor];
-  const { key } = (body ?? {}) as { readonly key?: unknown };
-  if (path === '/api/data/put' || path === '/api/data/delete') return [usesKey('read', key), usesKey('write', key)];
-  return [{ type: 'admin' }];
+  if (path !== '/api/data/put' && path !== '/api/data/delete') return [{ type: 'admin' }];
+  const asked = (body ?? {}) as Readonly<Record<string, unknown>>;
+  return (['read', 'write'] as const).map((access) => usesKey(access, collectionOf(asked), bytesOf(asked['key'])));
 }
 
-function usesKey(access: 'read' | 'write', key: unknown): Demand {
-  return { type: 'keys', area: 'raw', access, ...spanOfKey(bytesOf(key)) };
-}
-
-function readsPrefix(prefix: Uint8Array): Demand {
-  return { type: 'keys', area: 'raw', access: 'read', ...spanOfRange(prefix, prefixEnd(prefix)) };
+/** The routes refuse an `in` that is no text. */
+function collectionOf({ in: name }: Readonly<Record<string, unknown>>): string | undefined {
+  return typeof name === 'string' ? name : undefined;
 }
 
 function bytesOf(base64: unknown): Uint8Array {

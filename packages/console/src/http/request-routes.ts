@@ -1,11 +1,15 @@
-import type { FastifyInstance } from 'fastify';
+import type { Timers } from '@flotilla/runtime';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
-import type { DataPage } from '../api/data.ts';
+import type { DataElsewhere, DataPage, DataTuple } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { readConfigHistory } from '../coordination/coordination-reader.ts';
-import { changeData, dataDelete, dataPut } from '../data/data-change.ts';
-import { readData, readRegionOfKey, readValue } from '../data/data-reader.ts';
+import { bytes, changeData, changeEntry, dataDelete, dataPut, entryDelete, entryPut } from '../data/data-change.ts';
+import { readData, readEntries, readEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
+import type { Allows } from '../data/key-permission.ts';
+import { readElsewhere, readSpaces } from '../data/key-spaces.ts';
+import { keyOfTupleText } from '../data/tuple-text.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
 
 /** The dependencies of the routes. */
@@ -13,18 +17,25 @@ export interface RequestRouteOptions {
   readonly access: () => ClusterAccess;
   /** Whether anything may be changed from here. */
   readonly isEditable: boolean;
+  readonly allowsOf: (request: FastifyRequest) => Allows;
+  readonly timers: Timers;
 }
 
 /** The largest value, as base64 in JSON. */
 const maxBodyBytes = 9 * 1024 * 1024;
+/** The longest that the search for a key in other key spaces takes. */
+const searchMs = 5_000;
 
 const keyQuery = z.object({ key: z.string().min(1) });
-const dataQuery = z.object({ prefix: z.base64().default(''), after: z.base64().default('') });
-const valueQuery = z.object({ key: z.base64() });
+const space = z.object({ in: z.string().optional() });
+const dataQuery = space.extend({ prefix: bytes.prefault(''), after: bytes.prefault('') });
+const valueQuery = space.extend({ key: bytes });
+const tupleQuery = z.object({ text: z.string() });
 const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
 
 /** Adds the routes for single reads and for changes. */
-export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: RequestRouteOptions): void {
+export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOptions): void {
+  const { access, allowsOf, isEditable, timers } = options;
   api.post('/api/settings/preview', async ({ body }) => {
     return previewSetting(await access().operators(), settingChange.parse(body));
   });
@@ -32,15 +43,29 @@ export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: R
     return { ...(await readConfigHistory(access().coordinator, keyQuery.parse(query).key)), isEditable };
   });
   api.get('/api/data', async ({ query }): Promise<DataPage> => {
-    const { prefix, after } = dataQuery.parse(query);
-    const page = await readData(access().client, Buffer.from(prefix, 'base64'), Buffer.from(after, 'base64'));
+    const { in: name, prefix, after } = dataQuery.parse(query);
+    const page = await (name === undefined
+      ? readData(access().client, prefix, after)
+      : readEntries(access().collection(name), prefix, after.length === 0 ? undefined : after));
     return { ...page, isEditable };
   });
   api.get('/api/data/value', ({ query }) => {
-    return readValue(access().client, Buffer.from(valueQuery.parse(query).key, 'base64'));
+    const { in: name, key } = valueQuery.parse(query);
+    return name === undefined ? readValue(access().client, key) : readEntry(access().collection(name), key);
   });
   api.get('/api/data/region', ({ query }) => {
-    return readRegionOfKey(access().cluster.schedulerClient, Buffer.from(valueQuery.parse(query).key, 'base64'));
+    const { in: name, key } = valueQuery.parse(query);
+    return readRegionOfKey(access().cluster.schedulerClient, name, key);
+  });
+  api.get('/api/data/spaces', (request) => readSpaces(access(), allowsOf(request)));
+  api.get('/api/data/elsewhere', (request): Promise<DataElsewhere> => {
+    const { key } = valueQuery.parse(request.query);
+    const late = new AbortController();
+    const timer = timers.after(searchMs, () => late.abort());
+    return readElsewhere(access(), key, allowsOf(request), late.signal).finally(() => timer.cancel());
+  });
+  api.get('/api/data/tuple', async ({ query }): Promise<DataTuple> => {
+    return { key: Buffer.from(keyOfTupleText(tupleQuery.parse(query).text)).toString('base64') };
   });
   api.register(async (changes) => {
     changes.addHook('onRequest', async (_request, reply) => {
@@ -55,11 +80,15 @@ export function addRequestRoutes(api: FastifyInstance, { access, isEditable }: R
       return { version: String(written.version) };
     });
     changes.post('/api/data/put', { bodyLimit: maxBodyBytes }, async ({ body }) => {
-      await changeData(access().client, dataPut.parse(body));
+      const { in: name } = space.parse(body);
+      if (name === undefined) await changeData(access().client, dataPut.parse(body));
+      else await changeEntry(access().collection(name), entryPut.parse(body));
       return {};
     });
     changes.post('/api/data/delete', { bodyLimit: maxBodyBytes }, async ({ body }) => {
-      await changeData(access().client, dataDelete.parse(body));
+      const { in: name } = space.parse(body);
+      if (name === undefined) await changeData(access().client, dataDelete.parse(body));
+      else await changeEntry(access().collection(name), entryDelete.parse(body));
       return {};
     });
   });

@@ -36,10 +36,15 @@ export class Visitors {
     return refusal.reason;
   };
 
+  /** Whether a request's sender has a permission. Nothing is logged: this decides what an answer leaves out. */
+  readonly allows = (request: FastifyRequest, demand: Demand): boolean => {
+    const identity = this.#identities.get(request.raw.socket);
+    return identity === undefined || this.#access.refusalOf(identity, demand) === undefined;
+  };
+
   /** Whether the sender of a request may see a key of the cluster. */
   mayRead(request: FastifyRequest, key: Uint8Array): boolean {
-    const identity = this.#identities.get(request.raw.socket);
     const demand = seesKey(key);
-    return identity === undefined || demand === undefined || this.#access.refusalOf(identity, demand) === undefined;
+    return demand === undefined || this.allows(request, demand);
   }
 }

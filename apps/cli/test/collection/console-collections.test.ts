@@ -1,0 +1,140 @@
+// The console's Data routes over a real store in memory, with the grants that `flotilla role grant` makes.
+import { type ConsoleCluster, createConsole } from '@flotilla/console';
+import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
+import { collectionPrefix } from '@flotilla/region';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { type Grant, Rights } from '@flotilla/security';
+import { createLocalStore } from '@flotilla/server/local-store';
+import { createTransactionClient } from '@flotilla/transaction';
+import { openTransactionStore } from '@flotilla/transaction/store';
+import Fastify from 'fastify';
+import { afterAll, beforeEach, expect, test } from 'vitest';
+import { grantedEntriesOf } from '../../src/account/collection-grant.ts';
+
+const runtime = createSystemRuntime({ logger: silentLogger });
+const node = await openLocalNode({ runtime, dataDirectory: undefined, machines: [createCoordinationMachine()] });
+const { schedulerClient, store } = node;
+const transactions = openTransactionStore({ store, schedulerClient, runtime });
+const parts = { schedulerClient, runtime, localStore: createLocalStore(store, undefined, transactions) };
+const db = createTransactionClient(parts);
+const coordinator = coordinatorOver(parts);
+const cluster = parts as unknown as ConsoleCluster;
+const pages = createConsole({ cluster: () => cluster, hostNames: [], isEditable: true, runtime });
+const app = Fastify();
+let rights: Rights;
+pages.addRoutes(app, (_request, demand) => (rights.allow(demand) ? undefined : 'not granted'));
+
+beforeEach(() => {
+  rights = new Rights([{ type: 'admin' }]);
+});
+afterAll(async () => {
+  for (const part of [pages, coordinator, db, transactions, node]) await part.close();
+});
+
+const base64 = (text: string | Uint8Array): string => Buffer.from(text).toString('base64');
+const headers = { host: '127.0.0.1', 'x-flotilla-console': '1' };
+
+async function get(path: string, query: Record<string, string | string[]> = {}) {
+  const answer = await app.inject({ url: `/api/data${path}`, query, headers });
+  return { status: answer.statusCode, ...answer.json() };
+}
+
+async function post(change: 'put' | 'delete', payload: object) {
+  const answer = await app.inject({ method: 'POST', url: `/api/data/${change}`, payload, headers });
+  return { status: answer.statusCode, ...answer.json() };
+}
+
+function grant(access: 'read' | 'write', name: string, prefix?: string): Grant {
+  const { key, rangeEnd } = grantedEntriesOf(name, prefix === undefined ? {} : { prefix });
+  return { type: 'keys', area: 'collections', access, start: key, end: rangeEnd };
+}
+
+test('lists a collection page by page, with versions and expiry', async () => {
+  const logs = db.collection('logs');
+  const keys = Array.from({ length: 101 }, (_, at) => `day/${1_000 + at}`);
+  const version = await logs.batch([...keys, 'week/1'].map((key) => ({ type: 'put', key, value: 1, ttlMs: 3e6 })));
+  const first = await get('', { in: 'logs', prefix: base64('day/') });
+  const expiresAtMs = (await logs.getEntry('day/1000'))?.expiresAt?.getTime();
+  expect(first.pairs[0]).toEqual({ key: base64('day/1000'), value: base64('1'), valueBytes: 1, version, expiresAtMs });
+  expect([first.pairs.length, first.hasMore]).toEqual([100, true]);
+  const second = await get('', { in: 'logs', prefix: base64('day/'), after: first.pairs.at(-1).key });
+  expect(second).toMatchObject({ pairs: [{ key: base64('day/1100') }], hasMore: false });
+});
+
+test('changes a key only in the version that was shown, and keeps its expiry unless told otherwise', async () => {
+  const carts = db.collection('carts');
+  const key = { in: 'carts', key: base64('a') };
+  const put = (value: string, fields: object) => post('put', { ...key, value: base64(value), ...fields });
+  expect(await put('1', { ifVersion: null, ttlMs: 3e6 })).toEqual({ status: 200 });
+  const shown = await get('/value', key);
+  expect(await put('2', { ifVersion: null })).toMatchObject({
+    status: 409,
+    error: expect.stringContaining('exists already'),
+  });
+  expect(await put('3', { ifVersion: shown.version })).toEqual({ status: 200 });
+  const stale = { ifVersion: shown.version };
+  for (const late of [put('4', stale), put('4', { ...stale, ttlMs: null }), post('delete', { ...key, ...stale })]) {
+    expect(await late).toEqual({ status: 409, error: 'the key was changed meanwhile; look at it again' });
+  }
+  const kept = await carts.getEntry('a');
+  expect([kept?.value, kept?.expiresAt?.getTime()]).toEqual([3, shown.expiresAtMs]);
+  expect(await put('5', { ifVersion: kept?.version, ttlMs: -1 })).toMatchObject({ status: 400 });
+  await put('5', { ifVersion: kept?.version, ttlMs: null });
+  const lasting = await carts.getEntry('a');
+  expect([lasting?.value, lasting?.expiresAt]).toEqual([5, undefined]);
+  await post('delete', { ...key, ifVersion: lasting?.version });
+  expect(await get('/value', key)).toEqual({ status: 200, value: null });
+});
+
+test('shows and takes tuples', async () => {
+  await db.collection('scores', { keys: 'tuple' }).put(['a", b]', -1.5, -12n, true, Uint8Array.of(0, 255)], 1);
+  const tuple = String.raw`["a\", b]", -1.5, -12n, true, 0x00ff]`;
+  const prefix = (await get('/tuple', { text: String.raw`"a\", b]", -1.5` })).key;
+  const { pairs } = await get('', { in: 'scores', prefix });
+  expect(pairs).toMatchObject([{ tuple, key: (await get('/tuple', { text: tuple })).key }]);
+  for (const text of ['[1, user]', '[1, null]', '[1, "a]', '[1, 2 3]']) {
+    expect(await get('/tuple', { text })).toMatchObject({ status: 400, error: expect.stringContaining('part 2') });
+  }
+});
+
+test('a user sees and changes only the collections that are granted', async () => {
+  const version = await db.collection('shop').put('eu/1', 1);
+  await db.collection('shop2').put('eu/1', 1);
+  const key = base64('eu/1');
+  const statusOf = async (answer: Promise<{ status: number }>) => (await answer).status;
+  rights = new Rights([grant('read', 'shop')]);
+  expect(await get('/spaces')).toEqual({ status: 200, hasRaw: false, collections: ['shop'] });
+  expect(await get('', { in: 'shop' })).toMatchObject({ pairs: [{ key }] });
+  for (const query of [{}, { in: 'shop2' }, { in: 'sho' }, { in: ['shop', 'shop2'] }]) {
+    for (const path of ['', '/value', '/region']) expect(await statusOf(get(path, { ...query, key }))).toBe(403);
+  }
+  const change = { in: 'shop', key, value: '', ifVersion: version };
+  expect([await statusOf(post('put', change)), await statusOf(post('delete', change))]).toEqual([403, 403]);
+
+  rights = new Rights([grant('read', 'shop', 'us/'), grant('write', 'shop', 'us/')]);
+  expect(await statusOf(get('', { in: 'shop' }))).toBe(403);
+  expect(await get('', { in: 'shop', prefix: base64('us/'), after: base64('a') })).toMatchObject({ pairs: [] });
+  expect(await statusOf(post('put', { ...change, key: base64('us/1'), ifVersion: null }))).toBe(200);
+
+  const all = { type: 'keys', access: 'read', start: new Uint8Array(0), end: undefined } as const;
+  rights = new Rights([
+    { ...all, area: 'raw' },
+    { ...all, area: 'transactions' },
+  ]);
+  expect(await get('/spaces')).toEqual({ status: 200, hasRaw: true, collections: [] });
+  expect(await statusOf(get('', { in: 'shop' }))).toBe(403);
+  const stored = base64(Buffer.concat([collectionPrefix('shop'), Buffer.from('eu/1')]));
+  expect(await get('/elsewhere', { key: stored })).toMatchObject({ isTransactional: false });
+});
+
+test('says which other key spaces have a key, as far as the user may read them', async () => {
+  for (const name of ['boats', 'ships']) await db.collection(name).put('caird', 1);
+  await db.transaction(async (tx) => tx.put('caird', '1'));
+  await coordinator.backend.put({ key: Buffer.from('caird'), value: Buffer.from('1') });
+  const nowhere = { status: 200, collections: [], isTransactional: false, isInCoordination: false };
+  const everywhere = { status: 200, collections: ['boats', 'ships'], isTransactional: true, isInCoordination: true };
+  expect(await get('/elsewhere', { key: base64('nimrod') })).toEqual(nowhere);
+  expect(await get('/elsewhere', { key: base64('caird') })).toEqual(everywhere);
+  rights = new Rights([grant('read', 'ships', 'c'), grant('write', 'boats')]);
+  expect(await get('/elsewhere', { key: base64('caird') })).toEqual({ ...nowhere, collections: ['ships'] });
+});

@@ -1,0 +1,69 @@
+import type { DataTuple, EntryFacts } from '../src/api/data.ts';
+import { fromBase64, labelOf, read, toBase64 } from './byte-text.ts';
+import { get } from './request.ts';
+
+/** A format in which keys are typed. */
+export type KeyFormat = 'text' | 'hex' | 'tuple';
+
+/** An example of each format that needs one. */
+export const keyExamples: Readonly<Record<KeyFormat, string>> = { text: '', hex: '00ff', tuple: '["user", 7]' };
+
+/** A typed key as base64. The node encodes tuples, as it does for programs. Rejects with what is wrong with the input. */
+export async function keyOfTyped(typed: string, format: KeyFormat): Promise<string> {
+  if (format !== 'tuple') return toBase64(read(typed, format));
+  return (await get<DataTuple>('api/data/tuple', { text: typed })).key;
+}
+
+/** A key, given as base64, as people read it. */
+export function nameOfKey({ key, tuple }: EntryFacts & { readonly key: string }): string {
+  return tuple ?? (labelOf(fromBase64(key)) || '(empty key)');
+}
+
+interface KeyFormatSelectProps {
+  readonly format: KeyFormat;
+  readonly hasTuples: boolean;
+  readonly onChange: (format: KeyFormat) => void;
+}
+
+/** Lets the user choose how a key is typed. */
+export function KeyFormatSelect({ format, hasTuples, onChange }: KeyFormatSelectProps) {
+  return (
+    <label>
+      as
+      <select value={format} onChange={(event) => onChange(event.currentTarget.value as KeyFormat)}>
+        <option value="text">text</option>
+        <option value="hex">hex</option>
+        {hasTuples && <option value="tuple">tuple</option>}
+      </select>
+    </label>
+  );
+}
+
+interface TypedKey {
+  readonly typed: string;
+  readonly format: KeyFormat;
+}
+
+interface KeyFieldProps {
+  readonly value: TypedKey;
+  readonly hasTuples: boolean;
+  readonly onChange: (key: TypedKey) => void;
+}
+
+/** The field for a new key, with its format. */
+export function KeyField({ value: { typed, format }, hasTuples, onChange }: KeyFieldProps) {
+  return (
+    <div class="controls">
+      <label class="wide">
+        Key
+        <input
+          type="text"
+          placeholder={keyExamples[format]}
+          value={typed}
+          onInput={(event) => onChange({ typed: event.currentTarget.value, format })}
+        />
+      </label>
+      <KeyFormatSelect format={format} hasTuples={hasTuples} onChange={(next) => onChange({ typed, format: next })} />
+    </div>
+  );
+}

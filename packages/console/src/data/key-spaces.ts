@@ -1,0 +1,39 @@
+// What there is beside the raw keys. The node reads with its own rights, so each answer is narrowed to those of the sender.
+import { spanOfKey } from '@flotilla/security';
+import { searchKey } from '@flotilla/transaction';
+import type { DataElsewhere, DataSpaces } from '../api/data.ts';
+import type { ClusterAccess } from '../cluster/cluster-access.ts';
+import { type Allows, readsPrefix, usesKey } from './key-permission.ts';
+
+/** The key spaces that a sender may browse. */
+export async function readSpaces({ transactions }: ClusterAccess, allows: Allows): Promise<DataSpaces> {
+  const names = allows({ type: 'area', area: 'collections' }) ? await transactions.collections() : [];
+  return {
+    hasRaw: allows({ type: 'area', area: 'raw' }),
+    collections: names.filter((name) => allows(readsPrefix(name, new Uint8Array(0)))),
+  };
+}
+
+/** Where else a key exists. What cannot be read before `signal` aborts is left out. */
+export async function readElsewhere(
+  access: ClusterAccess,
+  key: Uint8Array,
+  allows: Allows,
+  signal: AbortSignal,
+): Promise<DataElsewhere> {
+  const mayRead = (area: 'transactions' | 'coordination'): boolean => {
+    return allows({ type: 'keys', area, access: 'read', ...spanOfKey(key) });
+  };
+  const includes = (name: string | undefined): boolean => {
+    return name === undefined ? mayRead('transactions') : allows(usesKey('read', name, key));
+  };
+  const [places, isInCoordination] = await Promise.all([
+    searchKey(access.transactions, key, { includes, signal }),
+    mayRead('coordination') &&
+      access.coordinator.backend.range({ key }, { signal }).then(
+        ({ kvs }) => kvs.length > 0,
+        () => false,
+      ),
+  ]);
+  return { ...places, isInCoordination };
+}

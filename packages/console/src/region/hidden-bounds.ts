@@ -1,0 +1,24 @@
+// The region views for a sender who may not read all collections. Bounds reach an answer in two forms: as the label in a field `keys`,
+// and in hexadecimal digits, also within the scheduler's descriptions of splits.
+import { reservedStart, transactionalKeyPrefix } from '@flotilla/region';
+import { labelWithoutCollections } from '../cluster/key-label.ts';
+import type { Topic } from '../http/live-feed.ts';
+
+const reservedHex = Buffer.concat([Buffer.from(transactionalKeyPrefix), reservedStart]).toString('hex');
+const hexBound = new RegExp(`(?:0x)?${reservedHex}[0-9a-f]*`, 'g');
+
+/** The same topic without the names and keys of collections. */
+export function withoutCollectionBounds(topic: Topic): Topic {
+  return {
+    ...topic,
+    tell: (value, before) => {
+      const told = topic.tell === undefined ? value : topic.tell(value, before);
+      return told === undefined ? undefined : JSON.parse(JSON.stringify(told, hide));
+    },
+  };
+}
+
+function hide(field: string, value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  return field === 'keys' ? labelWithoutCollections(value) : value.replace(hexBound, 'hidden');
+}
