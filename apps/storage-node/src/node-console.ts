@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { type Console, type ConsoleCluster, createConsole, StoreHistory } from '@flotilla/console';
+import { type Console, type ConsoleCluster, copyHistories, createConsole, StoreHistory } from '@flotilla/console';
 import type { schedulerpb } from '@flotilla/protocol';
 import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
@@ -53,6 +53,8 @@ export class NodeConsole {
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
     history.follow(store, damage);
+    const stopCopying = copyHistories({ history, runtime, schedulerClient: link.client, storeId: store.storeId });
+    cleanup.push("the copies of other stores' histories", stopCopying);
     this.#cluster = {
       clusterId: store.clusterId,
       storeId: store.storeId,

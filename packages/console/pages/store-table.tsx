@@ -51,10 +51,10 @@ function StoreRow({ store }: { readonly store: StoreGlance }) {
         </span>
       </th>
       <td class="number" data-label="Writes">
-        {rate(store.writesPerSecond)}
+        {state === 'silent' ? '–' : rate(store.writesPerSecond)}
       </td>
       <td class="number" data-label="Reads">
-        {rate(store.readsPerSecond)}
+        {state === 'silent' ? '–' : rate(store.readsPerSecond)}
       </td>
       <td class="number" data-label="Leader of">
         {whole(store.leaders)} of {counted(store.regions, 'region')}

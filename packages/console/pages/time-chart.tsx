@@ -106,9 +106,16 @@ function optionsOf(element: HTMLElement, { lines, format, onPoint }: Drawing): U
         label: name,
         stroke: colourOf(colour),
         width: 1.5,
-        points: { show: false },
+        points: { show: false, size: 4, fill: colourOf(colour), filter: lonePoints },
         spanGaps: false,
       })),
     ],
   };
+}
+
+/** The points between two gaps, which a line does not show. */
+function lonePoints({ data }: UPlot, series: number): number[] {
+  const values = Array.from(data[series] ?? [], (value) => value ?? null);
+  const isGap = (at: number): boolean => (values[at] ?? null) === null;
+  return [...values.keys()].filter((at) => !isGap(at) && isGap(at - 1) && isGap(at + 1));
 }

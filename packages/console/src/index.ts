@@ -12,4 +12,5 @@ export {
 export type { Decisions, OperatorView } from './api/regions.ts';
 export type { ConsoleCluster } from './cluster/cluster-access.ts';
 export { type Console, type ConsoleOptions, createConsole, type PlaygroundAccess } from './console.ts';
+export { copyHistories, type HistoryCopierOptions } from './history/history-copier.ts';
 export { type RememberedStore, StoreHistory, type StoreHistoryOptions } from './history/store-history.ts';

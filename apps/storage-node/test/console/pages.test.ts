@@ -1,4 +1,6 @@
+import { FramedStoreChannels } from '@flotilla/client';
 import type { Glance } from '@flotilla/console';
+import { flotillapb } from '@flotilla/protocol';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 // @ts-expect-error A module without types, as scripts use it, too.
 import { browserPath, openBrowser } from '../../../discovery/test/browser.mjs';
@@ -250,6 +252,29 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.unroute(/api\/live/);
       await page.getByRole('heading', { name: 'Stores' }).waitFor();
       await page.getByText('No role allows it.').waitFor({ state: 'hidden' });
+    },
+    limitMs,
+  );
+
+  test(
+    'each of three stores has a copy of the history of the other two',
+    async () => {
+      const ids = (await glance(cluster.urls[0])).stores.map(({ id }) => id);
+      const channels = new FramedStoreChannels({ schedulerClient: sample.schedulerClient, runtime: sample.runtime });
+      onTestFinished(() => channels.close());
+      const firstSampleOf = async (storeId: number, copyOf: number) => {
+        const request = flotillapb.StoreHistoryRequest.create({ copyOf });
+        const { signal } = new AbortController();
+        const outcome = await channels.attempt(storeId, flotillapb.Admin.storeHistory, request, signal, limitMs);
+        return outcome.type === 'answered' ? outcome.response.traffic[0] : undefined;
+      };
+      expect(ids).toHaveLength(3);
+      for (const id of ids) {
+        for (const keeper of ids.filter((other) => other !== id)) {
+          await until(async () => (await firstSampleOf(keeper, id)) !== undefined);
+          expect(await firstSampleOf(keeper, id)).toEqual(await firstSampleOf(id, 0));
+        }
+      }
     },
     limitMs,
   );

@@ -59,7 +59,7 @@ export interface Traffic {
   readonly intervalSeconds: number;
   /** The end of each point. */
   readonly atMs: readonly number[];
-  /** Writes per second; `null` where no store has a sample. */
+  /** Writes per second; `null` where no store has a sample, or where the samples of a lost store are missing. */
   readonly writesPerSecond: readonly (number | null)[];
   readonly readsPerSecond: readonly (number | null)[];
   /** The median and the 99th percentile of latency; `null` where there were no requests. */

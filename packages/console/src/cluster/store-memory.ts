@@ -1,10 +1,13 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { ClusterAccess } from './cluster-access.ts';
+import { askCopies, askHistory, type HistoryCall } from './history-reader.ts';
 
 /** The last known history of a store. */
 export interface RememberedStore {
   /** Why the last request to the store failed; `undefined` when it succeeded. */
   readonly refusal: string | undefined;
+  /** Since when requests to the store have failed, as Unix time in milliseconds. */
+  readonly silentSinceMs?: number | undefined;
   /** Its newest sample. */
   readonly latest: flotillapb.TrafficSample | undefined;
   readonly inconsistencies: number;
@@ -16,11 +19,13 @@ const nothing: RememberedStore = { refusal: undefined, latest: undefined, incons
 /** A store that is well answers within this time. */
 const answerTimeoutMs = 1_500;
 
-/** Fetches new samples from the histories of all stores. */
+/** Fetches new samples from the histories of all stores, and from the copies of those that are lost. */
 export class StoreMemory {
   readonly #access: ClusterAccess;
   readonly #onTraffic: (samples: readonly flotillapb.TrafficSample[]) => void;
   readonly #stores = new Map<number, RememberedStore>();
+  /** Removed stores whose copies were read: those have no new samples. */
+  readonly #removed = new Set<number>();
   #askedAtMs = 0;
 
   /** @param onTraffic Called once with each sample of each store. */
@@ -39,22 +44,38 @@ export class StoreMemory {
     return this.#askedAtMs;
   }
 
-  /** Asks `storeIds` at once, and forgets all others. */
-  async refresh(storeIds: readonly number[], nowMs: number): Promise<void> {
-    await Promise.all(storeIds.map((storeId) => this.#ask(storeId)));
+  /** Asks `storeIds` at once, and forgets all others. The past of `removedIds` comes from copies. */
+  async refresh(storeIds: readonly number[], removedIds: readonly number[], nowMs: number): Promise<void> {
+    await Promise.all(storeIds.map((storeId) => this.#ask(storeId, nowMs)));
+    const living = storeIds.filter((storeId) => this.#stores.get(storeId)?.refusal === undefined);
+    const lost = [
+      ...storeIds.filter((id) => !living.includes(id)),
+      ...removedIds.filter((id) => !this.#removed.has(id)),
+    ];
+    await Promise.all(lost.map((storeId) => this.#askCopies(storeId, living)));
+    for (const storeId of removedIds) this.#removed.add(storeId);
     const present = new Set(storeIds);
     for (const storeId of this.#stores.keys()) if (!present.has(storeId)) this.#stores.delete(storeId);
     this.#askedAtMs = nowMs;
   }
 
-  async #ask(storeId: number): Promise<void> {
-    const request = flotillapb.StoreHistoryRequest.create({ sinceMs: this.#stores.get(storeId)?.latest?.atMs ?? 0 });
-    const { channels, closing, cluster } = this.#access;
-    const method = flotillapb.Admin.storeHistory;
-    const outcome =
-      storeId === cluster.storeId
-        ? ({ type: 'answered', response: cluster.history.read(request) } as const)
-        : await channels.attempt(storeId, method, request, closing, answerTimeoutMs);
+  get #call(): HistoryCall {
+    return { signal: this.#access.closing, timeoutMs: answerTimeoutMs };
+  }
+
+  #requestOf(storeId: number): flotillapb.StoreHistoryRequest {
+    return flotillapb.StoreHistoryRequest.create({ sinceMs: this.#stores.get(storeId)?.latest?.atMs ?? 0 });
+  }
+
+  async #askCopies(copyOf: number, living: readonly number[]): Promise<void> {
+    const { traffic } = await askCopies(this.#access, { ...this.#requestOf(copyOf), copyOf }, living, this.#call);
+    const known = this.#stores.get(copyOf) ?? nothing;
+    this.#onTraffic(traffic);
+    this.#stores.set(copyOf, { ...known, latest: traffic.at(-1) ?? known.latest });
+  }
+
+  async #ask(storeId: number, nowMs: number): Promise<void> {
+    const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
       const { damage, traffic, inconsistencies } = outcome.response;
@@ -70,6 +91,10 @@ export class StoreMemory {
     const { cause } = outcome;
     const reason = cause instanceof Error ? cause.message : String(cause);
     // A store of an earlier version lives, and has no history to tell.
-    this.#stores.set(storeId, { ...known, refusal: outcome.type === 'refused' ? undefined : reason });
+    const silence =
+      outcome.type === 'refused'
+        ? { refusal: undefined, silentSinceMs: undefined }
+        : { refusal: reason, silentSinceMs: known.silentSinceMs ?? nowMs };
+    this.#stores.set(storeId, { ...known, ...silence });
   }
 }

@@ -6,7 +6,7 @@ import { type RememberedStore, StoreMemory } from '../cluster/store-memory.ts';
 import { trafficIntervalMs, trafficKeptMs } from '../history/store-history.ts';
 import { judgeHealth } from './cluster-health.ts';
 import { RegionSums } from './region-sums.ts';
-import { perSecond, TrafficSeries } from './traffic-series.ts';
+import { perSecond, TrafficSeries, type UnknownTime } from './traffic-series.ts';
 
 const leastIntervalMs = 2_000;
 const intervalPerStoreMs = 200;
@@ -69,7 +69,21 @@ export class GlanceReader {
   /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
   async traffic(): Promise<Traffic> {
     if (this.#nowMs() - this.#memory.askedAtMs > this.intervalMs + trafficIntervalMs) await this.#askAll();
-    return this.#traffic.until(this.#memory.askedAtMs);
+    return this.#traffic.until(this.#memory.askedAtMs, this.#unknownTimes());
+  }
+
+  /** For each silent store, the time from its last known sample to its last heartbeat. It has served nothing since. */
+  #unknownTimes(): UnknownTime[] {
+    const { askedAtMs, stores } = this.#memory;
+    return this.#presentStores.flatMap(({ liveness, silentMs, store }) => {
+      const { latest, refusal, silentSinceMs = askedAtMs } = stores.get(store?.id ?? 0) ?? {};
+      if (refusal === undefined) return [];
+      const fromMs = latest?.atMs ?? Number.NEGATIVE_INFINITY;
+      // A new leader of the scheduler has had no heartbeat of the store. A copy ends shortly before the loss.
+      const guessMs = latest === undefined ? silentSinceMs : fromMs;
+      // The sample that would have told of the last seconds was due up to one interval later.
+      return [{ fromMs, toMs: (liveness === 'silent' ? guessMs : askedAtMs - silentMs) + trafficIntervalMs }];
+    });
   }
 
   get #presentStores(): readonly flotillapb.WholeStoreInfo[] {
@@ -80,8 +94,9 @@ export class GlanceReader {
   #askAll(): Promise<string | undefined> {
     this.#asking ??= (async () => {
       const refusal = await this.#askScheduler();
-      const storeIds = this.#presentStores.map(({ store }) => store?.id ?? 0);
-      await this.#memory.refresh(storeIds, this.#nowMs());
+      const idsOf = (infos: readonly flotillapb.WholeStoreInfo[]) => infos.map(({ store }) => store?.id ?? 0);
+      const removed = this.#stores.filter(({ store }) => store?.state === metapb.StoreState.Tombstone);
+      await this.#memory.refresh(idsOf(this.#presentStores), idsOf(removed), this.#nowMs());
       return refusal;
     })().finally(() => {
       this.#asking = undefined;

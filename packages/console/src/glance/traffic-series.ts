@@ -10,6 +10,12 @@ interface Slot {
   readonly readDelays: number[];
 }
 
+/** A time of which a store's samples are missing: after `fromMs`, up to `toMs`. */
+export interface UnknownTime {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
 /** The figures of one time slot, in the order of `Traffic`'s columns. */
 type Figures = readonly (number | null)[];
 
@@ -40,8 +46,8 @@ export class TrafficSeries {
     }
   }
 
-  /** The traffic until `toMs`, without the unfinished interval that contains `toMs`. */
-  until(toMs: number): Traffic {
+  /** The traffic until `toMs`, without the unfinished interval that contains `toMs`. A sum that lacks a store's share is a gap. */
+  until(toMs: number, unknown: readonly UnknownTime[] = []): Traffic {
     const end = Math.floor(toMs / this.#intervalMs);
     const oldest = Math.floor((toMs - this.#keptMs) / this.#intervalMs) + 1;
     for (const point of this.#slots.keys()) {
@@ -51,7 +57,11 @@ export class TrafficSeries {
     }
     const first = Math.min(end, ...this.#slots.keys());
     const points = Array.from({ length: end - first }, (_, index) => first + index);
-    const rows = points.map((point) => this.#figuresOf(point));
+    const pointOf = (atMs: number): number => Math.floor(atMs / this.#intervalMs);
+    const isUnknown = (point: number): boolean => {
+      return unknown.some((time) => point > pointOf(time.fromMs) && point <= pointOf(time.toMs));
+    };
+    const rows = points.map((point) => (isUnknown(point) ? undefined : this.#figuresOf(point)));
     const column = (place: number): (number | null)[] => rows.map((row) => row?.[place] ?? null);
     return {
       intervalSeconds: this.#intervalMs / 1_000,

@@ -1,6 +1,7 @@
 import { flotillapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
+import { askCopies, askHistory } from '../cluster/history-reader.ts';
 import type { ClusterRange } from '../cluster/key-label.ts';
 import { heatKeptMs } from '../history/store-history.ts';
 
@@ -46,26 +47,30 @@ export class HeatMemory {
     return changed;
   }
 
-  /** Fetches new samples from the stores. */
+  /** Fetches new samples from the stores, and from the copies of those that do not answer. */
   async refresh(storeIds: readonly number[], nowMs: number, signal: AbortSignal): Promise<void> {
     const share = Math.floor(regionsOfMinute / Math.max(1, storeIds.length));
     const maxHeatRegions = Math.min(mostOfStore, Math.max(leastOfStore, share));
-    await Promise.all(
-      storeIds.map(async (storeId) => {
-        // The newest minute had not ended when it was told.
-        const sinceMs = Math.max(0, (this.#latest.get(storeId) ?? 0) - 1);
-        const request = flotillapb.StoreHistoryRequest.create({ sinceMs, maxHeatRegions });
-        for (const sample of await this.#ask(storeId, request, signal)) this.#keep(storeId, sample);
-      }),
-    );
+    const call = { signal, timeoutMs: answerTimeoutMs };
+    const requestOf = (storeId: number): flotillapb.StoreHistoryRequest => {
+      // The newest minute had not ended when it was told.
+      const sinceMs = Math.max(0, (this.#latest.get(storeId) ?? 0) - 1);
+      return flotillapb.StoreHistoryRequest.create({ sinceMs, maxHeatRegions });
+    };
+    const living: number[] = [];
+    const ask = async (storeId: number): Promise<void> => {
+      const outcome = await askHistory(this.#access, storeId, requestOf(storeId), call);
+      if (outcome.type !== 'answered') return;
+      living.push(storeId);
+      for (const sample of outcome.response.heat) this.#keep(storeId, sample);
+    };
+    const askKeepers = async (copyOf: number): Promise<void> => {
+      const { heat } = await askCopies(this.#access, { ...requestOf(copyOf), copyOf }, living, call);
+      for (const sample of heat) this.#keep(copyOf, sample);
+    };
+    await Promise.all(storeIds.map(ask));
+    await Promise.all(storeIds.filter((storeId) => !living.includes(storeId)).map(askKeepers));
     for (const atMs of this.#minutes.keys()) if (atMs <= nowMs - heatKeptMs) this.#minutes.delete(atMs);
-  }
-
-  async #ask(storeId: number, request: flotillapb.StoreHistoryRequest, signal: AbortSignal) {
-    const { channels, cluster } = this.#access;
-    if (storeId === cluster.storeId) return cluster.history.read(request).heat;
-    const outcome = await channels.attempt(storeId, flotillapb.Admin.storeHistory, request, signal, answerTimeoutMs);
-    return outcome.type === 'answered' ? outcome.response.heat : [];
   }
 
   #keep(storeId: number, { atMs, regions }: flotillapb.HeatSample): void {

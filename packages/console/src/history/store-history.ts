@@ -2,6 +2,7 @@ import type { flotillapb, schedulerpb } from '@flotilla/protocol';
 import type { StoreMetricsSnapshot } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { busiest, HeatCounter } from './heat-counter.ts';
+import { HistoryCopies, type Samples } from './history-copies.ts';
 import { HistoryFile } from './history-file.ts';
 import { TrafficCounter } from './traffic-counter.ts';
 
@@ -32,6 +33,7 @@ const maxHeatRegions = 200;
  * so that a new viewer sees the past; a sample costs some microseconds.
  */
 export class StoreHistory {
+  readonly copies = new HistoryCopies();
   readonly #runtime: Runtime;
   readonly #file: HistoryFile;
   readonly #heatCounter = new HeatCounter(maxHeatRegions);
@@ -74,13 +76,15 @@ export class StoreHistory {
     this.#heatCounter.add(report);
   }
 
-  /** Answers a console's request for samples, the unfinished minute included. */
-  read({ sinceMs, maxHeatRegions: most }: flotillapb.StoreHistoryRequest): flotillapb.StoreHistoryResponse {
+  /** Answers a request for this store's samples, the unfinished minute included, or for those of a copy. */
+  read({ copyOf = 0, sinceMs, maxHeatRegions: most }: flotillapb.StoreHistoryRequest): flotillapb.StoreHistoryResponse {
     const present = most === 0 ? undefined : this.#heatCounter.look(this.#minuteAtMs);
-    const minutes = present === undefined ? this.#heat : [...this.#heat, present];
-    const heat = most === 0 ? [] : minutes.filter(({ atMs }) => atMs > sinceMs);
+    const own = { traffic: this.#traffic, heat: present === undefined ? this.#heat : [...this.#heat, present] };
+    const samples = copyOf === 0 ? own : this.copies.of(copyOf);
+    const heat = most === 0 ? [] : samples.heat.filter(({ atMs }) => atMs > sinceMs);
     return {
-      traffic: this.#traffic.filter(({ atMs }) => atMs > sinceMs),
+      copyOf,
+      traffic: samples.traffic.filter(({ atMs }) => atMs > sinceMs),
       heat: heat.map(({ atMs, regions }) => ({ atMs, regions: busiest(regions, most) })),
       inconsistencies: this.#store?.metrics().inconsistencies ?? 0,
       damage: this.#damage?.(),
@@ -111,8 +115,12 @@ export class StoreHistory {
 
   #forget(): void {
     const nowMs = this.#runtime.clock.wallMs();
-    this.#traffic = this.#traffic.filter(({ atMs }) => atMs > nowMs - trafficKeptMs);
-    this.#heat = this.#heat.filter(({ atMs }) => atMs > nowMs - heatKeptMs);
+    const recent = ({ traffic, heat }: Samples) => ({
+      traffic: traffic.filter(({ atMs }) => atMs > nowMs - trafficKeptMs),
+      heat: heat.filter(({ atMs }) => atMs > nowMs - heatKeptMs),
+    });
+    ({ traffic: this.#traffic, heat: this.#heat } = recent({ traffic: this.#traffic, heat: this.#heat }));
+    this.copies.narrow(recent);
   }
 }
 
