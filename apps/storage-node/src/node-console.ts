@@ -29,9 +29,11 @@ export class NodeConsole {
   constructor(parts: NodeConsoleParts) {
     this.#parts = parts;
     const { config, runtime, playground } = parts;
+    const { hosts, origins } = trustedSitesOfNode(config);
     this.pages = createConsole({
       cluster: () => this.#cluster,
-      hostNames: trustedSitesOfNode(config).hosts,
+      hostNames: hosts,
+      origins,
       isEditable:
         config.console === 'on' || (config.console === undefined && isLoopback(hostOf(config.http) || 'localhost')),
       playground,

@@ -28,6 +28,8 @@ export interface ConsoleOptions {
   readonly cluster: () => ConsoleCluster | undefined;
   /** Names of this machine by which its pages may be asked for, beside its addresses. */
   readonly hostNames: readonly string[];
+  /** The origins under which a reverse proxy serves the pages, such as `https://ops.example.com`. */
+  readonly origins?: readonly string[] | undefined;
   /** Whether keys and configuration may be changed from the pages. */
   readonly isEditable: boolean;
   /** The playground that can kill and restart nodes; unset outside a playground. */
@@ -86,7 +88,7 @@ class NodeConsole implements Console {
     servePageFiles(app);
     app.register(async (api) => {
       api.addHook('onRequest', async (request, reply) => {
-        const refusal = refusalOf(originOf(request), this.#options.hostNames);
+        const refusal = refusalOf(originOf(request), this.#options.hostNames, this.#options.origins);
         if (refusal !== undefined) return reply.code(403).send({ error: refusal });
         if (this.#open() === undefined) {
           const error = this.#isClosed ? 'the node is stopping' : 'the node has not joined its cluster yet';

@@ -28,3 +28,11 @@ test.each([
 ])('refuses a change %s', (_name, fields) => {
   expect(refusalOf({ ...ownPage, ...fields }, [])).toBeDefined();
 });
+
+test('takes changes through a proxy that replaces the host, once its origin is named', () => {
+  const proxied = { ...ownPage, origin: 'https://ops.example' };
+  expect(refusalOf(proxied, [])).toContain('--allow-origins');
+  expect(refusalOf(proxied, [], ['https://Ops.example'])).toBeUndefined();
+  expect(refusalOf(proxied, [], ['*'])).toBeDefined();
+  expect(refusalOf({ ...proxied, site: 'cross-site' }, [], ['https://ops.example'])).toBeDefined();
+});

@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer, request as httpRequest } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { FramedStoreChannels } from '@flotilla/client';
 import type { Glance } from '@flotilla/console';
 import { flotillapb } from '@flotilla/protocol';
@@ -252,6 +255,36 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.unroute(/api\/live/);
       await page.getByRole('heading', { name: 'Stores' }).waitFor();
       await page.getByText('No role allows it.').waitFor({ state: 'hidden' });
+    },
+    limitMs,
+  );
+
+  test(
+    'works under the path prefix of a reverse proxy',
+    async () => {
+      const missed: string[] = [];
+      const proxy = createServer((asked, answer) => {
+        const { headers, method, url = '' } = asked;
+        if (!url.startsWith('/flotilla/')) missed.push(url);
+        const forwarded = httpRequest(cluster.urls[0] + url.replace('/flotilla', ''), { headers, method }, (given) => {
+          given.pipe(answer.writeHead(given.statusCode ?? 502, given.headers));
+        });
+        answer.once('close', () => forwarded.destroy());
+        asked.pipe(forwarded.on('error', () => answer.destroy()));
+      });
+      await once(proxy.listen(0, '127.0.0.1'), 'listening');
+      const page = await browser.newPage();
+      page.setDefaultTimeout(limitMs);
+      onTestFinished(async () => {
+        await page.close();
+        proxy.close().closeAllConnections();
+      }, limitMs);
+      await page.goto(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}/flotilla/#/why`);
+      await page.getByRole('button', { name: 'Show what it would move' }).click();
+      await page.getByText('Nothing has been changed.').waitFor();
+      await page.getByRole('link', { name: 'Data' }).click();
+      await page.getByRole('button', { name: 'New key' }).waitFor();
+      expect(missed).toEqual([]);
     },
     limitMs,
   );

@@ -13,6 +13,8 @@ export function streamLive(feeds: readonly LiveFeed[], response: ServerResponse,
     ...pageHeaders,
     'content-type': 'text/event-stream; charset=utf-8',
     'cache-control': 'no-store',
+    // Tells nginx to pass each event on at once.
+    'x-accel-buffering': 'no',
   });
   response.write('retry: 1000\n\n');
   const viewer = {
