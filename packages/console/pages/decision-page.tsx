@@ -9,7 +9,7 @@ import type {
 } from '../src/api/regions.ts';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { useLive } from './live.ts';
-import { counted, span, whole } from './quantity.ts';
+import { clock, counted, moment, span, whole } from './quantity.ts';
 import { post } from './request.ts';
 
 interface Topics {
@@ -63,17 +63,31 @@ function OperatorList({ operators }: { readonly operators: readonly OperatorView
   );
 }
 
+const causes: Readonly<Record<string, string>> = {
+  admin: 'ordered by an administrator',
+  replica: 'to give the region the replicas that it should have',
+};
+
+function isToday(atMs: number): boolean {
+  return new Date(atMs).toDateString() === new Date().toDateString();
+}
+
 function OperatorItem({
-  operator: { regionId, kind, state, reason, ageMs, steps },
+  operator: { regionId, kind, state, reason, ageMs, beganAtMs, steps },
 }: {
   readonly operator: OperatorView;
 }) {
   return (
     <li class={state === 'running' ? 'running' : state === 'done' ? 'done' : 'failed'}>
       <div>
+        {beganAtMs !== undefined && (
+          <time class="soft" dateTime={new Date(beganAtMs).toISOString()}>
+            {isToday(beganAtMs) ? clock(beganAtMs) : moment(beganAtMs)}{' '}
+          </time>
+        )}
         <a href={`#/regions/${regionId}`}>Region {regionId}</a>{' '}
         <span class="soft">
-          {state} {state === 'running' ? 'for' : 'after'} {span(ageMs)}, wanted by {kind}
+          {state} {state === 'running' ? 'for' : 'after'} {span(ageMs)}, {causes[kind] ?? `wanted by ${kind}`}
           {reason !== '' && `: ${reason}`}
         </span>
       </div>

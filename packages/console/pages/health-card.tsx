@@ -27,8 +27,8 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
       </p>
       {findings.length > 0 && (
         <ul class="findings">
-          {findings.map((finding) => (
-            <FindingItem key={finding.what} finding={finding} />
+          {findings.map((finding, position) => (
+            <FindingItem key={finding.what} finding={finding} isHeadline={position === 0 && !isWell} />
           ))}
         </ul>
       )}
@@ -38,12 +38,19 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
 
 const severityNames = { trouble: 'Trouble', warning: 'Warning', note: 'Note' } as const;
 
-function FindingItem({ finding: { severity, what, todo, command } }: { readonly finding: Finding }) {
+interface FindingItemProps {
+  readonly finding: Finding;
+  /** Whether the headline has said the finding already, so that only its advice is shown. */
+  readonly isHeadline: boolean;
+}
+
+function FindingItem({ finding: { severity, what, todo, command }, isHeadline }: FindingItemProps) {
+  if (isHeadline && todo === '') return null;
   return (
     <li class={severity}>
       <span class="tag">{severityNames[severity]}</span>
       <div>
-        <strong>{what}</strong>
+        {!isHeadline && <strong>{what}</strong>}
         {todo !== '' && (
           <p>
             {todo} {command !== undefined && <code>{command}</code>}

@@ -4,7 +4,8 @@ import { bytes, counted, rate } from './quantity.ts';
 import { useRegionOfKey } from './region-of-key.ts';
 import { isUnusual, type RegionTable, rowsWithLosses } from './region-table.ts';
 
-const rowHeight = 34;
+/** As in the style sheet: on a phone, a region's keys take up to three lines. */
+const rowHeightOf = (): number => (matchMedia('(max-width: 620px)').matches ? 52 : 34);
 /** With more stores than that, a region's row names those that have it, as most columns would be empty. */
 const mostColumns = 12;
 /** Rows beyond the visible ones, so that scrolling finds them there. */
@@ -43,7 +44,7 @@ export function RegionMatrix({
     () => selectRows(findRows(rowsWithLosses(regions), search, holder), choice),
     [regions, search, holder, choice],
   );
-  const { frame, first, last } = useVisibleRows(rows.length);
+  const { frame, first, last, rowHeight } = useVisibleRows(rows.length);
   const columns = regions.stores.length > mostColumns ? undefined : regions.stores;
   return (
     <section aria-labelledby="matrix-title">
@@ -98,7 +99,7 @@ export function RegionMatrix({
             </tr>
           </thead>
           <tbody>
-            <Spacer rows={first} />
+            <Spacer height={first * rowHeight} />
             {rows.slice(first, last).map((row, index) => (
               <MatrixRow
                 key={row.id}
@@ -108,7 +109,7 @@ export function RegionMatrix({
                 isChosen={row.id === chosen}
               />
             ))}
-            <Spacer rows={rows.length - last} />
+            <Spacer height={(rows.length - last) * rowHeight} />
           </tbody>
         </table>
       </section>
@@ -138,15 +139,17 @@ function MatrixRow({ row, columns, position, isChosen }: MatrixRowProps) {
   return (
     <tr aria-rowindex={position} class={isChosen ? 'chosen' : undefined}>
       <th scope="row">
-        <a href={`#/regions/${row.id}`} title={row.work === '' ? row.keys : `${row.keys}; ${row.work}`}>
-          {row.id}
-        </a>{' '}
-        {row.work !== '' && (
-          <span class="work" title={row.work}>
-            changing
-          </span>
-        )}
-        <span class="keys">{row.keys}</span>
+        <div>
+          <a href={`#/regions/${row.id}`} title={row.work === '' ? row.keys : `${row.keys}; ${row.work}`}>
+            {row.id}
+          </a>{' '}
+          {row.work !== '' && (
+            <span class="work" title={row.work}>
+              changing
+            </span>
+          )}
+          <span class="keys">{row.keys}</span>
+        </div>
       </th>
       {columns === undefined ? (
         <td>
@@ -188,8 +191,8 @@ function replicasOf({ replicas }: RegionRow): [string, ReplicaState][] {
 }
 
 /** Fills the height of rows that are not rendered. */
-function Spacer({ rows }: { readonly rows: number }) {
-  return rows <= 0 ? null : <tr class="spacer" style={{ height: `${rows * rowHeight}px` }} />;
+function Spacer({ height }: { readonly height: number }) {
+  return height <= 0 ? null : <tr class="spacer" style={{ height: `${height}px` }} />;
 }
 
 /** Which rows of a list can be seen in a frame that scrolls. */
@@ -216,8 +219,9 @@ function useVisibleRows(count: number) {
       observer.disconnect();
     };
   }, []);
+  const rowHeight = rowHeightOf();
   const first = Math.max(0, Math.min(count, Math.floor(view.top / rowHeight)) - spareRows);
-  return { frame, first, last: Math.min(count, first + Math.ceil(view.height / rowHeight) + 2 * spareRows) };
+  return { frame, rowHeight, first, last: Math.min(count, first + Math.ceil(view.height / rowHeight) + 2 * spareRows) };
 }
 
 /** The rows whose id or label matches the search, or else the row of the region that contains the search as a key. */

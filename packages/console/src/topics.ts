@@ -1,4 +1,5 @@
 import type { Playground } from './api/playground.ts';
+import type { Decisions } from './api/regions.ts';
 import type { ClusterAccess } from './cluster/cluster-access.ts';
 import { RegionWatch } from './cluster/region-watch.ts';
 import { readCoordination } from './coordination/coordination-reader.ts';
@@ -31,7 +32,7 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
     ['regions', matrixTopic(regions, letOthers)],
     ['heat', heatTopic(access, regions, nowMs)],
     ['coordination', { intervalMs: () => 2_000, read: async () => readCoordination(access.coordinator, nowMs()) }],
-    ['decisions', { intervalMs: () => 2_000, read: async () => readDecisions(await access.operators()) }],
+    ['decisions', decisionTopic(access, nowMs)],
     ['playground', { intervalMs: () => 300, read: async () => playground() }],
     ['settings', { intervalMs: () => 10_000, read: async () => readSettings(await access.operators()) }],
   ]);
@@ -39,6 +40,17 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
     const regionId = /^region:([1-9]\d{0,14})$/.exec(name)?.[1];
     if (regionId === undefined) return topics.get(name);
     return { intervalMs: () => 3_000, read: async () => readRegionDetail(await access.operators(), Number(regionId)) };
+  };
+}
+
+function decisionTopic(access: ClusterAccess, nowMs: () => number): Topic {
+  let latest: Decisions | undefined;
+  return {
+    intervalMs: () => 2_000,
+    read: async () => {
+      latest = await readDecisions(await access.operators(), nowMs, latest);
+      return latest;
+    },
   };
 }
 

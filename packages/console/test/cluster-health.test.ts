@@ -42,7 +42,15 @@ test('a silent store is named, with the regions that go on without it', () => {
   const stores = [storeGlance(1), storeGlance(2), storeGlance(3, { state: 'silent' })];
   const { isWell, headline, findings } = judge(stores, [regionOn(1, 2, 3)]);
   expect([isWell, headline]).toEqual([false, 'Store 3 at host-3:7410 does not answer']);
-  expect(findings.at(-1)?.what).toBe('1 region goes on with the replicas that are left');
+  expect(findings.at(-1)).toMatchObject({ severity: 'warning', what: 'One more lost store could stop the cluster' });
+  const five = [...stores, storeGlance(4), storeGlance(5)];
+  expect(judge(five, [regionOn(1, 2, 3), regionOn(1, 4, 5)]).findings.at(-1)?.what).toBe(
+    'One more lost store could stop up to 1 region',
+  );
+  expect(judge(five, [regionOn(1, 2, 3, 4, 5)]).findings.at(-1)).toMatchObject({
+    severity: 'note',
+    what: '1 region goes on with the replicas that are left',
+  });
 });
 
 test('regions without a majority come before everything else', () => {

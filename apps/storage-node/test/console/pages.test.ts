@@ -88,11 +88,9 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
           await page.getByText(text).first().waitFor();
         }
         await page.getByRole('link', { name: 'At a glance' }).click();
-        await page
-          .getByText(new RegExp(`^Store ${id} at .* does not answer`))
-          .first()
-          .waitFor();
+        await page.getByText(new RegExp(`^Store ${id} at .* does not answer`)).waitFor();
         await page.getByText(`flotilla store remove ${id}`).waitFor();
+        await page.getByText(/^One more lost store/).waitFor();
       });
       await page.getByText('The cluster is well').waitFor();
       await page.getByRole('rowheader', { name: new RegExp(`^${id} up`) }).waitFor();
@@ -128,6 +126,8 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
     async () => {
       const page = await open('why');
       await page.getByRole('heading', { name: 'balance-region' }).waitFor();
+      const began = Date.parse(await page.locator('.operators time').first().getAttribute('datetime'));
+      expect(began).toBeGreaterThan(performance.timeOrigin);
       await page.getByRole('combobox', { name: 'Setting' }).selectOption('maxReplicas');
       await page.getByRole('textbox', { name: 'Value' }).fill('1');
       await page.getByRole('button', { name: 'Show what it would move' }).click();

@@ -48,6 +48,8 @@ export interface OperatorView {
   readonly state: 'running' | 'done' | 'timed out' | 'cancelled' | 'replaced';
   /** Why the operator ended unfinished; empty otherwise. */
   readonly reason: string;
+  /** When it began, as Unix time in milliseconds; absent while the scheduler is of an earlier version. */
+  readonly beganAtMs?: number | undefined;
   /** How long it has taken. */
   readonly ageMs: number;
   readonly steps: readonly StepView[];

@@ -3,11 +3,21 @@ import * as z from 'zod';
 import type { Decisions, SettingPreview, Settings } from '../api/regions.ts';
 import { operatorView } from '../region/operator-view.ts';
 
-/** Reads the scheduler's running and finished operators and its recent refusals. */
-export async function readDecisions(client: OperatorClient): Promise<Decisions> {
+/** Reads the scheduler's running and finished operators and its recent refusals. Operators that are in `before` keep their times. */
+export async function readDecisions(
+  client: OperatorClient,
+  nowMs: () => number,
+  before?: Decisions,
+): Promise<Decisions> {
   const [operators, schedulers] = await Promise.all([client.listOperators(), client.listSchedulers()]);
+  // Each read would give a slightly different time, and the seconds on the page would jump.
+  const known = new Map(before?.operators.map(({ id, beganAtMs }) => [id, beganAtMs]));
   return {
-    operators: operators.map(operatorView),
+    operators: operators.map((operator) => {
+      const view = operatorView(operator, nowMs());
+      const beganAtMs = known.get(view.id) ?? 0;
+      return Math.abs(beganAtMs - (view.beganAtMs ?? Number.NaN)) < 1_000 ? { ...view, beganAtMs } : view;
+    }),
     schedulers: schedulers.map(({ name, isPaused, runCount, idleMs, results }) => {
       return { name, isPaused, runs: runCount, idleMs, results: [...results].reverse() };
     }),

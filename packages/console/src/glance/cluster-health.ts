@@ -30,6 +30,7 @@ const order = ['trouble', 'warning', 'note'] as const;
 export function judgeHealth(condition: ClusterCondition): Health {
   // Nobody should be told to start a store again that its node has given up.
   const replaced = [...condition.damage.values()].map(({ storeRenewal }) => storeRenewal?.formerStoreId);
+  const weakening = weakeningOf(condition);
   const findings = [
     ...regionFindings(condition),
     ...schedulerFindings(condition),
@@ -37,15 +38,17 @@ export function judgeHealth(condition: ClusterCondition): Health {
     ...condition.stores.filter(({ id }) => !replaced.includes(id)).flatMap(storeFindings),
     ...dataFindings(condition),
     ...replicaFindings(condition),
+    ...(weakening === undefined ? [] : [weakening]),
   ].sort((a, b) => order.indexOf(a.severity) - order.indexOf(b.severity));
   const wrong = findings.filter(({ severity }) => severity !== 'note');
   const isWell = wrong.length === 0;
-  return { isWell, headline: isWell ? 'The cluster is well' : headlineOf(wrong), findings };
+  return { isWell, headline: isWell ? 'The cluster is well' : headlineOf(wrong, weakening), findings };
 }
 
-function headlineOf(wrong: readonly Finding[]): string {
+function headlineOf(wrong: readonly Finding[], weakening: Finding | undefined): string {
   const [first] = wrong;
-  const others = wrong.length - 1;
+  // The weakening follows from a silent store, and is no further problem.
+  const others = wrong.slice(1).filter((finding) => finding !== weakening).length;
   return `${first?.what}${others === 0 ? '' : `, and ${counted(others, 'more problem')}`}`;
 }
 
@@ -138,12 +141,20 @@ function replicaFindings({ tally, wantedReplicas, stores }: ClusterCondition): F
       todo: '',
     });
   }
-  if (tally.weakened > 0) {
-    findings.push({
-      severity: 'note',
-      what: `${counted(tally.weakened, 'region')} ${tally.weakened === 1 ? 'goes' : 'go'} on with the replicas that are left`,
-      todo: '',
-    });
-  }
   return findings;
+}
+
+/** What the silent stores mean for the regions that still work. */
+function weakeningOf({ tally }: ClusterCondition): Finding | undefined {
+  if (tally === undefined || tally.weakened === 0) return undefined;
+  const { atBrink, regions, weakened } = tally;
+  if (atBrink === 0) {
+    const what = `${counted(weakened, 'region')} ${weakened === 1 ? 'goes' : 'go'} on with the replicas that are left`;
+    return { severity: 'note', what, todo: '' };
+  }
+  return {
+    severity: 'warning',
+    what: `One more lost store could stop ${atBrink === regions ? 'the cluster' : `up to ${counted(atBrink, 'region')}`}`,
+    todo: 'Reads and writes go on with a bare majority of the replicas. Stop or upgrade no other node until the missing replicas are back.',
+  };
 }

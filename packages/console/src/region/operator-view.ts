@@ -11,11 +11,12 @@ const states = {
 } as const;
 
 /** An operator as pages show it. */
-export function operatorView(operator: flotillapb.OperatorInfo): OperatorView {
-  const { id, regionId, kind, status, reason, ageMs, steps } = operator;
+export function operatorView(operator: flotillapb.OperatorInfo, nowMs: number): OperatorView {
+  const { id, regionId, kind, status, reason, ageMs, beganAgoMs, steps } = operator;
   const state = states[status];
   return {
     ...{ id, regionId, kind, state, reason, ageMs },
+    beganAtMs: beganAgoMs ? nowMs - beganAgoMs : undefined,
     steps: steps.map(({ description, isFinished }) => ({ what: description, isDone: isFinished })),
   };
 }

@@ -120,6 +120,7 @@ function operatorInfo(record: OperatorRecord, nowMs: number): flotillapb.Operato
     }),
     reason,
     ageMs: Math.max(0, Math.round((endedAtMs ?? nowMs) - createdAtMs)),
+    beganAgoMs: Math.max(1, Math.round(nowMs - createdAtMs)),
   });
 }
 
