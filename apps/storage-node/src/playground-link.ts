@@ -4,6 +4,8 @@ import type {
   PlaygroundNews,
   PlaygroundOrder,
   PlaygroundRequest,
+  WorkloadOrder,
+  WorkloadRequest,
 } from '@flotilla/console';
 import { NetworkCut } from './network-cut.ts';
 
@@ -44,9 +46,14 @@ export class PlaygroundLink {
     });
   }
 
+  /** Asks the playground to start or stop its writes. */
+  orderWorkload({ isRunning }: WorkloadOrder): void {
+    this.#parent.send?.({ type: 'playgroundWorkload', isRunning } satisfies WorkloadRequest);
+  }
+
   #hear(message: PlaygroundNews | PlaygroundAnswer): void {
     if (message?.type === 'playground') {
-      this.state = { nodes: message.nodes, here: message.here };
+      this.state = { nodes: message.nodes, here: message.here, workload: message.workload };
       const own = message.nodes.find(({ name }) => name === message.here);
       this.#network.isCut = own?.state === 'cut off';
     } else if (message?.type === 'playgroundAnswer') {

@@ -8,6 +8,7 @@ import { RegionMatrix } from './region-matrix.tsx';
 import { mergeRegions, type RegionTable } from './region-table.ts';
 import { post } from './request.ts';
 import { StoreTable } from './store-table.tsx';
+import { WorkloadCard } from './workload-card.tsx';
 
 interface Topics {
   readonly playground: Playground;
@@ -38,6 +39,9 @@ export function PlaygroundPage() {
       (error: Error) => setFailure(error.message),
     );
   };
+  const orderWorkload = (isRunning: boolean): void => {
+    post('api/playground/workload', { isRunning }).catch((error: Error) => setFailure(error.message));
+  };
   const silentStores = glance?.stores.filter(({ state }) => state === 'silent').map(({ id }) => id) ?? [];
   return (
     <>
@@ -59,6 +63,7 @@ export function PlaygroundPage() {
           />
         ))}
       </div>
+      {playground?.workload && <WorkloadCard workload={playground.workload} onOrder={orderWorkload} />}
       {glance !== undefined && (
         <>
           <h2>What this node sees</h2>

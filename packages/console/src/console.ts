@@ -1,7 +1,7 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import type { Demand } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { Playground, PlaygroundOrder } from './api/playground.ts';
+import type { Playground, PlaygroundOrder, WorkloadOrder } from './api/playground.ts';
 import { ClusterAccess, type ConsoleCluster } from './cluster/cluster-access.ts';
 import { type Allows, readsAllCollections } from './data/key-permission.ts';
 import { failureOf } from './http/failure.ts';
@@ -20,6 +20,8 @@ export interface PlaygroundAccess {
   readonly state: Playground;
   /** Resolves with the reason for a refusal, or an empty string. */
   order(order: PlaygroundOrder): Promise<string>;
+  /** Starts or stops the playground's own writes. */
+  orderWorkload?(order: WorkloadOrder): void;
 }
 
 /** The options of {@link createConsole}. */

@@ -3,11 +3,15 @@ export {
   type Playground,
   type PlaygroundAction,
   type PlaygroundAnswer,
+  type PlaygroundEvent,
   type PlaygroundNews,
   type PlaygroundNode,
   type PlaygroundOrder,
   type PlaygroundRequest,
+  type PlaygroundWorkload,
   playgroundActions,
+  type WorkloadOrder,
+  type WorkloadRequest,
 } from './api/playground.ts';
 export type { Decisions, OperatorView } from './api/regions.ts';
 export type { ConsoleCluster } from './cluster/cluster-access.ts';

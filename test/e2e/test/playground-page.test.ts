@@ -33,10 +33,18 @@ test.skipIf(browserPath === undefined)(
       const { members } = JSON.parse((await new ProcessUnderTest('flotilla', args).ended).output.toString());
       return members.filter(({ role }: { readonly role: string }) => role !== 'learner').length === 3;
     });
+    await page.getByText(/^[1-9][\d,]* acknowledged$/).waitFor();
     expect(await complaints()).toEqual([]);
     await page.getByRole('region', { name: 'node-3' }).getByRole('button', { name: 'Pause' }).click();
     await page.waitForURL(`http://127.0.0.1:${base + 11}/#/playground`);
     await page.getByRole('cell', { name: 'missing' }).nth(2).waitFor();
+    await page.getByText(/node-3 paused: /).waitFor();
+    const countOf = async (what: string): Promise<number> => {
+      return Number((await page.getByText(new RegExp(`^[\\d,]+ ${what}$`)).textContent()).replace(/\D/g, ''));
+    };
+    const acknowledged = await countOf('acknowledged');
+    await waitUntil('later writes to be read back', async () => (await countOf('read back')) > acknowledged);
+    expect(await countOf('lost')).toBe(0);
     await page.getByRole('button', { name: 'Resume' }).click();
     await page.getByRole('cell', { name: 'voter' }).nth(5).waitFor();
   },

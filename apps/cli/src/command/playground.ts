@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import type { ClusterConnection } from '../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
@@ -16,6 +17,7 @@ import { ProcessLog } from '../playground/process-log.ts';
 import { waitUntilReady } from '../playground/readiness.ts';
 import { disregardDiskUse } from '../playground/shared-disk.ts';
 import { SupervisedProcess } from '../playground/supervised-process.ts';
+import { Workload } from '../playground/workload.ts';
 import type { TextStyle } from '../terminal.ts';
 
 const styles: readonly TextStyle[] = ['magenta', 'cyan', 'yellow', 'blue', 'green', 'red'];
@@ -53,6 +55,8 @@ class PlaygroundSession {
   readonly #plan: PlaygroundPlan;
   readonly #children: SupervisedProcess[];
   readonly #controls: PlaygroundControls;
+  readonly #workload: Workload;
+  #connection: ClusterConnection | undefined;
   readonly #over = new AbortController();
   #exitCode: ExitCode = exitCode.ok;
 
@@ -62,7 +66,14 @@ class PlaygroundSession {
     const plans = processesOf(plan);
     const width = Math.max(...plans.map(({ name }) => name.length));
     this.#children = plans.map((child, position) => this.#supervise(child, position, width));
-    this.#controls = new PlaygroundControls(this.#children.slice(-plan.nodes.length), (text) => this.#note(text));
+    this.#workload = new Workload({
+      open: async (signal) => (await (await this.#connect(signal)).transactions()).collection<number>('playground'),
+      onNews: () => this.#controls.tell(),
+      runtime: context.runtime,
+    });
+    this.#controls = new PlaygroundControls(this.#children.slice(-plan.nodes.length), this.#workload, (text) =>
+      this.#note(text),
+    );
   }
 
   async run(): Promise<ExitCode> {
@@ -109,6 +120,16 @@ class PlaygroundSession {
     }
   }
 
+  /** Connects by the address of any node, since some may be away already. */
+  async #connect(signal: AbortSignal): Promise<ClusterConnection> {
+    const { address, nodes, scheduler } = this.#plan;
+    const addresses = scheduler === undefined ? [address, ...nodes.map((node) => node.address)] : [address];
+    const { connectCluster } = await import('../connect-cluster.ts');
+    const options = { ...this.#context.options, scheduler: addresses.join() };
+    this.#connection ??= await connectCluster(options, this.#context.runtime, signal);
+    return this.#connection;
+  }
+
   async #awaitReady(child: SupervisedProcess, signal: AbortSignal): Promise<void> {
     await waitUntilReady(child.plan.readyUrl, this.#context.runtime.timers, signal);
     child.markReady();
@@ -129,6 +150,8 @@ class PlaygroundSession {
     const nodes = this.#children.slice(-this.#plan.nodes.length);
     const [scheduler] = this.#children.slice(0, -this.#plan.nodes.length);
     this.#note(this.#context.interrupt.aborted ? 'stopping (Ctrl-C again forces)' : 'stopping');
+    await this.#workload.stop();
+    await this.#connection?.close();
     await Promise.all(nodes.map((node) => node.stop()));
     await scheduler?.stop();
     this.#note('everything has stopped; the data stays');
@@ -148,7 +171,9 @@ class PlaygroundSession {
         this.#controls.restarted(child);
         void this.#awaitReturn(child);
       },
-      onMessage: (message) => this.#controls.hear(child, message),
+      onMessage: (message) => {
+        if (!this.#over.signal.aborted) this.#controls.hear(child, message);
+      },
       onRefused: (exit) => {
         if (exit.wasReady && exit.code === removedCode) {
           this.#note(`${plan.name} is out of the cluster; the others go on`);

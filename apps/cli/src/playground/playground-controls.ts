@@ -1,5 +1,12 @@
-import type { PlaygroundNews, PlaygroundNode, PlaygroundOrder, PlaygroundRequest } from '@flotilla/console';
+import type {
+  PlaygroundNews,
+  PlaygroundNode,
+  PlaygroundOrder,
+  PlaygroundRequest,
+  WorkloadRequest,
+} from '@flotilla/console';
 import type { SupervisedProcess } from './supervised-process.ts';
+import type { Workload } from './workload.ts';
 
 type State = PlaygroundNode['state'];
 
@@ -29,21 +36,25 @@ const deeds: Readonly<Record<PlaygroundOrder['action'], (node: SupervisedProcess
 export class PlaygroundControls {
   readonly #nodes: readonly SupervisedProcess[];
   readonly #states = new Map<SupervisedProcess, State>();
+  readonly #workload: Workload;
   readonly #note: (text: string) => void;
 
-  constructor(nodes: readonly SupervisedProcess[], note: (text: string) => void) {
+  constructor(nodes: readonly SupervisedProcess[], workload: Workload, note: (text: string) => void) {
     this.#nodes = nodes;
+    this.#workload = workload;
     this.#note = note;
   }
 
-  /** Tells every node how all of them are. */
+  /** Tells every node how all of them are, and how the workload fares. */
   tell(): void {
     const nodes = this.#nodes.map((node): PlaygroundNode => {
       const { name, address, readyUrl } = node.plan;
       return { name, address, url: readyUrl.replace('readyz', ''), state: this.#stateOf(node) };
     });
-    for (const node of this.#nodes) {
-      node.send({ type: 'playground', nodes, here: node.plan.name } satisfies PlaygroundNews);
+    const workload = this.#workload.state;
+    // A paused node reads nothing, and is told when it resumes.
+    for (const node of this.#nodes.filter((each) => this.#stateOf(each) !== 'paused')) {
+      node.send({ type: 'playground', nodes, here: node.plan.name, workload } satisfies PlaygroundNews);
     }
   }
 
@@ -55,7 +66,11 @@ export class PlaygroundControls {
 
   /** Handles a console order that a node forwards. */
   hear(sender: SupervisedProcess, message: unknown): void {
-    const order = message as PlaygroundRequest;
+    const order = message as PlaygroundRequest | WorkloadRequest;
+    if (order?.type === 'playgroundWorkload') {
+      if (order.isRunning) this.#workload.start();
+      else void this.#workload.stop();
+    }
     if (order?.type !== 'playgroundOrder') return;
     const node = this.#nodes.find(({ plan }) => plan.name === order.node);
     const refusal = node === undefined ? `there is no ${order.node}` : this.#refusalOf(node, order.action);
@@ -64,6 +79,7 @@ export class PlaygroundControls {
     if (node === undefined || refusal !== '') return;
     this.#note(`${node.plan.name}: ${order.action}, by the console of ${sender.plan.name}`);
     this.#states.set(node, moves[order.action].to);
+    this.#workload.noteOrder({ node: order.node, action: order.action });
     deeds[order.action](node);
     this.tell();
   }

@@ -16,11 +16,47 @@ export interface PlaygroundNode {
   readonly url: string;
 }
 
+/** Something that happened to the cluster while the playground wrote, and how long writes stood still for it. */
+export interface PlaygroundEvent {
+  readonly atMs: number;
+  /** The order that was carried out; absent for a pause that followed no order. */
+  readonly order?: PlaygroundOrder | undefined;
+  /** The longest wait for the acknowledgement of a write. */
+  readonly pauseMs: number;
+  /** Whether that wait still goes on. */
+  readonly isWaiting: boolean;
+}
+
+/** What has become of the writes that the playground makes. */
+export interface PlaygroundWorkload {
+  readonly state: 'not begun' | 'running' | 'stopped';
+  readonly acknowledged: number;
+  /** Acknowledged writes that were read back. */
+  readonly readBack: number;
+  /** Acknowledged writes that a read has missed, or has found with another value. */
+  readonly lost: number;
+  /** Why the last attempt to write failed; empty when it succeeded. */
+  readonly failure: string;
+  /** The newest first. */
+  readonly events: readonly PlaygroundEvent[];
+}
+
+/** The body of `POST /api/playground/workload`. */
+export interface WorkloadOrder {
+  readonly isRunning: boolean;
+}
+
+/** A `WorkloadOrder` that a node forwards to the playground. */
+export interface WorkloadRequest extends WorkloadOrder {
+  readonly type: 'playgroundWorkload';
+}
+
 /** The answer of `/api/playground`; without nodes when this is no playground. */
 export interface Playground {
   readonly nodes: readonly PlaygroundNode[];
   /** The node that answers; empty when this is no playground. */
   readonly here: string;
+  readonly workload?: PlaygroundWorkload | undefined;
 }
 
 /** The body of `POST /api/playground`. */
