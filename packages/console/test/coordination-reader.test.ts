@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { create } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
@@ -13,7 +14,7 @@ test('tells who holds what since when, who waits, and what is configured', async
   await locks.acquire('nightly/report', { owner: 'one' });
   const waiting = locks.acquire('nightly/report', { owner: 'two' }).catch(() => {});
   await locks.acquireReadLock('catalog', { owner: 'reader 1' });
-  await locks.acquireReadLock('catalog', { owner: 'reader 2' });
+  await locks.acquireReadLock('catalog');
   await coordinator.election('primary').campaign('mailer');
   await coordinator.serviceRegistry().register({ name: 'cart', instanceId: 'cart-1', address: '10.0.0.1:80' });
   const config = coordinator.configCenter();
@@ -25,7 +26,7 @@ test('tells who holds what since when, who waits, and what is configured', async
   }
   const ownersOf = (places: readonly { readonly owner: string }[]) => places.map(({ owner }) => owner);
   expect(found.lines.map((line) => [line.kind, line.name, ownersOf(line.holders), ownersOf(line.waiting)])).toEqual([
-    ['lock', 'catalog', ['reader 1', 'reader 2'], []],
+    ['lock', 'catalog', ['reader 1', `${hostname()}:${process.pid}`], []],
     ['lock', 'nightly/report', ['one'], ['two']],
     ['election', 'primary', ['mailer'], []],
   ]);

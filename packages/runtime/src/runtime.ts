@@ -10,6 +10,8 @@ export interface Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** Names this process to people, as `host:pid`. A simulated process has no such name. */
+  readonly processName?: (() => string) | undefined;
   /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */
   readonly certificates?: Certificates | undefined;
 }

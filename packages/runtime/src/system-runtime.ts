@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { hostname } from 'node:os';
 import { systemClock } from './clock.ts';
 import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
@@ -22,6 +23,7 @@ export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
     timers: createSystemTimers({ unref: options.unref ?? false }),
     random: options.seed === undefined ? systemRandom() : createSeededRandom(options.seed),
     logger: options.logger,
+    processName: () => `${hostname()}:${process.pid}`,
   };
 }
 

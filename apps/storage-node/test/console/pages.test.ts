@@ -78,6 +78,15 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('heading', { name: 'Requests' }).waitFor();
       expect(await page.getByRole('rowheader').count()).toBe(3);
       const id = await thirdStoreId();
+      // A replica that has no vote yet would be no loss.
+      await until(async () => {
+        const { rows } = (await (await fetch(`${cluster.urls[0]}/api/regions`)).json()) as {
+          rows: { replicas: object }[];
+        };
+        return rows.some(
+          ({ replicas }) => Object.values(replicas).filter((state) => /leader|voter/.test(state)).length === 3,
+        );
+      });
       await withoutThirdNode(async () => {
         for (const [path, text] of [
           ['regions', 'Regions on stores'],

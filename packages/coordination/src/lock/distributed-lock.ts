@@ -21,7 +21,7 @@ export interface DistributedLockOptions extends LineOptions {
 export interface AcquireOptions extends ScopeOptions {
   /** How long the lock outlasts its holder's process, at least 1; the default of these locks unless given. */
   readonly ttlMs?: number | undefined;
-  /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`. */
+  /** The owner of the lock: stored with the lock for people to read, and compared by `acquireReentrant`; `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
 
@@ -190,7 +190,7 @@ export class DistributedLock implements AsyncDisposable {
   }
 
   async #stand(key: string, kind: PlaceKind, options: AcquireOptions, onlyIfFree: boolean): Promise<Lock | undefined> {
-    const { owner = '', ...bounds } = options;
+    const { owner = this.#options.runtime.processName?.() ?? '', ...bounds } = options;
     const name = lineName(this.#options.keyPrefix ?? '/locks', key);
     const place = { name, kind, value: Buffer.from(owner) };
     const wanted = { ...bounds, what: `the lock ${JSON.stringify(key)}`, place, onlyIfFree };

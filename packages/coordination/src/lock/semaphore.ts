@@ -14,7 +14,7 @@ import type { HeldKey, Turn } from './stand-in-line.ts';
 export interface PermitOptions extends ScopeOptions {
   /** How long the permit outlasts its process, at least 1; the default of the semaphore unless given. */
   readonly ttlMs?: number | undefined;
-  /** Stored with the permit, for people to read. */
+  /** Stored with the permit, for people to read; `host:pid` unless given. */
   readonly owner?: string | undefined;
 }
 
@@ -82,7 +82,8 @@ export class Semaphore implements AsyncDisposable {
     return this.close();
   }
 
-  #stand({ owner = '', ...bounds }: PermitOptions, onlyIfFree: boolean): Promise<Permit | undefined> {
+  #stand(options: PermitOptions, onlyIfFree: boolean): Promise<Permit | undefined> {
+    const { owner = this.#options.runtime.processName?.() ?? '', ...bounds } = options;
     const value = Buffer.from(owner);
     const place = { name: `${this.#name}/queue`, kind: 'exclusive', value } as const;
     const what = `a permit of ${JSON.stringify(this.semaphore)}`;
