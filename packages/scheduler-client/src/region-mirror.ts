@@ -1,7 +1,7 @@
 import type { flotillapb, metapb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch, RegionTree } from '@flotilla/region';
 
-type ListRegions = (fields: Partial<flotillapb.ListRegionsRequest>) => Promise<flotillapb.WholeListRegionsResponse>;
+type ListRegions = (fields: Partial<flotillapb.ListRegionsRequest>) => Promise<flotillapb.ListRegionsResponse>;
 type Mirrored = flotillapb.RegionInfo & { region: metapb.Region };
 
 const noKey = new Uint8Array(0);
@@ -17,7 +17,7 @@ export class RegionMirror {
       const page = await list({ changedSince: this.#cursor });
       for (const info of page.regions) this.#takeChange(info as Mirrored);
       this.#cursor = page.cursor;
-      hasMore = page.hasMore;
+      hasMore = page.hasMore === true;
     }
     if (this.#cursor === undefined) await this.#listAll(list);
     return this.#regions.overlapping(noKey, noKey);
