@@ -2,7 +2,7 @@ import { waitUntil } from '@flotilla/test-harness';
 import type { ControlPlane } from './control-plane.ts';
 
 interface Pod {
-  readonly metadata: { readonly labels: { readonly round?: string } };
+  readonly metadata: { readonly labels: { readonly round?: string }; readonly deletionTimestamp?: string };
   readonly spec: { readonly nodeName?: string };
 }
 
@@ -36,7 +36,9 @@ export async function beginRollout(plane: ControlPlane, round: number): Promise<
 export async function awaitRollout(plane: ControlPlane, round: number): Promise<void> {
   const isDone = async (): Promise<boolean> => {
     plane.checkAlive();
-    const { items } = await plane.call<{ items: Pod[] }>('GET', '/api/v1/namespaces/default/pods');
+    const all = await plane.call<{ items: Pod[] }>('GET', '/api/v1/namespaces/default/pods');
+    // A deletion marks the pod and then removes it. Where the kill comes between the two, only a kubelet would finish it.
+    const items = all.items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     const placed = items.filter(({ metadata, spec }) => metadata.labels.round === String(round) && spec.nodeName);
     if (placed.length === replicas && items.length === replicas) return true;
     throw new Error(`${placed.length} of ${replicas} pods are placed, among ${items.length}`);
