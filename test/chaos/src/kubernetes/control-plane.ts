@@ -16,6 +16,8 @@ export interface ControlPlaneOptions {
   readonly binDirectory: string;
   readonly directory: string;
   readonly etcdUrls: readonly string[];
+  /** The lease of the controller manager and of the scheduler. Each exits when it cannot renew for two thirds of that time. */
+  readonly leaseSeconds: number;
 }
 
 /** Kubernetes' control plane on loopback, without a kubelet, and an administrator's calls to it. */
@@ -98,7 +100,13 @@ export class ControlPlane {
       ...{ clusters: [{ name, cluster }], users: [{ name, user: { token: this.#token } }] },
       contexts: [{ name, context: { cluster: name, user: name } }],
     });
-    const common = { kubeconfig: this.#write('kubeconfig', kubeconfig), 'secure-port': 0 };
+    const { leaseSeconds } = this.#options;
+    const common = {
+      kubeconfig: this.#write('kubeconfig', kubeconfig),
+      'secure-port': 0,
+      'leader-elect-lease-duration': `${leaseSeconds}s`,
+      'leader-elect-renew-deadline': `${Math.floor((2 * leaseSeconds) / 3)}s`,
+    };
     const controllers = 'deployment,replicaset,garbagecollector';
     this.#run('kube-controller-manager', { ...common, controllers, 'flex-volume-plugin-dir': this.#path('volumes') });
     this.#run('kube-scheduler', common);

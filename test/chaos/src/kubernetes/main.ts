@@ -21,6 +21,7 @@ line is "N passed, M failed".
   --rounds N   the number of rollouts (5)
   --seed S     decides the moments of the kills (a new one, which is printed)
   --bin PATH   the directory of ${components.join(', ')} (found on the PATH)
+  --lease S    seconds of the components' leases; a busy machine needs more than Kubernetes' default (15)
   --help       this text
 
 Exit codes: 0 everything held · 1 something failed · 64 invalid options, or no Kubernetes · 130 interrupted
@@ -33,13 +34,15 @@ function say(line: string): void {
 function readOptions() {
   const text = { type: 'string' } as const;
   try {
-    const { values } = parseArgs({ options: { rounds: text, seed: text, bin: text, help: { type: 'boolean' } } });
+    const texts = { rounds: text, seed: text, bin: text, lease: text };
+    const { values } = parseArgs({ options: { ...texts, help: { type: 'boolean' } } });
     if (values.help === true) return undefined;
     const places = values.bin === undefined ? (process.env['PATH'] ?? '').split(delimiter) : [values.bin];
     const binDirectory = places.find((place) => components.every((name) => existsSync(join(place, name))));
     if (binDirectory === undefined) throw new Error(`needs ${components.join(', ')} in one directory`);
     const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 31);
-    return { binDirectory, seed, rounds: wholeNumber('--rounds', values.rounds, 1) ?? 5 };
+    const leaseSeconds = wholeNumber('--lease', values.lease, 5) ?? 15;
+    return { binDirectory, leaseSeconds, seed, rounds: wholeNumber('--rounds', values.rounds, 1) ?? 5 };
   } catch (error) {
     process.stderr.write(`soak:kubernetes: ${(error as Error).message} (--help lists the options)\n`);
     return process.exit(64);
@@ -50,13 +53,13 @@ type Options = NonNullable<ReturnType<typeof readOptions>>;
 
 /** Calls `pass` for each thing that holds, and rejects at the first that does not. */
 async function soak(
-  { binDirectory, rounds, seed }: Options,
+  { binDirectory, leaseSeconds, rounds, seed }: Options,
   directory: string,
   pass: (what: string) => void,
 ): Promise<void> {
   const random = createSeededRandom(seed);
   const members = await Members.start(directory);
-  const plane = await ControlPlane.start({ binDirectory, directory, etcdUrls: members.clientUrls });
+  const plane = await ControlPlane.start({ binDirectory, directory, leaseSeconds, etcdUrls: members.clientUrls });
   await prepareRollouts(plane);
   await beginRollout(plane, 0);
   await awaitRollout(plane, 0);
