@@ -1,4 +1,4 @@
-import type { ProgramOption } from './option.ts';
+import type { ForeignOption } from './option.ts';
 import { OptionsConfigError, type OptionViolation } from './options-config-error.ts';
 import type { ProgramDescription } from './program-description.ts';
 
@@ -29,7 +29,7 @@ export class OptionsError extends Error {
  * @throws {OptionsError} with every violation at once.
  */
 export function configFromSources<Config extends object>(
-  program: Pick<ProgramDescription<Config>, 'resolve'> & { readonly options: readonly ProgramOption[] },
+  program: Pick<ProgramDescription<Config>, 'resolve'> & { readonly options: readonly ForeignOption[] },
   sources: OptionSources,
 ): Config {
   const fromFile = readFileValues(sources.file);
@@ -76,7 +76,7 @@ function readFileValues(file: OptionSources['file']): FileValues {
 }
 
 /** Text that is not a number stays text, so that the complaint shows what was typed. */
-function typedValue(option: ProgramOption, text: string | true): unknown {
+function typedValue(option: ForeignOption, text: string | true): unknown {
   if (option.type === 'flag')
     return ({ true: true, '1': true, false: false, '0': false } as const)[String(text)] ?? text;
   return option.type === 'number' && typeof text === 'string' && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text;
@@ -84,7 +84,7 @@ function typedValue(option: ProgramOption, text: string | true): unknown {
 
 function lineOf(
   { option, value, reason }: OptionViolation,
-  options: readonly ProgramOption[],
+  options: readonly ForeignOption[],
   origins: ReadonlyMap<string, string>,
 ): string {
   const flag = options.find(({ key }) => key === option)?.flag ?? option;

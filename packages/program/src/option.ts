@@ -4,12 +4,17 @@ export interface ProgramOption<Key extends string = string> {
   readonly key: Key;
   readonly flag: `--${string}`;
   readonly argument: string;
-  readonly environment: `${'FLOTILLA' | 'ETCD'}_${string}`;
+  readonly environment: `FLOTILLA_${string}`;
   /** A `flag` takes no argument: it is there or not. */
   readonly type: 'text' | 'number' | 'flag';
   readonly description: string;
   /** Heading of its group in the help; without one it stands under the general heading. */
   readonly group?: string | undefined;
+}
+
+/** An option whose variable may have any name, as when it is another program's. */
+export interface ForeignOption extends Omit<ProgramOption, 'environment'> {
+  readonly environment: string;
 }
 
 /** An option by its name; flag and variable follow from that, so that none can differ. */

@@ -1,8 +1,8 @@
-import type { ProgramOption } from '@flotilla/program';
+import type { ForeignOption } from '@flotilla/program';
 import { nodeOptions } from '../option.ts';
 
 /** An option of `flotilla-etcd`. Its key is its flag without the dashes. */
-export interface EtcdFlag extends ProgramOption {
+export interface EtcdFlag extends ForeignOption {
   /** The only value that can be honoured, for an option that selects something that a node always does, or never. */
   readonly only?: string | boolean | undefined;
 }
@@ -98,6 +98,6 @@ export function refusalOfFlag(name: string): string | undefined {
 }
 
 function flagOf(group: string, [key, argument, description]: Row): EtcdFlag {
-  const environment = `ETCD_${key.replaceAll('-', '_').toUpperCase()}` as const;
+  const environment = `ETCD_${key.replaceAll('-', '_').toUpperCase()}`;
   return { key, flag: `--${key}`, argument, environment, type: argument === '' ? 'flag' : 'text', description, group };
 }
