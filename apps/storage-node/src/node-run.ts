@@ -7,6 +7,7 @@ import {
   formatListenAddress,
   RememberedMembers,
   registerCallMetrics,
+  registerSchedulerMetrics,
   SchedulerHost,
   startGrpcServer,
   startHttpServer,
@@ -124,6 +125,7 @@ async function start(context: StartContext): Promise<NodeRun> {
       : undefined;
   const { maxRequestBytes } = defaultServerConfig;
   const host = new SchedulerHost({ logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe });
+  registerSchedulerMetrics(registry, () => host.member?.status());
   const grpc = await attempt(
     'cannot serve gRPC',
     startGrpcServer({

@@ -67,6 +67,8 @@ test('serves health, metrics and status', async () => {
     'flotilla_store_regions 3',
     'flotilla_store_leaders 3',
     'flotilla_store_log_write_seconds_bucket{le="+Inf"',
+    'flotilla_scheduler_leading 1',
+    'flotilla_scheduler_stores 1',
     'process_cpu_seconds_total',
   ]) {
     expect(metrics).toContain(name);
@@ -88,6 +90,7 @@ test('further nodes join the scheduler inside the first one, and get replicas', 
     const status = JSON.parse((await page(others[1]!, '/status')).body) as StatusPage;
     return voters(status) === 3 && others[1]!.readiness().isReady;
   });
+  expect((await page(others[1]!, '/metrics')).body).not.toMatch(/^flotilla_scheduler_/m);
 });
 
 test('a client inside a node reads and writes the whole cluster', async () => {

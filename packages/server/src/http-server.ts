@@ -129,7 +129,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 function registerDaysLeft(registry: Registry, certificates: Certificates): void {
   new Gauge({
     name: 'flotilla_certificate_days_left',
-    help: 'Days for which the certificates of this process are valid yet.',
+    help: 'Days until the certificates of this process expire.',
     registers: [registry],
     collect() {
       this.set(certificates.daysLeft);

@@ -52,7 +52,11 @@ export {
   startHttpServer,
 } from './http-server.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
-export { createSchedulerMetrics, type SchedulerMetrics } from './metrics/scheduler-metrics.ts';
+export {
+  createSchedulerMetrics,
+  registerSchedulerMetrics,
+  type SchedulerMetrics,
+} from './metrics/scheduler-metrics.ts';
 export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';

@@ -11,34 +11,47 @@ export interface SchedulerMetrics {
 }
 
 /** The status that metrics are read from. A figure that is left out counts as 0. */
-type MeasuredStatus = Omit<SchedulerStatus, 'refusedRegionCount'> & { readonly refusedRegionCount?: number };
+type MeasuredStatus = Omit<SchedulerStatus, 'refusedRegionCount'> & {
+  readonly refusedRegionCount?: number;
+  readonly isLeading?: boolean;
+};
 
 /** A registry with the gauges of `core`, which are read at each scrape, and the counters of its calls. */
 export function createSchedulerMetrics(core: { status(): MeasuredStatus }): SchedulerMetrics {
   const registry = new Registry();
-  const gauge = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
-    const metric: Gauge = new Gauge({
-      name: `flotilla_scheduler_${name}`,
-      help,
-      registers: [registry],
-      collect: () => metric.set(read(core.status())),
-    });
+  registerSchedulerMetrics(registry, () => core.status());
+  return { registry, observe: registerCallMetrics(registry) };
+}
+
+/**
+ * Adds the figures of a scheduler's member to `registry`. While `statusOf` gives nothing, as in a node that runs no member, the series have
+ * no samples: a 0 would read as a failed scheduler.
+ */
+export function registerSchedulerMetrics(registry: Registry, statusOf: () => MeasuredStatus | undefined): void {
+  const series = (Kind: typeof Gauge | typeof Counter) => {
+    return (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
+      const collect = (): void => {
+        const status = statusOf();
+        metric.remove();
+        if (status !== undefined) metric.inc(read(status));
+      };
+      const metric: Gauge | Counter = new Kind({
+        name: `flotilla_scheduler_${name}`,
+        help,
+        registers: [registry],
+        collect,
+      });
+    };
   };
+  const gauge = series(Gauge);
   // Their names are older than the custom of ending those of counters with `_total`.
-  const counter = (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
-    const metric: Counter = new Counter({
-      name: `flotilla_scheduler_${name}`,
-      help,
-      registers: [registry],
-      collect: () => {
-        metric.reset();
-        metric.inc(read(core.status()));
-      },
-    });
-  };
+  const counter = series(Counter);
   gauge('healthy', '1 while the storage works, 0 once it has failed.', (status) => Number(status.isHealthy));
+  gauge('leading', '1 on the member that leads. The other members report 0 in all series but healthy.', (status) => {
+    return Number(status.isLeading ?? false);
+  });
   gauge('bootstrapped', '1 once the cluster has its first store.', (status) => Number(status.isBootstrapped));
-  gauge('stores', 'Stores that were ever put.', (status) => status.storeCount);
+  gauge('stores', 'Stores that have ever registered.', (status) => status.storeCount);
   gauge('regions', 'Regions that are known.', (status) => status.regionCount);
   gauge(
     'refused_regions',
@@ -51,5 +64,4 @@ export function createSchedulerMetrics(core: { status(): MeasuredStatus }): Sche
   counter('region_heartbeats_refused', 'Region heartbeats refused as stale or malformed since the start.', (status) => {
     return status.heartbeatsRefused;
   });
-  return { registry, observe: registerCallMetrics(registry) };
 }
