@@ -1,5 +1,6 @@
 /** The exit codes of `flotilla`. Numbers from 64 follow sysexits.h; 130 is 128 + SIGINT. */
 export const exitCode = {
+  /** The command succeeded. */
   ok: 0,
   /** There is no such key, value or instance. */
   notFound: 1,
@@ -26,9 +27,11 @@ export const exitCode = {
   lockLost: 76,
   /** The cluster does not let this user do that, or does not know who it is. */
   notPermitted: 77,
-  /** The command to run under a lock cannot be run, or is not there. Source: the convention of shells. */
+  /** The command to run under a lock cannot be run. This code and the next are those of shells. */
   commandNotRunnable: 126,
+  /** The command to run under a lock was not found. */
   commandNotFound: 127,
+  /** The command was interrupted. */
   interrupted: 130,
 } as const;
 

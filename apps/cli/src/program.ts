@@ -37,11 +37,17 @@ export interface ProgramWorld {
 /** Runs the command line `args` (without program names) to its exit code; rejects with what the command failed with. */
 export async function runProgram(args: readonly string[], world: ProgramWorld): Promise<number> {
   let code: number = exitCode.ok;
-  const program = baseProgram(world);
-  const run: Run = async (command, load, own) => {
+  const program = createProgram(world, async (command, load, own) => {
     const runnable = await load();
     code = await runnable(world.contextOf(command.optsWithGlobals<GlobalOptions>()), own);
-  };
+  });
+  await program.parseAsync(withDirectoriesLast(program, args), { from: 'user' });
+  return code;
+}
+
+/** Every command with its arguments and options. The manual's reference is generated from this tree. */
+export function createProgram(world: ProgramWorld, run: Run): Command {
+  const program = baseProgram(world);
   program.commandsGroup('Commands for keys:');
   addDataCommands(program, run);
   addTransaction(program, run);
@@ -78,8 +84,7 @@ export async function runProgram(args: readonly string[], world: ProgramWorld): 
     );
   program.helpCommand(true);
   explainErrors(program, world.terminal);
-  await program.parseAsync(withDirectoriesLast(program, args), { from: 'user' });
-  return code;
+  return program;
 }
 
 function baseProgram({ terminal, version }: ProgramWorld): Command {

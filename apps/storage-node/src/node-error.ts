@@ -1,7 +1,21 @@
 import { commonMeanings, cureOf, meaningOf, ProgramError, reasonOf } from '@flotilla/program';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
-/** Why a node does not start, or has stopped. */
+/**
+ * Why a node does not start, or has stopped.
+ *
+ * - `invalidCertificates`: the certificates cannot be used.
+ * - `damagedData`: the node cannot heal its damaged data; the message names the file.
+ * - `snapshotRefused`: the snapshot of etcd cannot be used.
+ * - `internal`: the program has a fault.
+ * - `portInUse`: the node cannot listen on an address.
+ * - `directoryNotWritable`: the data directory cannot be written, for instance because the disk is full; the message says what to do.
+ * - `directoryInUse`: another process uses the data directory.
+ * - `otherCluster`: the data directory belongs to another cluster, or to a second cluster at the address of the first.
+ * - `outdatedDirectory`: another process runs this store, or the directory is an old copy. Start with an empty data directory.
+ * - `storeRemoved`: the store was removed from the cluster. Start with an empty data directory.
+ * - `otherVersion`: the data directory has a format that this version does not open.
+ */
 export type NodeErrorCode =
   | 'directoryInUse'
   | 'directoryNotWritable'

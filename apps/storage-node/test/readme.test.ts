@@ -13,7 +13,8 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 const read = (path: string): Promise<string> => readFile(new URL(path, import.meta.url), 'utf8');
 
 test('shows in the README exactly the code that runs here', async () => {
-  expect(await read('../README.md')).toContain(`\`\`\`ts\n${await read('./readme-example.ts')}\`\`\``);
+  const example = (await read('./readme-example.ts')).replaceAll('@flotilla/', 'flotilla/');
+  expect(await read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 test('does what the README says, and keeps the data', async () => {

@@ -6,7 +6,8 @@ import { startWordCount } from './readme-example.ts';
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 
 it('shows in the README exactly the code that runs here', () => {
-  expect(read('../README.md')).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+  const example = read('./readme-example.ts').replaceAll('@flotilla/', 'flotilla/');
+  expect(read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 it('does what the README says', async () => {

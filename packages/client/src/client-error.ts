@@ -9,11 +9,11 @@ import { FlotillaError } from '@flotilla/runtime';
  * - `deadlineExceeded`: the time was over before any answer came.
  * - `unavailable`: no store, or no scheduler, could be reached in time.
  * - `regionError`: a store answered, and refused for a reason that did not pass in time, such as a region without leader.
- * - `denied`: whoever calls may not do this.
+ * - `denied`: the caller lacks the permission.
  * - `rejected`: a store answered with an error that retrying does not change.
  * - `damaged`: the keys lie in a damaged part of a file, and no other replica has them.
- * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
- * - `batchIncomplete`: some writes of a batch did not succeed.
+ * - `outcomeUnknown`: the write was sent, and may or may not have been applied. It may even be applied later.
+ * - `batchIncomplete`: some writes of `putMany` or `deleteMany` failed; `succeeded` and `failures` say which.
  * - `closed`: the client was closed.
  */
 export type ClientErrorCode =

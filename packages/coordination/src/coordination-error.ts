@@ -8,7 +8,7 @@ import { BackendError } from './backend/backend-error.ts';
  * - `validation`: the call itself is wrong, or a value is refused; the message names the field.
  * - `conflict`: another client was first: another version is stored, or the lock is held.
  * - `timeout`: the time was over.
- * - `outcomeUnknown`: the write was sent, and nobody knows whether it took, or will yet take, effect.
+ * - `outcomeUnknown`: the write was sent, and may or may not have been applied. It may even be applied later.
  * - `cancelled`: the caller's signal aborted.
  * - `closed`: the coordinator, or the object that the call was made on, was closed.
  * - `damaged`: a file of the only store is damaged; the message names it, and says what to do.

@@ -8,11 +8,12 @@ const patience = { timeout: 20_000 };
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 
-it('shows in the README exactly the code that runs here', () => {
-  expect(read('../README.md')).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+it('shows in the manual exactly the code that runs here', () => {
+  const example = read('./readme-example.ts').replaceAll('@flotilla/', 'flotilla/');
+  expect(read('../../flotilla/docs/discovery.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
-it('does what the README says', async () => {
+it('does what the manual says', async () => {
   const { address } = await startNode();
   const seen: (readonly string[])[] = [];
   const { registry, following, next } = await join([address], (addresses) => seen.push(addresses));

@@ -5,7 +5,8 @@ import { echoConfig } from './readme-example.ts';
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 
 test('shows in the README exactly the code that runs here', () => {
-  expect(read('../README.md')).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+  const example = read('./readme-example.ts').replaceAll('@flotilla/', 'flotilla/');
+  expect(read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 test('does what the README says', () => {

@@ -6,7 +6,8 @@ import { movePeer, regionOn } from './readme-example.ts';
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 
 test('the README shows exactly the code that runs here', () => {
-  expect(read('../README.md')).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+  const example = read('./readme-example.ts').replaceAll('@flotilla/', 'flotilla/');
+  expect(read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 test('the example does what it says', () => {

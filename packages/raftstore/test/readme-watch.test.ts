@@ -35,6 +35,8 @@ it('runs the example of watching a store', async () => {
   tellFailures();
   await store.close();
   expect(lines).toEqual(['serving', 'split into 2', 'leads another region', '0 failed', 'closing', 'closed']);
-  const example = read('./readme-watch-example.ts').replace("'../src/index.ts'", "'@flotilla/raftstore'");
+  const example = read('./readme-watch-example.ts')
+    .replace("'../src/index.ts'", "'flotilla/raftstore'")
+    .replaceAll('@flotilla/', 'flotilla/');
   expect(read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });

@@ -5,7 +5,7 @@ import { FlotillaError } from '@flotilla/runtime';
  *
  * - `notBootstrapped`, `alreadyBootstrapped`: the cluster's life has not begun, or has begun already.
  * - `storeTombstone`: the store was removed from the cluster for good.
- * - `storeOutdated`: the store's data directory is a copy of one in which the store has lived on.
+ * - `storeOutdated`: the store's data directory is an old copy, or another process runs the store.
  * - `regionNotFound`: no region is known under this id or at this key.
  * - `clusterIdMismatch`: this scheduler serves another cluster; no retry can help.
  * - `invalidArgument`: the request itself is wrong; nothing was changed.

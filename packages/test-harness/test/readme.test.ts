@@ -7,7 +7,10 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 const clock = new SimulatedWorld(1).createRuntime('client').clock;
 
 it('shows in the README exactly the code that runs here', () => {
-  expect(read('../README.md')).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+  const example = read('./readme-example.ts')
+    .replace('@flotilla/test-harness', 'flotilla/test')
+    .replaceAll('@flotilla/', 'flotilla/');
+  expect(read('../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 it('shows in the README exactly the verdict that the code gives', async () => {

@@ -18,9 +18,9 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => cluster?.close());
 
-test('the commands of the README print what it shows', async () => {
-  const readme = await readFile(new URL('../../../apps/cli/README.md', import.meta.url), 'utf8');
-  const steps = consoleSteps(readme);
+test('the commands of the manual print what it shows', async () => {
+  const page = await readFile(new URL('../../../packages/flotilla/docs/command-line.md', import.meta.url), 'utf8');
+  const steps = consoleSteps(page);
   expect(steps.length).toBeGreaterThan(5);
   for (const { command, output } of steps) {
     const { stdout, stderr } = spawnSync('sh', ['-c', command], {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { ProcessCluster } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
+import { installedName } from '../src/installed-name.ts';
 import { programs } from '../src/programs.ts';
 import { loseLeader } from './process-cluster-example.ts';
 
@@ -8,7 +9,8 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 
 test("shows in the harness's README exactly the code that runs here", () => {
   const readme = read('../../../packages/test-harness/README.md');
-  expect(readme).toContain(`\`\`\`ts\n${read('./process-cluster-example.ts')}\`\`\``);
+  const example = read('./process-cluster-example.ts').replace(/@flotilla\/[^']+/g, installedName);
+  expect(readme).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 test('does what the README says', async () => {

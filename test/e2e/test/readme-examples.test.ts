@@ -5,10 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify, stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
-import { installedName } from '../src/installed-name.ts';
 import { installedPackage } from '../src/installed-package.ts';
 
-// Every example of code in a README is a whole program, or a module of one, that compiles as it is pasted into a project; those that do
+// Every example of code in the manual or a README is a whole program, or a module of one, that compiles as it is pasted into a project; those that do
 // something by themselves are run.
 
 const run = promisify(execFile);
@@ -25,21 +24,24 @@ const compilerOptions = {
   rootDir: '.',
 };
 
-/** What programs print, by the README and the example's place in it. */
+/** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
   'README.md 1': "1042 { ship: 'Endurance' }\n",
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': 'rope 2\n',
+  'packages/flotilla/docs/getting-started.md 1': '1\n',
+  'packages/flotilla/docs/adapters.md 1': 'Endurance { masts: 3 }\n',
+  'packages/flotilla/docs/adapters.md 2': '{ wind: 7 }\n',
   'packages/flotilla/README.md 1': 'Endurance\nship Endurance\n',
   'packages/client/README.md 1': 'found Endurance\nship = Endurance\n',
-  'packages/coordination/README.md 1': 'the lock is released, or lost\n',
-  'packages/coordination/README.md 2': '',
-  'packages/coordination/README.md 3':
+  'packages/flotilla/docs/coordination.md 1': 'the lock is released, or lost\n',
+  'packages/flotilla/docs/coordination.md 2': '',
+  'packages/flotilla/docs/coordination.md 3':
     '{"maxUsers":10} -> {"maxUsers":20}\n20 users\n{"maxUsers":10} first guess\n{"maxUsers":20} \n' +
     '{"maxUsers":10} rollback to version 2\n',
-  'packages/coordination/README.md 4': '127.0.0.1:8080\n1 instance\n',
+  'packages/flotilla/docs/coordination.md 4': '127.0.0.1:8080\n1 instance\n',
   'packages/raftstore/README.md 1': 'Endurance\n',
-  'packages/transaction/README.md 1': '',
+  'packages/flotilla/docs/transactions.md 1': '',
 };
 
 let project: string;
@@ -47,7 +49,6 @@ const examples = new Map<string, string>();
 beforeAll(async () => {
   project = await mkdtemp(join(installedPackage().directory, 'examples-'));
   await mkdir(join(project, 'node_modules'));
-  await symlink(join(root, 'node_modules', '@flotilla'), join(project, 'node_modules', '@flotilla'), 'junction');
   await symlink(join(root, 'node_modules', 'keyv'), join(project, 'node_modules', 'keyv'), 'junction');
   await writeFile(join(project, 'package.json'), '{"type":"module"}');
   await writeFile(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, include: ['*/*.ts'] }));
@@ -55,20 +56,19 @@ beforeAll(async () => {
   for (const path of stdout.trim().split('\n')) {
     const text = (await readFile(join(root, path), 'utf8')).replaceAll('\r\n', '\n');
     for (const [index, [, code]] of [...text.matchAll(/^```(?:ts|js)\n([\s\S]*?)^```/gm)].entries()) {
-      examples.set(`${path} ${index + 1}`, asInstalled(code as string));
+      examples.set(`${path} ${index + 1}`, code as string);
     }
   }
 });
 afterAll(() => rm(project, { recursive: true, force: true }));
 
-/** An example with the imports of the installed package. */
-function asInstalled(code: string): string {
-  return code.replace(/(?<=from ')@flotilla\/[^']+/g, installedName);
-}
-
 function folderOf(name: string): string {
   return name.replace(/\W+/g, '-');
 }
+
+test('examples import nothing that only the checkout has', () => {
+  expect([...examples].filter(([, code]) => code.includes('@flotilla/')).map(([name]) => name)).toEqual([]);
+});
 
 test(
   'examples compile as they are pasted',
@@ -105,5 +105,5 @@ test(
       await cluster.close();
     }
   },
-  2 * minute,
+  4 * minute,
 );

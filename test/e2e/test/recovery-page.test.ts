@@ -5,6 +5,7 @@ import { delimiter, join } from 'node:path';
 import { findFreeBase, waitUntil } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { consoleSteps } from '../src/console-example.ts';
+import { installedPackage } from '../src/installed-package.ts';
 import { programs } from '../src/programs.ts';
 
 /** Commands that a reader repeats until the cluster has come so far. */
@@ -41,18 +42,18 @@ function patternOf(output: string): RegExp {
   return new RegExp(`^${parts.map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('[\\s\\S]*')}$`);
 }
 
-test.skipIf(process.platform === 'win32')(
-  'the commands of the recovery page print what it shows',
+test.skipIf(process.platform === 'win32').for(['getting-started.md', 'recovery.md'])(
+  'the commands of %s print what it shows',
   { timeout: 600_000 },
-  async () => {
+  async (name) => {
     const base = await findFreeBase([10, 11, 20, 21, 30, 31]);
-    const page = (await readFile(new URL('../../../apps/deploy/RECOVERY.md', import.meta.url), 'utf8'))
+    const page = (await readFile(join(installedPackage().directory, 'node_modules/flotilla/docs', name), 'utf8'))
       .replace(/:74(\d\d)/g, (_, offset) => `:${base + Number(offset)}`)
       .replace(/:74\$\{1\}(\d)/g, (_, offset) => `:$((${base} + 10 * $1 + ${offset}))`);
     const run = await openShell();
     const status = async () => JSON.parse(await run('flotilla status --json'));
     const steps = consoleSteps(page);
-    expect(steps.length).toBeGreaterThan(20);
+    expect(steps.length).toBeGreaterThan(8);
     for (const { command, output } of steps) {
       const pattern = patternOf(output);
       if (command.startsWith('stop 2 3') || command.startsWith('flotilla scheduler set'))

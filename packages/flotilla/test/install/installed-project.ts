@@ -79,11 +79,11 @@ export class InstalledProject {
     }
   }
 
-  /** Bundles a program into `out`, as the README's recipe says. */
+  /** Bundles a program into `out`, as the manual's recipe says. */
   async bundle(program: string): Promise<void> {
-    const readme = await readFile(new URL('../../README.md', import.meta.url), 'utf8');
-    const recipe = /npx esbuild program\.mjs ((?:.*\\\n)*.*)\n/.exec(readme)?.[1];
-    if (recipe === undefined) throw new Error('the README has no recipe for esbuild');
+    const page = await readFile(new URL('../../docs/database.md', import.meta.url), 'utf8');
+    const recipe = /npx esbuild program\.mjs ((?:.*\\\n)*.*)\n/.exec(page)?.[1];
+    if (recipe === undefined) throw new Error('the manual has no recipe for esbuild');
     const esbuild = fileURLToPath(new URL('../../../../node_modules/.bin/esbuild', import.meta.url));
     await run('sh', ['-c', `"${esbuild}" ${program} ${recipe}`], { cwd: this.directory, env: environment() });
   }

@@ -1,3 +1,5 @@
+import { readFile } from 'node:fs/promises';
+import { posix } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { InstalledProject } from './installed-project.ts';
 import { doMainJob } from './main-job.ts';
@@ -20,6 +22,18 @@ test('holds what it needs and no leftovers', () => {
   expect(paths).toContain('README.md');
   expect(paths).toContain('dist/coordination/dist/session/worker/entry.js');
   expect(paths.filter((path) => /\.(map|tsbuildinfo|cache)$|\/test\//.test(path))).toEqual([]);
+});
+
+test('has every file that its pages link to', async () => {
+  const pages = paths.filter((path) => path.endsWith('.md'));
+  expect(pages).toContain('docs/getting-started.md');
+  for (const page of pages) {
+    const text = await readFile(new URL(`../../${page}`, import.meta.url), 'utf8');
+    const targets = [...text.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, file = '']) =>
+      posix.join(page, '..', file),
+    );
+    expect({ page, missing: targets.filter((target) => !paths.includes(target)) }).toEqual({ page, missing: [] });
+  }
 });
 
 test('has types for TypeScript 5.9 and 7, however modules are resolved', async (context) => {

@@ -6,7 +6,10 @@ import { phoneBookSurvivesItsLeader } from '../cluster-example.ts';
 describe('createTestCluster', () => {
   it('is shown in the README by exactly the code that runs here', async () => {
     const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
-    expect(read('../../README.md')).toContain(`\`\`\`ts\n${read('../cluster-example.ts')}\`\`\``);
+    const example = read('../cluster-example.ts')
+      .replace('@flotilla/test-harness', 'flotilla/test')
+      .replaceAll('@flotilla/', 'flotilla/');
+    expect(read('../../README.md')).toContain(`\`\`\`ts\n${example}\`\`\``);
     expect(await phoneBookSurvivesItsLeader()).toBe('1914 1917');
   });
 

@@ -6,20 +6,21 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * How a transaction, or a call of it, ended that did not succeed. All but `outcomeUnknown` promise that nothing was written.
  *
  * Running it again can succeed:
- * - `conflict`: another transaction was first with a key, or has undone this one after a long silence.
+ * - `conflict`: a condition has failed; or another transaction committed a key first, or has undone this one after a long silence.
  * - `deadlock`: this transaction and others waited for each other.
  * - `lockTimeout`: a key stayed locked for as long as the caller was ready to wait; the transaction goes on.
  * - `unavailable`: no store, or no scheduler, could be reached in time.
  *
- * Nobody knows:
+ * The outcome is open:
  * - `outcomeUnknown`: the commit was sent, its answer was lost, and no store could tell what became of it; it may have taken effect.
  *
  * The program or its limits are in the way:
  * - `snapshotExpired`: the snapshot is so old that its versions are collected.
- * - `transactionTooLarge`: the writes are more than one transaction takes.
- * - `transactionEnded`: the transaction was used after its end.
+ * - `transactionTooLarge`: the writes exceed the limit, by default 100 MiB or 300,000 keys.
+ * - `transactionEnded`: the transaction was used after its end, often because an `await` is missing.
  * - `invalidArgument`: the call itself is wrong.
- * - `cancelled`: the caller's signal aborted. `closed`: the client was closed.
+ * - `cancelled`: the caller's signal aborted.
+ * - `closed`: the client was closed.
  * - `rejected`: a store refused for a reason that retrying does not change.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction.

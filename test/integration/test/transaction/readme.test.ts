@@ -7,7 +7,8 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 
 test('the README shows exactly the code that runs here', () => {
   const readme = read('../../../../packages/transaction/README.md');
-  expect(readme).toContain(`\`\`\`ts\n${read('./readme-example.ts')}\`\`\``);
+  const example = read('./readme-example.ts').replaceAll('@flotilla/', 'flotilla/');
+  expect(readme).toContain(`\`\`\`ts\n${example}\`\`\``);
 });
 
 test('of two tickets two are sold', async () => {

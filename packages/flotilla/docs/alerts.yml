@@ -1,0 +1,77 @@
+# Prometheus alert rules for one Flotilla cluster, scraped by a job named flotilla.
+groups:
+  - name: flotilla
+    rules:
+      - alert: FlotillaNodeDown
+        expr: up{job="flotilla"} == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A process does not answer. A cluster of three nodes stops if it loses another.
+      - alert: FlotillaSchedulerWithoutLeader
+        expr: absent(flotilla_scheduler_leading{job="flotilla"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No member leads the scheduler, so transactions and collections fail. Start the nodes that are down.
+      - alert: FlotillaSchedulerStorageFailed
+        expr: flotilla_scheduler_healthy == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A member of the scheduler has failed. Its log says why.
+      - alert: FlotillaRegionsWithoutLeader
+        expr: flotilla_store_leaderless_regions > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Some regions have no leader that this node knows. `flotilla status` names the cause.
+      - alert: FlotillaDiskFull
+        expr: flotilla_store_disk_full == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: A node refuses puts. Delete keys or make room on its disk.
+      - alert: FlotillaDamagedData
+        expr: flotilla_store_damaged_ranges > 0 or flotilla_node_awaits_renewal == 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: A node has damaged data and has not healed. Its log says what it waits for.
+      - alert: FlotillaNodeHealed
+        expr: increase(flotilla_node_renewals_total[1h]) > 0 or increase(flotilla_store_replicas_rebuilt_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has replaced damaged data from other nodes. Check its disk.
+      - alert: FlotillaReplicasDiffer
+        expr: increase(flotilla_store_undecided_comparisons_total[6h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: Replicas differ, and no majority says which is right. `flotilla region hash --all` finds the region.
+      - alert: FlotillaSlowDisk
+        expr: histogram_quantile(0.99, rate(flotilla_store_log_write_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: One sync of the raft log in a hundred takes more than 250 ms.
+      - alert: FlotillaWritesThrottled
+        expr: rate(flotilla_store_paced_writes_total[5m]) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: Writes wait because compactions cannot keep up. Write less, or add nodes or faster disks.
+      - alert: FlotillaCertificateExpires
+        expr: flotilla_certificate_days_left < 14
+        labels:
+          severity: warning
+        annotations:
+          summary: A certificate expires within two weeks. Renew it.

@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs';
+import type { ClientErrorCode } from '@flotilla/client';
+import type { CoordinationErrorCode } from '@flotilla/coordination';
+import type { SchedulerErrorCode } from '@flotilla/scheduler-client';
+import { NodeError, type NodeErrorCode } from '@flotilla/storage-node';
+import type { TransactionErrorCode } from '@flotilla/transaction';
+import { code, plain, table } from './markdown.ts';
+
+/** What a caller may conclude from the codes of a union. */
+interface Outcomes<Code> {
+  /** The codes after which a write may have been applied. */
+  readonly open: readonly Code[];
+  /** The codes after which the same call can succeed. */
+  readonly passing: readonly Code[];
+}
+
+/** The generated parts of `errors.md`, from the unions of codes and their doc comments. */
+export function errorParts(): Record<string, string> {
+  return {
+    transaction: callErrors<TransactionErrorCode>('packages/transaction/src/client/transaction-error.ts', {
+      open: ['outcomeUnknown'],
+      passing: ['conflict', 'deadlock', 'lockTimeout', 'unavailable'],
+    }),
+    client: callErrors<ClientErrorCode>('packages/client/src/client-error.ts', {
+      open: ['outcomeUnknown', 'batchIncomplete'],
+      passing: ['deadlineExceeded', 'unavailable', 'regionError'],
+    }),
+    coordination: callErrors<CoordinationErrorCode>('packages/coordination/src/coordination-error.ts', {
+      open: ['outcomeUnknown'],
+      passing: ['connection', 'timeout'],
+    }),
+    scheduler: callErrors<SchedulerErrorCode>('packages/scheduler-client/src/scheduler-error.ts', {
+      open: ['unavailable', 'cancelled', 'closed', 'unknown'],
+      passing: ['notBootstrapped'],
+    }),
+    engine: table(
+      ['code', 'meaning'],
+      meaningsIn('packages/engine/src/engine-error.ts').map(([name, meaning]) => [code(name), meaning]),
+    ),
+    node: table(
+      ['exit code', 'code', 'meaning'],
+      meaningsIn<NodeErrorCode>('apps/storage-node/src/node-error.ts').map(([name, meaning]) => {
+        return [String(new NodeError(name, '').exitCode), code(name), meaning];
+      }),
+    ),
+    command: table(['exit code', 'meaning'], exitCodesIn('apps/cli/src/exit-code.ts')),
+  };
+}
+
+function callErrors<Code extends string>(path: string, { open, passing }: Outcomes<Code>): string {
+  const rows = meaningsIn<Code>(path).map(([name, meaning]) => {
+    if (open.includes(name)) return [code(name), meaning, '**maybe**', 'read first'];
+    return [code(name), meaning, 'no', passing.includes(name) ? 'yes' : 'no'];
+  });
+  return table(['code', 'meaning', 'applied?', 'retry?'], rows);
+}
+
+function read(path: string): string {
+  return readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8').replaceAll('\r\n', '\n');
+}
+
+/** The codes of a file's union `…ErrorCode`, each with the line of the doc comment that explains it, in the comment's order. */
+function meaningsIn<Code extends string>(path: string): [Code, string][] {
+  const [, comment = '', union = ''] = /(.*)export type \w+ErrorCode =([^;]+);/s.exec(read(path)) ?? [];
+  const codes = [...union.matchAll(/'(\w+)'/g)].map(([, name]) => name);
+  const meanings = [...comment.matchAll(/^ \* - ((?:`\w+`(?:, )?)+): (.+(?:\n \* {2,}.+)*)/gm)].flatMap(
+    ([, names = '', text = '']) =>
+      names.match(/\w+/g)?.map((name): [Code, string] => [name as Code, oneLine(text)]) ?? [],
+  );
+  const explained = meanings.map(([name]) => name);
+  if (explained.toSorted().join() !== codes.toSorted().join()) {
+    throw new Error(`${path} has the codes ${codes.join(', ')}, but its comment explains ${explained.join(', ')}`);
+  }
+  return meanings;
+}
+
+function exitCodesIn(path: string): string[][] {
+  return [...read(path).matchAll(/^(?: {2}\/\*\*((?:(?!\*\/).)*)\*\/\n)? {2}(\w+): (\d+),$/gms)].map(
+    ([, comment, name, number = '']) => {
+      if (comment === undefined) throw new Error(`${path}: the exit code ${name} has no doc comment`);
+      return [number, oneLine(comment)];
+    },
+  );
+}
+
+function oneLine(comment: string): string {
+  return plain(comment.replace(/\s*\n\s*\*?\s*/g, ' ').trim());
+}

@@ -1,0 +1,34 @@
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { beforeAll, expect, test } from 'vitest';
+import { commandParts } from './commands.ts';
+import { configurationParts } from './configuration.ts';
+import { errorParts } from './errors.ts';
+import { withParts } from './markdown.ts';
+import { collectMetrics, metricParts, type ProgramMetrics } from './metrics.ts';
+
+// `npm run manual` runs this file with --update, which writes the pages.
+
+const pathOf = (page: string): string => fileURLToPath(new URL(`../../docs/${page}`, import.meta.url));
+const read = (page: string): string => readFileSync(pathOf(page), 'utf8').replaceAll('\r\n', '\n');
+
+let metrics: ProgramMetrics;
+beforeAll(async () => {
+  metrics = await collectMetrics();
+});
+
+test.each([
+  ['commands.md', commandParts],
+  ['configuration.md', configurationParts],
+  ['errors.md', errorParts],
+  ['metrics.md', () => metricParts(metrics, read('alerts.yml'))],
+])('%s says what the code says; `npm run manual` renews it', async (page, parts) => {
+  await expect(withParts(read(page), parts())).toMatchFileSnapshot(pathOf(page));
+});
+
+test('the alert rules ask only for metrics that a node has', () => {
+  const asked = read('alerts.yml').match(/\bflotilla_\w+/g) ?? [];
+  const served = metrics.node.flatMap(({ name, type }) => (type === 'histogram' ? `${name}_bucket` : name));
+  expect(asked.length).toBeGreaterThan(10);
+  expect(asked.filter((name) => !served.includes(name))).toEqual([]);
+});
