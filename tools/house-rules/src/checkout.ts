@@ -20,7 +20,7 @@ export function readCheckout(root: string): Tree {
   const files = listed
     .filter((path) => readable.test(path))
     .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
-  return { packages, files };
+  return { packages, files, otherPaths: listed.filter((path) => !readable.test(path)) };
 }
 
 function readPackage(root: string, directory: string): WorkspacePackage {

@@ -2,6 +2,7 @@ import { docCommentsRule } from './doc-comments.ts';
 import { hygieneRule } from './hygiene.ts';
 import { indexFilesRule } from './index-files.ts';
 import { layersRule } from './layers.ts';
+import { linksRule } from './links.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
 import { platformsRule } from './platforms.ts';
@@ -18,4 +19,5 @@ export const rules: readonly Rule[] = [
   platformsRule,
   hygieneRule,
   mapRule,
+  linksRule,
 ];

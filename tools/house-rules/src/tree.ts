@@ -21,6 +21,8 @@ export interface SourceFile {
 export interface Tree {
   readonly packages: readonly WorkspacePackage[];
   readonly files: readonly SourceFile[];
+  /** The files whose content no rule reads, such as pictures. */
+  readonly otherPaths?: readonly string[];
 }
 
 /** A place where a rule does not hold. */

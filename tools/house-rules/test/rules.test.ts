@@ -140,6 +140,33 @@ describe('map', () => {
   });
 });
 
+describe('links', () => {
+  const target = source('# Raft\n\n## The `Ready` loop\n\n```sh\n# a comment\n```\n', 'packages/raft/README.md');
+  const messages = (...files: SourceFile[]) => check('links', [target, ...files]).map(({ message }) => message);
+
+  it('accepts files, headings, other sites, and whatever stands in code', () => {
+    const text =
+      '# Map\n[a](raft/README.md#the-ready-loop) [b](#map) [c](https://example.com) `d[0](e)`\n```\n[f](g)\n```';
+    expect(messages(source(text, 'packages/README.md'))).toEqual([]);
+  });
+
+  it('refuses a file or a heading that is not there', () => {
+    expect(messages(source('[a](raft/TOUR.md) [b](raft/README.md#a-comment)', 'packages/README.md'))).toEqual([
+      'links to raft/TOUR.md, which is no file',
+      'links to raft/README.md#a-comment, which is no heading',
+    ]);
+  });
+
+  it('refuses a link that would be dead in the tarball', () => {
+    const manifest = source('{ "files": ["docs"] }', 'packages/flotilla/package.json');
+    const readme = source('[a](docs/a.md)', 'packages/flotilla/README.md');
+    const page = source('[up](../README.md) [out](../../raft/README.md)', 'packages/flotilla/docs/a.md');
+    expect(messages(manifest, readme, page)).toEqual([
+      'links to ../../raft/README.md, which does not ship with this page',
+    ]);
+  });
+});
+
 describe('platforms', () => {
   const scripts = (command: string) => [source(JSON.stringify({ scripts: { a: command } }), 'test/e2e/package.json')];
 
