@@ -93,17 +93,19 @@ test(
   async () => {
     const cluster = await CommandCluster.start(1);
     try {
-      const printed = Object.keys(outputs).map(async (name) => {
+      const printed: Record<string, string> = {};
+      // One at a time: started together, the programs take the cores from the node whose answers they wait for.
+      for (const name of Object.keys(outputs)) {
         const program = join(project, 'out', folderOf(name), 'program.js');
         const code = await readFile(program, 'utf8');
         await writeFile(program, code.replaceAll('127.0.0.1:7400', cluster.schedulerAddress));
         const { stdout } = await run(process.execPath, [program], { cwd: join(project, folderOf(name)) });
-        return [name, stripVTControlCharacters(stdout)] as const;
-      });
-      expect(Object.fromEntries(await Promise.all(printed))).toEqual(outputs);
+        printed[name] = stripVTControlCharacters(stdout);
+      }
+      expect(printed).toEqual(outputs);
     } finally {
       await cluster.close();
     }
   },
-  4 * minute,
+  10 * minute,
 );
