@@ -86,7 +86,7 @@ export const http2: Target = {
   },
   async run(input) {
     const socket = memorySocket();
-    const timers = { after: () => ({ cancel: () => {} }) };
+    const timers = { after: () => ({ cancel: () => {} }), defer: queueMicrotask };
     const errors: Error[] = [];
     new rpc.Http2Openings(timers).open(socket, (opened) => {
       new rpc.Http2Connection(opened, { timers, onStream: echo, onError: (error) => errors.push(error) });
