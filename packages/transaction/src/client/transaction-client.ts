@@ -155,7 +155,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
-      requireCollections: collectionSupport(schedulerClient),
+      requireCollections: collectionSupport(schedulerClient, runtime, config.timeoutMs),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,
       onEnd: (transaction) => this.#hold.forget(transaction),
