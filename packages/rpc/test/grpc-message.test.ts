@@ -6,7 +6,7 @@ test('finds the messages again, however their bytes are cut', () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
   fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1 }), (sent, cuts) => {
-      const bytes = Buffer.concat(sent.map(frameOf));
+      const bytes = Buffer.concat(sent.map((message) => frameOf(message)));
       const reader = new FrameReader(1_000);
       const found: Buffer[] = [];
       for (let position = 0, cut = 0; position < bytes.length; cut += 1) {
