@@ -40,8 +40,9 @@ export class ClusterRecords {
     return (await timestampCallsOf(this.#scheduler).allocateTimestamps(1, signal)).physical;
   }
 
-  async raiseSafePoint(safePointMs: number, signal: AbortSignal): Promise<void> {
-    if (safePointMs > 0) await timestampCallsOf(this.#scheduler).updateGcSafePoint(safePointMs, signal);
+  /** Moves the safe point to the present, so that no watch and no transaction of the former cluster goes on as if nothing was lost. */
+  async endHistory(signal: AbortSignal): Promise<void> {
+    await timestampCallsOf(this.#scheduler).updateGcSafePoint(await this.timestampMs(signal), signal);
   }
 
   /** The id of the backup whose restore is under way. */

@@ -111,7 +111,7 @@ async function restoreInto(
   }
   const changed = await applySettings(operators, header, signal);
   if (changed.length > 0) terminal.writeError(`the scheduler has the settings of the backup: ${changed.join(', ')}\n`);
-  await records.raiseSafePoint(header.safePointMs, signal);
+  await records.endHistory(signal);
   await readPages(context, file, async (page, offset) => {
     if (!isSeen) found.see(page, offset);
     checkMachine();

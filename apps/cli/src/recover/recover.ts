@@ -132,7 +132,8 @@ async function carryOut(context: CommandContext, { clusterId, gather, ranges, sc
     ...(await markedDatabases(first)),
     schedulerEngine: await first.copy.open('scheduler'),
     timestampMs,
-    gcSafePointMs: scheduler?.gcSafePointMs ?? Math.floor(nowMs),
+    // Watches and transactions of the former cluster may have seen writes that are lost.
+    gcSafePointMs: timestampMs,
     ancestry: joinAncestries(scheduler?.ancestry ?? noAncestry, {
       formerClusterIds: [clusterId],
       givenUpClusterIds: [clusterId],

@@ -24,6 +24,8 @@ export interface ClientParts {
   readonly isOwn: (start: bigint) => boolean;
   /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
   readonly requireCollections: (signal?: AbortSignal) => Promise<void> | undefined;
+  /** A timestamp before which the history is certainly gone. */
+  readonly historyStart: () => Promise<bigint>;
   /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */
   readonly followUse: (version: bigint) => () => void;
   /** Whether `close` was called. */

@@ -16,6 +16,7 @@ import { collectionSupport } from './collection-support.ts';
 import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './config.ts';
 import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './data-codec.ts';
 import { HeartBeats } from './heart-beats.ts';
+import { historyStart } from './history-start.ts';
 import { LockResolver } from './lock-resolver.ts';
 import { Patience, unlessCancelled } from './patience.ts';
 import { type ReadView, type Snapshot, ViewReader } from './read-view.ts';
@@ -156,6 +157,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
       requireCollections: collectionSupport(schedulerClient, runtime, config.timeoutMs),
+      historyStart: historyStart(schedulerClient),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,
       onEnd: (transaction) => this.#hold.forget(transaction),

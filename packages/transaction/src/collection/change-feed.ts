@@ -2,6 +2,7 @@ import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import { onceAborted } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
+import { TransactionError } from '../client/transaction-error.ts';
 import { maxTimestamp, physicalOf } from '../timestamp.ts';
 import { CallTime, freshReader } from './call-time.ts';
 import { boundsOf, type ChangeBatch, ChangeRound, type Tile, tilesOf } from './change-round.ts';
@@ -39,10 +40,13 @@ export class ChangeFeed {
     this.#range = range;
   }
 
-  /** The changes that follow a timestamp, as of now. */
+  /** The changes that follow a timestamp, as of now. @throws {TransactionError} with code `snapshotExpired` if the history is gone. */
   async read(after: bigint): Promise<ChangeBatch> {
     const { signal } = this.#closing;
     const reader = await freshReader(this.#parts, { signal });
+    if (after < (await this.#parts.historyStart())) {
+      throw new TransactionError('snapshotExpired', 'the history of changes is gone');
+    }
     return new ChangeRound(this.#parts, this.#range, after, reader, signal).run();
   }
 
