@@ -151,12 +151,15 @@ function explainErrors(command: Command, terminal: Terminal): void {
   command.configureOutput({
     outputError: (text, write) => {
       write(withSuggestion(command, text).replace(/^error:/, terminal.style('error', 'red', 'error:')));
-      if (/^error: unknown option '[^']*'$/m.test(text)) write(dashHint);
+      if (text.startsWith("error: unknown option '--data-dir")) write(directoryHint);
+      else if (/^error: unknown option '[^']*'$/m.test(text)) write(dashHint);
     },
   });
   for (const subcommand of command.commands) explainErrors(subcommand, terminal);
 }
 
+const directoryHint =
+  'A directory is read by get, scan, export, backup and collection list; this command needs a cluster.\n';
 const dashHint = 'A key or value that begins with - must follow --: flotilla put -- mood -fine-\n';
 
 const exitCodesHelp = `

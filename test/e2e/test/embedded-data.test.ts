@@ -17,7 +17,7 @@ await db.put('ship', 'Endurance');
 await orders.put('1', { knots: 10 });
 await orders.put('gone', 0, { ttlMs: 1 });
 await db.backup(process.argv[3]);
-await orders.put('2', { knots: 12 });
+console.log(await orders.put('2', { knots: 12 }));
 const tx = await db.begin();
 await tx.in(orders).getForUpdate('2');
 process.exit();
@@ -26,16 +26,16 @@ process.exit();
 let root: string;
 let directory: string;
 let backup: string;
+let lostVersion: string;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'flotilla-embedded-data-'));
   [directory, backup] = [join(root, 'data'), join(root, 'all.backup')];
   const script = join(installedPackage().directory, 'embedded-data.mjs');
   await writeFile(script, program);
-  expect(await new ProcessUnderTest('program', [script, directory, backup]).ended).toMatchObject({
-    code: 0,
-    errors: '',
-  });
+  const { code, errors, output } = await new ProcessUnderTest('program', [script, directory, backup]).ended;
+  expect({ code, errors }).toEqual({ code: 0, errors: '' });
+  lostVersion = output.toString().trim();
 });
 afterAll(() => rm(root, { recursive: true, force: true }));
 
@@ -71,7 +71,7 @@ test('commands read the directory of a program that has ended, and leave it as i
   expect(await flotilla('--data-dir', directory, 'collection', 'list')).toMatchObject({ code: 0, output: 'orders\n' });
   expect(await flotilla('--data-dir', directory, 'put', 'ship', 'Fram')).toMatchObject({
     code: 64,
-    errors: expect.stringContaining('--data-dir'),
+    errors: expect.stringContaining('this command needs a cluster'),
   });
   expect(await fingerprint()).toBe(before);
 });
@@ -82,4 +82,11 @@ test('a cluster restores the backup of a program', async () => {
   expect(await cluster.run(['restore', backup])).toMatchObject({ code: 0 });
   expect(`${(await cluster.run(['scan', '--in', 'orders'])).output}`).toBe('1\t{"knots":10}\n');
   expect(`${(await cluster.run(['get', 'ship'])).output}`).toBe('Endurance');
+
+  // A watcher of the program has seen a write that the backup lacks.
+  const resumed = ['--scheduler', cluster.schedulerAddress, 'watch', '--in', 'orders', '--after', lostVersion];
+  const watch = new ProcessUnderTest('flotilla', [programs.flotilla, ...resumed]);
+  onTestFinished(async () => void (await watch.stop()));
+  await watch.heard(/current/);
+  expect(watch.output.match(/^\w+/gm)).toEqual(['reset', 'put', 'current']);
 });

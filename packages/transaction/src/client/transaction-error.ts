@@ -21,7 +21,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `invalidArgument`: the call itself is wrong.
  * - `cancelled`: the caller's signal aborted.
  * - `closed`: the client was closed.
- * - `rejected`: a store refused for a reason that retrying does not change.
+ * - `rejected`: a store refused for a reason that retrying does not change, such as a missing permission.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction.
  * - `unsupported`: the cluster has nodes of a version without collections.

@@ -60,7 +60,7 @@ async function withinGivenTime<Result>(
   } catch (cause) {
     const error = toTransactionError(cause);
     if (error.code !== 'cancelled' || signal?.aborted === true) throw error;
-    throw new TransactionError('unavailable', `the cluster did not answer within ${timeoutMs} ms`, { cause });
+    throw new TransactionError('unavailable', `the cluster did not answer within ${timeoutMs} ms`);
   } finally {
     timer?.cancel();
   }

@@ -78,7 +78,9 @@ export function checkedBytes(field: string, bytes: unknown): Uint8Array {
 /** @throws {TransactionError} with code `invalidArgument` for bytes that are no UTF-8. */
 export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
   if (isUtf8(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
-  throw invalid(`a stored ${what} is no text; open the collection with ${what}s: 'bytes'`);
+  throw invalid(
+    `a stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
+  );
 }
 
 function checkedJson(result: SchemaResult<unknown>): string {
