@@ -72,6 +72,8 @@ it('refuses a subscription above the limit, by name and without a wait, and take
 
 it('cuts subscriptions off when the server goes, and tells that they may go on elsewhere', async () => {
   const { client, cluster, trace } = await start({ requestTimeoutMs: 500 });
+  // The short timeout also limits the opening of a subscription, so the machine has to serve before that.
+  await client.call(Buffer.from('ready'), { timeoutMs: 120_000 });
   const stream = client.subscribe(Buffer.from('wait'));
   const outcome = stream.next().catch((error: { readonly code: string }) => error.code);
   await until(() => trace.followers === 1);
