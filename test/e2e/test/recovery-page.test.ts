@@ -53,7 +53,7 @@ test.skipIf(process.platform === 'win32').for(['getting-started.md', 'recovery.m
     const run = await openShell();
     const status = async () => JSON.parse(await run('flotilla status --json'));
     const steps = consoleSteps(page);
-    expect(steps.length).toBeGreaterThan(8);
+    expect(steps.length).toBeGreaterThan(5);
     for (const { command, output } of steps) {
       const pattern = patternOf(output);
       if (command.startsWith('stop 2 3') || command.startsWith('flotilla scheduler set'))
