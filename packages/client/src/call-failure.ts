@@ -42,8 +42,10 @@ export function refusedError(name: string, outcome: Extract<AttemptFailure, { ty
   const { cause } = outcome;
   const { code, details } = cause as { readonly code?: unknown; readonly details?: unknown };
   // grpc-js puts the number and the name of the status before what the server said.
-  const text = `${name}: ${typeof details === 'string' ? details : cause.message}`;
+  const said = typeof details === 'string' ? details : cause.message;
+  const text = `${name}: ${said}`;
   if (outcome.isInvalid) return new InvalidArgumentError(text, outcome);
   const isDenied = code === status.PERMISSION_DENIED || code === status.UNAUTHENTICATED;
-  return isDenied ? new DeniedError(text, outcome) : new RejectedError(text, outcome);
+  // A denial says what is not permitted. The request's name may be that of an inner step, which the user never asked for.
+  return isDenied ? new DeniedError(said, outcome) : new RejectedError(text, outcome);
 }
