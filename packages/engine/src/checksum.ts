@@ -1,7 +1,7 @@
 import { crc32c as nativeCrc32c } from '@node-rs/crc32';
 
 /** Up to this many bytes a loop is faster than the call into the addon. */
-const maxLoopBytes = 512;
+const maxLoopBytes = 160;
 /** Castagnoli's polynomial, with its bits reversed. */
 const polynomial = 0x82f6_3b78;
 
@@ -13,27 +13,25 @@ const tables = Int32Array.from({ length: 8 * 256 }, (_, at) => {
   return remainder;
 });
 
-function remainderOf(table: number, bytes: Uint8Array, at: number, state: number): number {
-  return tables[(table << 8) | (((bytes[at] as number) ^ state) & 0xff)] as number;
-}
-
 /** The CRC32C of bytes, continued from the checksum of what came before them. */
 export function crc32c(bytes: Uint8Array, before = 0): number {
   const { length } = bytes;
   if (length > maxLoopBytes) return nativeCrc32c(bytes, before);
   let state = ~before;
   let at = 0;
+  // Written out, because V8 does not inline that many calls.
+  const table = tables;
   for (; at + 8 <= length; at += 8) {
     state =
-      remainderOf(7, bytes, at, state) ^
-      remainderOf(6, bytes, at + 1, state >>> 8) ^
-      remainderOf(5, bytes, at + 2, state >>> 16) ^
-      remainderOf(4, bytes, at + 3, state >>> 24) ^
-      remainderOf(3, bytes, at + 4, 0) ^
-      remainderOf(2, bytes, at + 5, 0) ^
-      remainderOf(1, bytes, at + 6, 0) ^
-      remainderOf(0, bytes, at + 7, 0);
+      table[0x700 | ((bytes[at]! ^ state) & 0xff)]! ^
+      table[0x600 | ((bytes[at + 1]! ^ (state >>> 8)) & 0xff)]! ^
+      table[0x500 | ((bytes[at + 2]! ^ (state >>> 16)) & 0xff)]! ^
+      table[0x400 | (bytes[at + 3]! ^ (state >>> 24))]! ^
+      table[0x300 | bytes[at + 4]!]! ^
+      table[0x200 | bytes[at + 5]!]! ^
+      table[0x100 | bytes[at + 6]!]! ^
+      table[bytes[at + 7]!]!;
   }
-  for (; at < length; at += 1) state = remainderOf(0, bytes, at, state) ^ (state >>> 8);
+  for (; at < length; at += 1) state = table[(bytes[at]! ^ state) & 0xff]! ^ (state >>> 8);
   return ~state >>> 0;
 }

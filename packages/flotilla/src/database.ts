@@ -8,7 +8,7 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { optionCheck } from '@flotilla/runtime';
+import { optionCheck, utf8TextOf } from '@flotilla/runtime';
 import type {
   BeginOptions,
   CollectionCallOptions,
@@ -131,7 +131,7 @@ export class Database implements AsyncDisposable {
     this.#parts = parts;
     this.bytes = {
       get: (key, options) => parts.client.get(bytesOf(key), options),
-      scan: (range, options) => this.#scan(range ?? {}, options),
+      scan: (range, options) => parts.client.scan(byteRangeOf(range ?? {}), options),
       transaction: (body, options) => this.#transactBytes().transaction(body, options),
       begin: (options) => this.#transactBytes().begin(options),
       snapshot: (options) => this.#transactBytes().snapshot(options),
@@ -143,9 +143,7 @@ export class Database implements AsyncDisposable {
   get(key: Uint8Array, options?: CallOptions): Promise<Uint8Array | undefined>;
   async get(key: TextOrBytes, options?: CallOptions): Promise<TextOrBytes | undefined> {
     const value = await this.bytes.get(key, options);
-    return value === undefined || typeof key !== 'string'
-      ? value
-      : textOf(value, `the value of ${JSON.stringify(key)}`);
+    return value === undefined || typeof key !== 'string' ? value : textOf(value, key);
   }
 
   /** Writes a value; it is replicated and synced when this resolves. */
@@ -174,7 +172,7 @@ export class Database implements AsyncDisposable {
   scan(range: ScanRange<TextOrBytes> = {}, options?: CallOptions): AsyncGenerator<Pair<string>> {
     // The bounds count as they are now, and what is wrong with them is thrown when the first pair is asked for.
     try {
-      return textPairs(this.#scan(range, options));
+      return textPairs(this.#parts.client.scanPages(byteRangeOf(range), options));
     } catch (error) {
       return textPairs({ [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) });
     }
@@ -292,17 +290,17 @@ export class Database implements AsyncDisposable {
       await this.#parts.close();
     }
   }
+}
 
-  #scan(range: ScanRange<TextOrBytes>, options?: CallOptions): AsyncIterable<Pair<Uint8Array>> {
-    checkRange(range);
-    const { prefix, limit, reverse } = range;
-    if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
-      throw new TypeError('prefix cannot be combined with start or end');
-    }
-    const start = bytesOf(prefix ?? range.start ?? '');
-    const end = prefix === undefined ? bytesOf(range.end ?? '') : prefixEnd(start);
-    return this.#parts.client.scan({ start, end, limit, reverse }, options);
+function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>, 'prefix'> {
+  checkRange(range);
+  const { prefix, limit, reverse } = range;
+  if (prefix !== undefined && (range.start !== undefined || range.end !== undefined)) {
+    throw new TypeError('prefix cannot be combined with start or end');
   }
+  const start = bytesOf(prefix ?? range.start ?? '');
+  const end = prefix === undefined ? bytesOf(range.end ?? '') : prefixEnd(start);
+  return { start, end, limit, reverse };
 }
 
 /** @throws {TypeError} for what is neither text nor bytes, and for text that is not well formed. */
@@ -314,19 +312,18 @@ function bytesOf(content: TextOrBytes): Uint8Array {
   return Buffer.from(content);
 }
 
-async function* textPairs(pairs: AsyncIterable<Pair<Uint8Array>>): AsyncGenerator<Pair<string>> {
-  for await (const { key, value } of pairs) {
-    const text = textOf(key, 'a key');
-    yield { key: text, value: textOf(value, `the value of ${JSON.stringify(text)}`) };
+async function* textPairs(pages: AsyncIterable<Pair<Uint8Array>[]>): AsyncGenerator<Pair<string>> {
+  for await (const pairs of pages) {
+    for (const { key, value } of pairs) {
+      const text = textOf(key);
+      yield { key: text, value: textOf(value, text) };
+    }
   }
 }
 
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-function textOf(bytes: Uint8Array, what: string): string {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    throw new NotTextError(what);
-  }
+/** The text of a key, or of the value of the key `ofKey`. */
+function textOf(bytes: Uint8Array, ofKey?: string): string {
+  const text = utf8TextOf(bytes);
+  if (text !== undefined) return text;
+  throw new NotTextError(ofKey === undefined ? 'a key' : `the value of ${JSON.stringify(ofKey)}`);
 }

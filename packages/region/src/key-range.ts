@@ -4,7 +4,7 @@ import type { metapb } from '@flotilla/protocol';
 export type KeyRange = Pick<metapb.Region, 'startKey' | 'endKey'>;
 
 /** Up to this many bytes a loop compares faster than a call into Node does. */
-const maxLoopBytes = 32;
+const maxLoopBytes = 96;
 
 /** Byte order of two keys: -1, 0 or 1. Bytes are unsigned, and a prefix comes first. */
 export function compareKeys(left: Uint8Array, right: Uint8Array): number {

@@ -27,7 +27,7 @@ export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-lo
 export { onceAborted, untilAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
 export { namesIfThere, readIfThere } from './optional-files.ts';
-export { copyBytes, withOwnBytes } from './own-bytes.ts';
+export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';
 export type { Runtime } from './runtime.ts';
@@ -41,4 +41,5 @@ export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
 export type { TimerHandle, Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
+export { utf8TextOf } from './utf8-text.ts';
 export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -1,6 +1,13 @@
 /** A copy of bytes, of the same class: a `Buffer` for a `Buffer`, and a plain `Uint8Array` otherwise. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
-  return Buffer.isBuffer(bytes) ? Buffer.from(bytes) : new Uint8Array(bytes);
+  return Buffer.isBuffer(bytes) ? copyToBuffer(bytes) : new Uint8Array(bytes);
+}
+
+/** As `Buffer.from(bytes)`, which takes twice as long for a short value, because it first finds out what it was given. */
+export function copyToBuffer(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 /**

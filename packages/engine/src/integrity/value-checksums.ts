@@ -7,6 +7,8 @@ import type { Damage } from './damage.ts';
 const checksumBytes = 4;
 /** LevelDB copies a value when it is added to a batch, so that one piece of memory serves for all that fit. */
 const scratch = Buffer.allocUnsafeSlow(64 * 1024);
+/** Reading `buffer` is a call into V8's runtime. */
+const scratchMemory = scratch.buffer;
 
 /** The value as it is stored. The bytes are valid until the next call. */
 export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
@@ -14,7 +16,7 @@ export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
   const stored = length <= scratch.length ? scratch : Buffer.allocUnsafe(length);
   stored.set(value);
   stored.writeUInt32LE(crc32c(value, crc32c(key)), value.length);
-  return new Uint8Array(stored.buffer, stored.byteOffset, length);
+  return stored === scratch ? new Uint8Array(scratchMemory, 0, length) : stored;
 }
 
 /** The value of stored bytes, as a view; `undefined` if they do not match their checksum. */
