@@ -17,6 +17,17 @@ export function createByteMap<Value>(): ByteMap<Value> {
   return new BTree<Uint8Array, Value>(undefined, compareBytes);
 }
 
+/** A sorted map whose keys are the `keyText` of byte strings, which V8 compares faster than the bytes. */
+export type KeyTextMap<Value> = import('sorted-btree', { with: { 'resolution-mode': 'require' }}).default<
+  string,
+  Value
+>;
+
+/** An empty map. */
+export function createKeyTextMap<Value>(): KeyTextMap<Value> {
+  return new BTree<string, Value>(undefined, (left, right) => (left < right ? -1 : left === right ? 0 : 1));
+}
+
 /** The entries of a range, in order, or against it. The map must not change meanwhile. */
 export function* walk<Value>(
   map: Pick<ByteMap<Value>, 'entries' | 'entriesReversed'>,

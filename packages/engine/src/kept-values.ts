@@ -1,10 +1,16 @@
-import { type ByteMap, createByteMap } from './byte-map.ts';
+import { keyText } from '@flotilla/region';
+import { createKeyTextMap } from './byte-map.ts';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 import type { EngineError } from './engine-error.ts';
 
-/** What a kept pair takes besides its bytes: two buffers and a place in the tree. */
+/** A key with the value that it had; `undefined` where it had none. */
+export type KeptPair = readonly [key: Uint8Array, value: Uint8Array | undefined];
+
+/** What a kept pair takes besides its bytes: a string, a buffer, and a place in the table and in the tree. */
 const entryBytes = 200;
+/** No byte stands for this character. */
+const behindAllKeys = '\u0100';
 
 /** Keeps the values that keys had before they changed. */
 export interface ValueKeeper {
@@ -18,29 +24,54 @@ export interface ValueKeeper {
   relieve?(): Promise<void> | undefined;
 }
 
-/** The values that some ranges of a database had at one moment, where LevelDB has other ones now. */
+/**
+ * The values that some ranges of a database had at one moment, where LevelDB has other ones now. Every write to those ranges pays for
+ * keeping them, so that keys go into a hash table, and are sorted only when a reader asks for a range.
+ */
 export class KeptValues {
   /** The only ranges that will be read. */
   ranges: readonly KeyRange[];
-  readonly values: ByteMap<Uint8Array | undefined> = createByteMap();
   /** Roughly the memory that the values take. */
   bytes = 0;
+  readonly #values = new Map<string, Uint8Array | undefined>();
+  readonly #sorted = createKeyTextMap<undefined>();
+  #unsorted: string[] = [];
+  #hasReadRange = false;
 
   constructor(ranges: readonly KeyRange[]) {
     this.ranges = ranges;
   }
 
   needs(key: Uint8Array): boolean {
-    return this.contains(key) && !this.values.has(key);
+    return this.contains(key) && !this.has(key);
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.#values.size > 0 && this.#values.has(keyText(key));
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    return this.#values.get(keyText(key));
+  }
+
+  /** The pairs of a range in the order of their keys. The keys are copies. */
+  within({ start, end }: KeyRange): KeptPair[] {
+    if (this.#values.size === 0) return [];
+    const names = this.#namesWithin(keyText(start), hasEnd(end) ? keyText(end) : behindAllKeys);
+    return names.map((name) => [Buffer.from(name, 'latin1'), this.#values.get(name)]);
   }
 
   keep(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.values.set(key, value);
+    const name = keyText(key);
+    const { size } = this.#values;
+    if (this.#values.set(name, value).size > size) this.#unsorted.push(name);
     this.bytes += entryBytes + key.length + (value?.length ?? 0);
   }
 
   clear(): void {
-    this.values.clear();
+    this.#values.clear();
+    this.#sorted.clear();
+    this.#unsorted = [];
     this.bytes = 0;
   }
 
@@ -48,5 +79,16 @@ export class KeptValues {
     return this.ranges.some(
       ({ start, end }) => compareBytes(key, start) >= 0 && (!hasEnd(end) || compareBytes(key, end) < 0),
     );
+  }
+
+  /** Most views read a single slice, for which a pass over the keys is cheaper than the tree. */
+  #namesWithin(from: string, to: string): string[] {
+    if (!this.#hasReadRange) {
+      this.#hasReadRange = true;
+      return this.#unsorted.filter((name) => from <= name && name < to).sort();
+    }
+    for (const name of this.#unsorted) this.#sorted.set(name, undefined);
+    this.#unsorted = [];
+    return from < to ? this.#sorted.getRange(from, to).map(([name]) => name) : [];
   }
 }

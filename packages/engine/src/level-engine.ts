@@ -130,9 +130,10 @@ export class LevelEngine extends ViewEngine {
   async #keepValues(batches: readonly OperationBatch[]): Promise<void> {
     const keys: Uint8Array[] = [];
     const keepers: ValueKeeper[][] = [];
+    const open = [...this.#keepers];
     for (const batch of batches) {
       for (const { key } of batch) {
-        const needing = [...this.#keepers].filter((keeper) => keeper.needs(key));
+        const needing = open.filter((keeper) => keeper.needs(key));
         if (needing.length === 0) continue;
         keys.push(Buffer.from(key));
         keepers.push(needing);

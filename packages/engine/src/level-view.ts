@@ -1,5 +1,5 @@
 import { successorOf } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
+import { assert, copyToBuffer } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { checkKey, type EngineError } from './engine-error.ts';
@@ -60,7 +60,7 @@ export class LevelView implements EngineReader, ValueKeeper {
     this.#current = current;
     this.#kept = new KeptValues(ranges);
     // Copies: a caller may use the memory of its batch again once that is written.
-    for (const { key, value } of pending) this.keep(Buffer.from(key), value && Buffer.from(value));
+    for (const { key, value } of pending) this.keep(key, copyOf(value));
   }
 
   get path(): string | undefined {
@@ -105,7 +105,7 @@ export class LevelView implements EngineReader, ValueKeeper {
 
   getSync(key: Uint8Array): Uint8Array | undefined {
     this.#checkKey(key);
-    const { values } = this.#kept;
+    const values = this.#kept;
     const value = values.has(key) ? undefined : this.#current.getSync(key);
     this.#checkLoss();
     // Asked again: what was read may be newer than the view, and then the value was kept before.
@@ -114,7 +114,7 @@ export class LevelView implements EngineReader, ValueKeeper {
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     this.#checkKey(key);
-    const { values } = this.#kept;
+    const values = this.#kept;
     const value = values.has(key) ? undefined : await this.#current.get(key);
     this.#checkLoss();
     return values.has(key) ? copyOf(values.get(key)) : value;
@@ -172,15 +172,10 @@ export class LevelView implements EngineReader, ValueKeeper {
 
   /** Puts kept values in the place of what LevelDB has between the beginning of `rest` and that of `next`. */
   #correct(pairs: KeyValue[], rest: IterateOptions, next: KeyRange | undefined): KeyValue[] {
-    if (this.#kept.values.size === 0) return pairs;
     const reverse = rest.reverse === true;
     const start = reverse && next !== undefined ? (next.end as Uint8Array) : rest.start;
     const end = !reverse && next !== undefined ? next.start : rest.end;
-    const kept: (readonly [Uint8Array, Uint8Array | undefined])[] = [];
-    for (const [key, value] of this.#kept.values.entries(start)) {
-      if (hasEnd(end) && compareBytes(key, end) >= 0) break;
-      kept.push([key, value]);
-    }
+    const kept = this.#kept.within({ start, end });
     if (kept.length === 0) return pairs;
     if (reverse) kept.reverse();
     return merge(pairs, kept, reverse ? -1 : 1);
@@ -189,7 +184,7 @@ export class LevelView implements EngineReader, ValueKeeper {
   /** No value is kept meanwhile, because writes wait. A reader finds each value in memory until it is in the spill. */
   async #moveToSpill(path: string): Promise<void> {
     this.#spill ??= await ValueSpill.create(path);
-    await this.#spill.add(this.#kept.values.entries());
+    await this.#spill.add(this.#kept.within({ start: new Uint8Array(0) }));
     this.#kept.clear();
   }
 
@@ -240,7 +235,7 @@ function rangeBehind({ start, end, reverse }: IterateOptions, last: KeyValue): K
 }
 
 function copyOf(value: Uint8Array | undefined): Uint8Array | undefined {
-  return value === undefined ? undefined : Buffer.from(value);
+  return value === undefined ? undefined : copyToBuffer(value);
 }
 
 /** Both lists are in the order of `direction`; where both have a key, `kept` counts. */

@@ -4,10 +4,8 @@ import { crc32 } from 'node:zlib';
 import { hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 import { EngineError } from './engine-error.ts';
+import type { KeptPair } from './kept-values.ts';
 import { type ByteLevel, openLevel } from './open-level.ts';
-
-/** A key with the value that it had; `undefined` where it had none. */
-export type KeptPair = readonly [key: Uint8Array, value: Uint8Array | undefined];
 
 /** The folder, inside a database's, with the spills of its views. Nothing in it outlives the process that wrote it. */
 export const spillFolder = 'kept';
