@@ -42,7 +42,7 @@ export interface ClassicLevelOptions {
    * its data. From then on it has checksums with or without this option, and earlier versions cannot read it.
    */
   readonly checksums?: boolean | ChecksumOptions | undefined;
-  /** Bytes of tables that are verified before the database opens, default 256 MiB. The rest are verified before they are first read. */
+  /** A database of up to this size is verified before it opens, default 256 MiB. The tables of a larger one are verified before they are first read. */
   readonly verifyBytesAtOpen?: number | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;

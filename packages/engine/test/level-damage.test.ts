@@ -35,6 +35,7 @@ import {
   openForTest,
   refusedKeys,
   scratch,
+  valueFor,
 } from './damaged-database.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
@@ -207,6 +208,23 @@ describe('a damaged block', () => {
     expect(() => engine.getSync(keyOf(oldKey))).toThrow(DamageError);
     expect((await refusedKeys(engine)).length).toBeLessThan(40);
     await engine.close();
+  });
+
+  test('in level 0 is found by the first read too, although the tables there overlap', async () => {
+    holdFirstPass();
+    const path = await scratch();
+    // Each opening makes a table of the writes before it.
+    for (const numbers of [[0, 200], [5, 10], []]) {
+      const engine = await openClassicLevelEngine({ path });
+      const batch = engine.batch();
+      for (const number of numbers) batch.put(keyOf(number), valueFor(number, 0));
+      await engine.write(batch, { sync: false });
+      await engine.close();
+    }
+    flipNear(path, 200, -8);
+    const engine = await openForTest(path, { verifyBytesAtOpen: 0 });
+    expect(engine.integrity.damage).toEqual([]);
+    expect(() => engine.getSync(keyOf(200))).toThrow(DamageError);
   });
 
   test('in a replaced table that the opening left out is found before anything is called verified', async () => {

@@ -19,15 +19,15 @@ const allKeys = { start: new Uint8Array(0), end: new Uint8Array(0) };
 /** What is known of a database when LevelDB opens it. */
 export interface Inspection {
   readonly damage: DamageList;
-  /** The tables that were left for later, each with a link. None is in level 0. */
+  /** The tables that were left for later, each with a link. */
   readonly unverified: readonly TableFile[];
   /** The tables that compactions have replaced and that were left for later, each with a link. */
   readonly replaced: readonly TableFile[];
 }
 
 /**
- * Verifies a database that is locked and not open. First come the tables that compactions have replaced, then the others from the top
- * level down, where compactions begin, until `budgetBytes` have been read.
+ * Verifies a database that is locked and not open. First come the tables that compactions have replaced, up to `budgetBytes`. The others
+ * are verified if they all fit into the rest of that, and else are left to the background and to the reads that need them.
  *
  * LevelDB aborts the process when it meets keys out of order. So that this cannot happen at every start, all tables are verified if the
  * process before ended with unverified tables, and without closing the database.
@@ -53,9 +53,10 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
 
   const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));
   const unverified: TableFile[] = [];
+  for (const { size } of manifest.tables.values()) leftBytes -= size;
+  // The background goes from the top level down, where compactions begin.
   for (const table of [...manifest.tables.values()].sort((a, b) => a.level - b.level)) {
-    leftBytes -= table.size;
-    if (leftBytes < 0 && table.level > 0 && !suspects.has(table.number)) unverified.push(table);
+    if (leftBytes < 0 && !suspects.has(table.number)) unverified.push(table);
     else await mendTable(paths, table, { damage, lastSequence: manifest.lastSequence, pace });
   }
   const needsLink = new Set([...unverified, ...replaced].map(({ number }) => number));

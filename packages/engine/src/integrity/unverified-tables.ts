@@ -23,7 +23,7 @@ export class UnverifiedTables {
   readonly #paths: DatabasePaths;
   readonly #lastSequence: number;
   readonly #waiting: Map<number, TableFile>;
-  /** The tables of each level as they were at the opening: in the order of their keys, and without overlap. */
+  /** The tables of each level as they were at the opening: in the order of their keys, and without overlap. Those of level 0 stand alone. */
   #levels: TableFile[][] = [];
   readonly #progress = new Map<number, Progress>();
   #indexBytes = 0;
@@ -35,7 +35,8 @@ export class UnverifiedTables {
     this.#waiting = new Map(tables.map((table) => [table.number, table]));
     const sorted = tables.toSorted((a, b) => compareKeys(a.range.start, b.range.start));
     for (const level of new Set(tables.map((table) => table.level))) {
-      this.#levels.push(sorted.filter((table) => table.level === level));
+      const ofLevel = sorted.filter((table) => table.level === level);
+      this.#levels.push(...(level === 0 ? ofLevel.map((table) => [table]) : [ofLevel]));
     }
   }
 
