@@ -132,6 +132,7 @@ export class LevelWriteQueue {
     if (sync && this.#hasUnsynced && isEmpty) return this.#syncEarlierWrites(batches);
     if (sync && this.#hasUnsynced) await this.#syncEarlierWrites();
     await this.#writeBatches(batches, sync);
+    this.#files.noteWritten?.(batches.reduce((sum, { byteLength }) => sum + byteLength, 0));
     if (sync) await this.#files.flushDiskCache?.();
     else this.#hasUnsynced = true;
     if (sync) await this.#files.noteSynced?.();

@@ -52,6 +52,8 @@ export interface LevelFiles {
   syncOlderLogs(): Promise<void>;
   /** To be called after a synced write. Present where LevelDB's sync leaves the data in the disk's cache. */
   readonly flushDiskCache?: (() => Promise<void>) | undefined;
+  /** To be called after each write, with its bytes. */
+  readonly noteWritten?: ((bytes: number) => void) | undefined;
   /** To be called when every write so far is durable, before the writers hear of that. Present on a real disk. */
   readonly noteSynced?: (() => Promise<void>) | undefined;
 }

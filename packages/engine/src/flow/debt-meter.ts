@@ -9,6 +9,7 @@ const measurementsPerBuffer = 8;
 export class DebtMeter implements WriteFlow {
   readonly #levels: LevelSource;
   readonly #writeBufferBytes: number;
+  readonly #onRefresh: (() => void) | undefined;
   #controller: FlowController | undefined;
   #debt: CompactionDebt | undefined;
   #logNumber: number | undefined;
@@ -18,7 +19,8 @@ export class DebtMeter implements WriteFlow {
   #bufferedBytes = 0;
   #unmeasuredBytes = 0;
 
-  constructor(levels: LevelSource, writeBufferBytes: number) {
+  constructor(levels: LevelSource, writeBufferBytes: number, onRefresh?: () => void) {
+    this.#onRefresh = onRefresh;
     this.#levels = levels;
     this.#writeBufferBytes = writeBufferBytes;
   }
@@ -33,6 +35,7 @@ export class DebtMeter implements WriteFlow {
   }
 
   refresh(): void {
+    this.#onRefresh?.();
     const isAtRest = this.#debt?.debtBytes === 0 && this.#unmeasuredBytes === 0;
     if (this.#controller !== undefined && !isAtRest) this.#measure();
   }

@@ -1,5 +1,6 @@
 import { EngineError } from '../engine-error.ts';
 import { DebtMeter } from '../flow/debt-meter.ts';
+import { EarlySyncs } from '../flow/early-syncs.ts';
 import type { LevelSource } from '../flow/level-sizes.ts';
 import { ManifestLevels } from '../flow/manifest-levels.ts';
 import type { Level, LevelFiles } from '../level.ts';
@@ -59,14 +60,23 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
     syncedLog = writer;
     const levels = new ManifestLevels(manifestPath);
     const integrity = new LevelIntegrity(paths, manifestPath, inspection);
+    const files = levelFilesIn(path);
+    // On macOS each sync empties the disk's whole cache, and Windows keeps the name of a removed file while the file is open.
+    const early = process.platform === 'linux' ? new EarlySyncs(paths) : undefined;
     return {
       level: new CheckedLevel(level, integrity, isConverted),
-      files: { ...levelFilesIn(path), noteSynced: () => writer.note() },
+      files: {
+        flushDiskCache: files.flushDiskCache,
+        syncOlderLogs: () => files.syncOlderLogs().then(() => early?.checkFailure()),
+        noteWritten: (bytes) => early?.noteWritten(bytes),
+        noteSynced: () => writer.note(),
+      },
       integrity,
       levels,
-      flow: new DebtMeter(levels, options.level.writeBufferSize),
-      close() {
+      flow: new DebtMeter(levels, options.level.writeBufferSize, () => early?.look()),
+      async close() {
         levels.close();
+        await early?.close();
         return integrity.close().finally(() => writer.close());
       },
     };
