@@ -49,7 +49,7 @@ export class ComparisonSchedule {
     this.#regionsPerTick = (consistencyChecksPerSecond * config.tickIntervalMs) / 1_000;
   }
 
-  /** A tick has passed. Comparisons begin only if the store `isIdle`: it hashes nothing, and is within its rate. */
+  /** A tick has passed. Comparisons begin only if the store `isIdle`: it hashes nothing, is within its rate, and has rested. */
   tick(isIdle: boolean): void {
     const { compare, config } = this.#options;
     if (config.consistencyCheckIntervalMs === 0) return;

@@ -4,6 +4,7 @@ import { findPeer, type KeyRange, overlap } from '@flotilla/region';
 import { Comparison, type Verdict } from './comparison.ts';
 import { ComparisonSchedule, type ComparisonScheduleOptions } from './comparison-schedule.ts';
 import { Disputes, unknownStore } from './disputes.ts';
+import { HashDuty } from './hash-duty.ts';
 import { hashMessage } from './hash-message.ts';
 import type { Inconsistency } from './inconsistency.ts';
 import { isSameHash } from './majority.ts';
@@ -31,6 +32,7 @@ export interface ConsistencyCheckerOptions extends RegionHasherOptions, Comparis
 export class ConsistencyChecker {
   readonly #options: ConsistencyCheckerOptions;
   readonly #hasher: RegionHasher;
+  readonly #duty: HashDuty;
   readonly #schedule: ComparisonSchedule;
   readonly #disputes = new Disputes();
   /** The newest comparison of each region. */
@@ -46,6 +48,7 @@ export class ConsistencyChecker {
   constructor(options: ConsistencyCheckerOptions) {
     this.#options = options;
     this.#hasher = new RegionHasher(options);
+    this.#duty = new HashDuty(options.config.tickIntervalMs);
     this.#schedule = new ComparisonSchedule(options);
   }
 
@@ -94,7 +97,7 @@ export class ConsistencyChecker {
       if (comparison.ticksToWait === 0) this.#judge(comparison);
       else if (comparison.ticksToWait % this.#options.config.electionTicks === 0) this.#offer(comparison);
     }
-    this.#schedule.tick(this.#hasher.isIdle);
+    this.#schedule.tick(this.#duty.tick(!this.#hasher.isIdle, this.#options.metrics.operations));
   }
 
   /** The newest hash of a region's replica here. */
