@@ -24,6 +24,7 @@ import { dataDamaged, failed, regionNotFound, serverIsBusy } from './region-erro
 import { type Reply, replyOnce } from './reply.ts';
 import type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 import { countingReceiver } from './snapshot/snapshot-traffic.ts';
+import { SoleReplicaReads } from './sole-replica-reads.ts';
 import { toStoreError } from './store-error.ts';
 import type { ConsistencyOutcome } from './store-handle.ts';
 import { StoreWiring, type StoreWiringOptions } from './store-wiring.ts';
@@ -46,6 +47,7 @@ export class RunningStore implements RaftStore {
   readonly #actors: Actor<never>[] = [];
   readonly #wiring: StoreWiring;
   readonly #writeGate: WriteGate;
+  readonly #soleReads: SoleReplicaReads;
   readonly #reclaiming = new AbortController();
   #closing: Promise<void> | undefined;
 
@@ -56,6 +58,7 @@ export class RunningStore implements RaftStore {
     this.clusterId = ident.clusterId;
     this.#logger = runtime.logger.child({ storeId: ident.storeId });
     this.#writeGate = new WriteGate(runtime.timers);
+    this.#soleReads = new SoleReplicaReads(runtime);
     this.#wiring = new StoreWiring({
       ...options,
       logger: this.#logger,
@@ -105,7 +108,9 @@ export class RunningStore implements RaftStore {
       reply(failed(this.#damageRefusal(request.header?.regionId) ?? serverIsBusy(`the store is ${status}`)));
       return;
     }
-    this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
+    const read = this.#soleReads.run(this.#wiring.raftWorker.peers.get(request.header?.regionId ?? 0), request);
+    if (read !== undefined) reply(read);
+    else this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
   }
 
   /** The answer of a store that damage has stopped. Callers of a sole replica would otherwise wait for a recovery that never comes. */

@@ -30,7 +30,7 @@ export function handleCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest,
 
 /** Takes a command, or tells why not; then the caller answers. */
 function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: Reply): errorpb.Error | undefined {
-  const { context, isLeader, leader, meta, region, term } = peer;
+  const { context, isLeader, region } = peer;
   const { kinds } = context.machines;
   const command = parseCommand(request, context.config);
   if (request.header?.replicaRead === true && !isLeader && command.type === 'read') {
@@ -40,15 +40,7 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
       takeRead(peer, { request, operations: command.operations, reply })
     );
   }
-  const refusal = checkCommand(request, {
-    storeId: context.storeId,
-    peerId: meta.id,
-    region,
-    regions: context.regions,
-    isLeader: isLeader && isInitialized(region),
-    leader,
-    term,
-  });
+  const refusal = refusalAsLeader(peer, request);
   if (refusal !== undefined) return refusal;
   if (command.type === 'malformed') return command.error;
   if (command.type === 'admin') {
@@ -63,6 +55,20 @@ function takeCommand(peer: Replica, request: raft_cmdpb.RaftCmdRequest, reply: R
   if (machine !== undefined) return machine;
   if (command.type === 'read') return takeRead(peer, { request, operations: command.operations, reply });
   return checkDiskRoom(peer, request) ?? takeWrite(peer, request, reply);
+}
+
+/** Why the peer cannot take a command as its region's leader. */
+export function refusalAsLeader(peer: Replica, request: raft_cmdpb.RaftCmdRequest): errorpb.Error | undefined {
+  const { context, isLeader, leader, meta, region, term } = peer;
+  return checkCommand(request, {
+    storeId: context.storeId,
+    peerId: meta.id,
+    region,
+    regions: context.regions,
+    isLeader: isLeader && isInitialized(region),
+    leader,
+    term,
+  });
 }
 
 /** Has a write share an entry with others of this turn, where it can. */

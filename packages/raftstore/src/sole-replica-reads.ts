@@ -1,0 +1,69 @@
+import { raft_cmdpb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import type { CommandResult } from './command-result.ts';
+import { checkMachineKeys } from './machine/machine-check.ts';
+import { refusalAsLeader } from './peer/command-proposer.ts';
+import { parseCommand } from './peer/parse-command.ts';
+import type { Peer } from './peer/peer.ts';
+import { runRead } from './peer/read-command.ts';
+
+/**
+ * Reads are answered at once only for this long after a turn of the event loop, and only so many. The next one goes through the mailbox,
+ * which lets the loop turn. A caller that reads in a loop would otherwise starve all I/O, and the engine would not hear that another
+ * program has written to one of its tables.
+ */
+const burstMs = 1;
+const burstReads = 256;
+
+/**
+ * Answers gets of a region that has no other replica at once, without the mailbox and a ReadIndex round. No other store can lead such a
+ * region or have applied more of it, and a write is acknowledged only when the engine shows it.
+ */
+export class SoleReplicaReads {
+  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
+  #readsLeft = 0;
+  #burstEndsMs = 0;
+  #awaitsTurn = false;
+
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
+    this.#runtime = runtime;
+  }
+
+  /** Returns `undefined` for a command that has to go through the mailbox, which also words the refusals and handles the failures. */
+  run(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest): CommandResult | undefined {
+    if (peer === undefined || request.requests[0]?.cmdType !== raft_cmdpb.CmdType.Get) return undefined;
+    if (!isServingAlone(peer) || !this.#takeFromBurst()) return undefined;
+    const { config, machines, metrics } = peer.context;
+    const command = parseCommand(request, config);
+    if (command.type !== 'read' || command.operations.length > 1) return undefined;
+    const { operations } = command;
+    if (refusalAsLeader(peer, request) ?? checkMachineKeys(operations, peer.region, machines.kinds)) return undefined;
+    try {
+      const result = runRead({ request, operations }, peer);
+      peer.idleness.noteUse();
+      metrics.readDone(0);
+      return result;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #takeFromBurst(): boolean {
+    const { clock, timers } = this.#runtime;
+    if (this.#awaitsTurn) return false;
+    this.#readsLeft -= 1;
+    if (this.#readsLeft >= 0 && clock.monotonicMs() < this.#burstEndsMs) return true;
+    this.#awaitsTurn = true;
+    timers.defer(() => {
+      this.#awaitsTurn = false;
+      this.#readsLeft = burstReads;
+      this.#burstEndsMs = clock.monotonicMs() + burstMs;
+    });
+    return false;
+  }
+}
+
+function isServingAlone(peer: Peer): boolean {
+  if (peer.region.peers.length !== 1 || peer.leadership === undefined) return false;
+  return !peer.isDestroying && peer.install === undefined && !peer.idleness.isAsleep;
+}
