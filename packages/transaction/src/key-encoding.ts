@@ -59,11 +59,7 @@ export function userKeyOf(clusterKey: Uint8Array): Uint8Array | undefined {
   const padding = fullGroup - (clusterKey[length - 1] as number);
   if (padding > groupBytes) return undefined;
   const key = new Uint8Array(groups * groupBytes - padding);
-  for (let group = 0; group < groups; group += 1) {
-    const from = 1 + group * markedGroupBytes;
-    const size = Math.min(groupBytes, key.length - group * groupBytes);
-    if (size > 0) key.set(clusterKey.subarray(from, from + size), group * groupBytes);
-  }
+  for (let at = 0; at < key.length; at += 1) key[at] = clusterKey[1 + at + Math.floor(at / groupBytes)] as number;
   return key;
 }
 

@@ -38,3 +38,18 @@ test('a lock is known until its key is written again, and too many locks are for
   for (let other = 0; other < 10_000; other += 1) write(String(other), locked);
   expect(keys.get('a', regionTerm)).toBeUndefined();
 });
+
+test('a write record is given as it was noted until newer ones have overwritten it, and never changed', () => {
+  const keys = new KnownKeys(100, 32);
+  const records = Array.from({ length: 40 }, (_, number) => Buffer.alloc(1 + ((number * 7) % 13), number));
+  const kept = (number: number) => keys.writeOf(keys.get(String(number), regionTerm)!);
+  for (const [number, write] of records.entries()) {
+    keys.note(String(number), regionTerm, { ...at(5n), write });
+    kept(number)!.fill(0xff);
+    expect(kept(number)).toEqual(write);
+    for (let older = 0; older < number; older += 1) expect([undefined, records[older]]).toContainEqual(kept(older));
+  }
+  expect(kept(0)).toBeUndefined();
+  keys.note('39', regionTerm, at(6n));
+  expect(kept(39)).toBeUndefined();
+});

@@ -8,12 +8,11 @@ import { CallTime, freshReader } from './call-time.ts';
 import { boundsOf, type ChangeBatch, ChangeRound, type Tile, tilesOf } from './change-round.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';
+import { RoundBeat } from './round-beat.ts';
 
 /** Batches are kept for watchers that are a little behind the fastest one. */
 const maxKeptBytes = 8 * 1024 * 1024;
 const maxKeptBatches = 256;
-/** Under load a round begins no sooner than this after the one before, so that watching costs writers little. */
-const roundGapMs = 5;
 /** A watch without changes moves on this often, so that its place stays within the history that is kept. */
 const idleRoundMs = 120_000;
 /** A watcher joins a round under way only if that began at most this far behind the watcher. */
@@ -29,13 +28,15 @@ export class ChangeFeed {
   watchers = 0;
   readonly #parts: ClientParts;
   readonly #range: StoredRange;
+  readonly #beat: RoundBeat;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<UnderWay>();
   /** The requests that wait at the stores, by their tile. One outlasts the wait that began it, and serves the next. */
   readonly #polls = new Map<string, { readonly after: bigint; readonly listeners: ((latest: bigint) => void)[] }>();
   #kept: ChangeBatch[] = [];
 
-  constructor(parts: ClientParts, range: StoredRange) {
+  constructor(parts: ClientParts, range: StoredRange, beat: RoundBeat) {
+    this.#beat = beat;
     this.#parts = parts;
     this.#range = range;
   }
@@ -43,7 +44,8 @@ export class ChangeFeed {
   /** The changes that follow a timestamp, as of now. @throws {TransactionError} with code `snapshotExpired` if the history is gone. */
   async read(after: bigint): Promise<ChangeBatch> {
     const { signal } = this.#closing;
-    const reader = await freshReader(this.#parts, { signal });
+    signal.throwIfAborted();
+    const reader = await freshReader(this.#parts, { signal: undefined });
     if (after < (await this.#parts.historyStart())) {
       throw new TransactionError('snapshotExpired', 'the history of changes is gone');
     }
@@ -71,7 +73,7 @@ export class ChangeFeed {
     const fetch = async (): Promise<ChangeBatch> => {
       // After a single change the next round would most likely be empty, and cost more than the wait.
       if (before === undefined || (before.isWhole && before.changes.length <= 1)) await this.#awaitChange(after);
-      else if (before.isWhole) await this.#parts.runtime.timers.sleep(roundGapMs, this.#closing.signal);
+      if (before?.isWhole !== false) await this.#beat.next();
       const batch = await this.read(after);
       this.#keep(batch);
       return batch;
@@ -149,17 +151,19 @@ export class ChangeFeeds {
   readonly closed: AbortSignal;
   readonly #parts: ClientParts;
   readonly #closing = new AbortController();
+  readonly #beat: RoundBeat;
   readonly #feeds = new Map<string, ChangeFeed>();
 
   constructor(parts: ClientParts) {
     this.#parts = parts;
+    this.#beat = new RoundBeat(parts.runtime);
     this.closed = this.#closing.signal;
   }
 
   /** The feed of a range, and the function by which the watcher leaves it. */
   join(range: StoredRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
     const name = `${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
-    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#parts, range);
+    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#parts, range, this.#beat);
     this.#feeds.set(name, feed);
     feed.watchers += 1;
     const leave = (): void => {

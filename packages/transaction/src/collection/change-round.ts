@@ -3,6 +3,7 @@ import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from '../client/client-parts.ts';
 import { sideBySide } from '../client/side-by-side.ts';
 import type { SnapshotReader } from '../client/snapshot-reader.ts';
+import { contentOf } from '../entry-value.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { CallTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
@@ -13,6 +14,8 @@ import { formatVersion } from './version.ts';
 export interface FetchedChange {
   readonly change: kvrpcpb.EntryChange;
   readonly version: string;
+  /** The user's part of the value. */
+  readonly content: Uint8Array;
   /** The key as text, once a watcher has needed that. */
   textKey: string | undefined;
 }
@@ -76,7 +79,8 @@ export class ChangeRound {
       after: this.#after,
       upTo: this.#upTo,
       changes: changes.map((change) => {
-        return { change, version: formatVersion(change.commitTs, change.startTs), textKey: undefined };
+        const version = formatVersion(change.commitTs, change.startTs);
+        return { change, version, content: contentOf(change.value), textKey: undefined };
       }),
       bytes: this.#bytes,
       isWhole: this.#upTo === this.#reader.version,

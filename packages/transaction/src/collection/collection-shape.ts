@@ -67,7 +67,10 @@ export class CollectionShape<Value, Key> {
   storedKey(key: Key, field = 'key'): Uint8Array {
     const bytes = this.#keys.encode(field, key);
     if (bytes.length > maxKeyBytes) throw invalid(`${field}: ${bytes.length} bytes, the limit is ${maxKeyBytes}`);
-    return Buffer.concat([this.#prefix, bytes]);
+    const stored = Buffer.allocUnsafe(this.#prefix.length + bytes.length);
+    stored.set(this.#prefix);
+    stored.set(bytes, this.#prefix.length);
+    return stored;
   }
 
   /** Copies the value at once, unless its schema is asynchronous. */
@@ -104,7 +107,11 @@ export class CollectionShape<Value, Key> {
   }
 
   decode(stored: Uint8Array): Value {
-    return this.#values.decode(contentOf(stored)) as Value;
+    return this.decodeContent(contentOf(stored));
+  }
+
+  decodeContent(content: Uint8Array): Value {
+    return this.#values.decode(content) as Value;
   }
 
   /** A transaction's own write has an empty version. */

@@ -152,7 +152,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
       const { change, version } = fetched;
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
-      if (change.kind === Kind.PUT) yield { type: 'put', key, value: shape.decode(change.value), version };
+      if (change.kind === Kind.PUT) yield { type: 'put', key, value: shape.decodeContent(fetched.content), version };
       else yield { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
     }
   }

@@ -1,4 +1,4 @@
-import { isUtf8 } from 'node:buffer';
+import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
 import { toBytes } from '../client/data-codec.ts';
 import { invalid, shown } from './call-options.ts';
 import { exactJson, pathOf } from './exact-json.ts';
@@ -44,7 +44,7 @@ const json: ValueCodec = {
 const codecs: Readonly<Record<string, ValueCodec>> = {
   json,
   text: { encode: (value) => bytesOfText('value', value), decode: (content) => textOf(content, 'value') },
-  bytes: { encode: (value) => checkedBytes('value', value), decode: (content) => Buffer.from(content) },
+  bytes: { encode: (value) => checkedBytes('value', value), decode: copyToBuffer },
 };
 
 /** @throws {TransactionError} with code `invalidArgument` for an unknown kind. */
@@ -77,7 +77,8 @@ export function checkedBytes(field: string, bytes: unknown): Uint8Array {
 
 /** @throws {TransactionError} with code `invalidArgument` for bytes that are no UTF-8. */
 export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
-  if (isUtf8(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  const text = utf8TextOf(bytes);
+  if (text !== undefined) return text;
   throw invalid(
     `a stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
   );

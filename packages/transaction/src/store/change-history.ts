@@ -10,7 +10,7 @@ import type { RecordSnapshot } from './region-storage.ts';
 import { valueIn } from './version-search.ts';
 import { decodeWrite, type Version } from './write-record.ts';
 
-const maxPassedKeys = 16_384;
+const maxPassedKeys = 4_096;
 /** A key with more records than this is searched by itself. */
 const longHistoryRecords = 64;
 

@@ -14,7 +14,7 @@ import type { RequestScope } from './request-scope.ts';
 import { isData } from './write-record.ts';
 
 /** Remembered changes that one request reads, which holds up the thread. */
-const maxRecentChanges = 1_024;
+const maxRecentChanges = 2_048;
 const maxReportedLocks = 256;
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
 const lockedWaitMs = 200;
@@ -169,7 +169,7 @@ function changesInMemory(
     const previous = found[position - 1];
     if (previous !== undefined && byKeyAndCommit(previous, change) === 0) continue;
     const key = Buffer.from(change.name, 'latin1');
-    const records = scope.records(key);
+    const records = scope.records(key, change.name);
     const write = records.writeAt(change.commit);
     if (write === undefined || !isData(write.kind)) continue;
     const value = write.kind === 'put' ? records.valueOf(write) : undefined;

@@ -15,7 +15,7 @@ interface Deletions {
 /** Fewer deleted keys cost a scan little. */
 const minDeletions = 256;
 /** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
-const quietMs = 50;
+const quietMs = 250;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys

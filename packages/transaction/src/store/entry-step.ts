@@ -45,7 +45,7 @@ export class EntryStep {
   decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
     const { changes } = this.#scope;
     const earlier = this.#written.get(write.name);
-    const records = earlier?.records ?? this.#scope.records(write.key);
+    const records = earlier?.records ?? this.#scope.records(write.key, write.name);
     const known = this.#knownOutcomeOf(write);
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });

@@ -106,7 +106,7 @@ export class EntryWriter {
     const names = new Set<string>();
     const [free, busy]: [Pending[], Pending[]] = [[], []];
     for (const write of group.writes) {
-      const isBusy = names.has(write.name) || this.#steps.latches.firstOf(write.key) !== undefined;
+      const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name);
       (isBusy ? busy : free).push(write);
       names.add(write.name);
     }

@@ -3,7 +3,7 @@ import { expiryOf } from '../entry-value.ts';
 import { clusterKeyOf, versionKeyOf } from '../key-encoding.ts';
 import { laterOf } from '../timestamp.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
-import type { KeyState } from './known-keys.ts';
+import type { KeyState, KnownKey } from './known-keys.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import type { RecordReader } from './region-storage.ts';
@@ -24,8 +24,10 @@ export type Fate =
   | { readonly type: 'rolledBack' }
   | { readonly type: 'unknown' };
 
-/** How a request deals with keys that have many versions. */
+/** How a request finds the versions of keys without reading each. */
 export interface Histories {
+  /** The write record of a known key's newest commit, if the store has that in memory. */
+  knownWrite(known: KnownKey): Uint8Array | undefined;
   /** The most records of a key that a request reads one by one, which holds up the store's thread. */
   readonly maxWalkedVersions: number;
   /** The commit timestamp of the transaction that began at `start`, among the records up to `upTo`; 0 for none. */
@@ -52,22 +54,36 @@ export class KeyRecords {
   readonly name: string;
   /** Whether the key is an entry of a collection. */
   readonly isEntry: boolean;
-  readonly #clusterKey: Uint8Array;
+  #encodedKey: Uint8Array | undefined;
+  readonly #known: KnownKey | undefined;
   readonly #reader: RecordReader;
   readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
   #newest: Newest | undefined;
+  /** The write record of the newest commit, if that had to be read from the database. */
+  #loadedWrite: Uint8Array | undefined;
 
-  /** `known` saves reading the lock and the pointer to the newest records. */
-  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KeyState | undefined) {
+  /** `known` saves reading the lock, the pointer to the newest records, and mostly the newest write record. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KnownKey | undefined) {
     this.name = name;
     this.#newest = known;
     this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
     this.isEntry = isEntryKey(key);
-    this.#clusterKey = clusterKeyOf(key);
+    this.#known = known;
     this.#reader = reader;
     this.#histories = histories;
+  }
+
+  get #clusterKey(): Uint8Array {
+    this.#encodedKey ??= clusterKeyOf(this.key);
+    return this.#encodedKey;
+  }
+
+  /** The state of an unlocked key whose newest version had to be read from the database. For a request that changes nothing. */
+  get loadedState(): KeyState | undefined {
+    if (this.#loadedWrite === undefined || this.lock !== undefined) return undefined;
+    return { commit: this.newest.commit, rollback: this.newest.rollback, lock: undefined, write: this.#loadedWrite };
   }
 
   get lock(): Lock | undefined {
@@ -90,7 +106,10 @@ export class KeyRecords {
 
   /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
   writeAt(commit: bigint): Write | undefined {
+    const known = this.#known?.commit === commit ? this.#histories.knownWrite(this.#known) : undefined;
+    if (known !== undefined) return decodeWrite(known);
     const record = this.#reader.get('write', versionKeyOf(this.#clusterKey, commit));
+    if (commit === this.#newest?.commit) this.#loadedWrite = record;
     return record === undefined ? undefined : decodeWrite(record);
   }
 
@@ -176,7 +195,7 @@ export class KeyRecords {
     const put = typeof value === 'string' ? undefined : value;
     const isInline = put === undefined || put.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), put);
-    this.#noteEntry(changes, commit, put);
+    this.#noteEntry(changes, commit, put, value === 'expire');
     this.#commit(changes, put ? 'put' : 'delete', start, commit, isInline ? put : undefined, value === 'expire');
     this.#newest = { commit, rollback: this.newest.rollback };
   }
@@ -200,10 +219,10 @@ export class KeyRecords {
     return kind;
   }
 
-  #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined): void {
+  #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined, isExpiry = false): void {
     const expiresAtMs = value && expiryOf(value);
     if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.#clusterKey), encodeMark(expiresAtMs));
-    else if (value === undefined && this.markedExpiry !== undefined) this.deleteMark(changes);
+    else if (isExpiry || (value === undefined && this.markedExpiry !== undefined)) this.deleteMark(changes);
     changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs });
   }
 
@@ -239,16 +258,16 @@ export class KeyRecords {
     const hidesRollback = newest.rollback >= commit && this.writeAt(commit)?.kind === 'rollback';
     const lastData = kind === 'lock' ? (this.newestDataUpTo(commit - 1n)?.at ?? 0n) : undefined;
     const previous = commit > newest.commit ? newest.commit : this.#insertAmong(changes, commit, lastData ?? commit);
+    const write = encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry });
     if (commit < newest.commit) {
       this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
     } else {
-      const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined };
+      const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined, write };
       this.#putNewest(changes, committed);
       changes.states.push(committed);
     }
     if (kind === 'delete') changes.deleted.push(this.name);
-    const write = { kind, start, hidesRollback, previous, value, lastData, isExpiry };
-    changes.put('write', versionKeyOf(this.#clusterKey, commit), encodeWrite(write));
+    changes.put('write', versionKeyOf(this.#clusterKey, commit), write);
   }
 
   /**

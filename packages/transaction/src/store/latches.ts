@@ -81,6 +81,11 @@ export class Latches {
     });
   }
 
+  /** Whether a request holds the key with this `keyText`, or waits for it. */
+  isHeld(name: string): boolean {
+    return this.#lines.has(name);
+  }
+
   /** The request that is first in a key's line. */
   firstOf(key: Uint8Array): HeldKeys | undefined {
     return this.#lines.size === 0 ? undefined : this.#lines.get(keyText(key))?.[0];

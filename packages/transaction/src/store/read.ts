@@ -41,6 +41,7 @@ export function readKey(request: kvrpcpb.WholeGetRequest, scope: RequestScope): 
   }
   if (records.isFarBack(version)) return undefined;
   const found = records.newestDataUpTo(version);
+  scope.remember(records);
   if (found?.write.kind !== 'put') return kvrpcpb.GetResponse.create({ notFound: true });
   return answerWith(key, records.valueOf(found.write), found);
 }

@@ -73,7 +73,7 @@ export class RegionSteps {
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
-    this.#shared = { known: new KnownKeys(), searches: new CommitSearches(), maxWalkedVersions };
+    this.#shared = { known: new KnownKeys(), latches: this.latches, searches: new CommitSearches(), maxWalkedVersions };
     this.knowledge = new RegionKnowledge(time, this.horizon, runtime.timers, runtime.logger);
     this.waiters = new LockWaiters(runtime.timers);
   }
@@ -87,6 +87,12 @@ export class RegionSteps {
   hasExpired(value: Uint8Array): boolean {
     const expiresAtMs = expiryOf(value);
     return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
+  }
+
+  /** Forgets a region whose records were written without latches. */
+  forget(regionId: number): void {
+    this.knowledge.forget(regionId);
+    this.#shared.known.forgetAll();
   }
 
   scopeOf(view: RegionView): RequestScope {

@@ -1,13 +1,15 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import type { CommitQuestion, CommitSearches } from './commit-searches.ts';
 import { type Histories, KeyRecords } from './key-records.ts';
-import type { KnownKeys } from './known-keys.ts';
+import type { KnownKey, KnownKeys } from './known-keys.ts';
+import type { Latches } from './latches.ts';
 import { RecordChanges } from './record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 
 /** What the requests of one store share. */
 export interface SharedState {
   readonly known: KnownKeys;
+  readonly latches: Latches;
   readonly searches: CommitSearches;
   readonly maxWalkedVersions: number;
 }
@@ -32,9 +34,18 @@ export class RequestScope implements Histories {
     return this.#shared.maxWalkedVersions;
   }
 
-  records(key: Uint8Array): KeyRecords {
-    const name = keyText(key);
+  records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
     return new KeyRecords(key, name, this.#view, this, this.#shared.known.get(name, this.#view));
+  }
+
+  knownWrite(known: KnownKey): Uint8Array | undefined {
+    return this.#shared.known.writeOf(known);
+  }
+
+  /** Keeps for later requests what a read has loaded, unless a write to the key may be under way. */
+  remember({ loadedState, name }: KeyRecords): void {
+    const { known, latches } = this.#shared;
+    if (loadedState !== undefined && !latches.isHeld(name)) known.note(name, this.#view, loadedState);
   }
 
   commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint {

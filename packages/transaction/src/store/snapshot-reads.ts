@@ -27,7 +27,8 @@ export class SnapshotReads {
     if (before !== undefined) await before;
     const regionError = await steps.storage.confirm(context);
     if (regionError !== undefined) return create({ regionError });
-    const view = steps.withSafePoint(await steps.prepared(context));
+    const prepared = steps.prepared(context);
+    const view = steps.withSafePoint(prepared instanceof Promise ? await prepared : prepared);
     if (view.type === 'refused') return create({ regionError: view.error });
     const response =
       readKey(request, steps.scopeOf(view.value)) ??
