@@ -26,7 +26,7 @@ export type { Outlook } from './coordinator/plan-ahead.ts';
 export { delayAfter } from './coordinator/schedule-loop.ts';
 export { SchedulerDataError, schedulerMarkKey } from './data-layout.ts';
 export type { IdAllocator } from './id-allocator.ts';
-export { inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
+export { endSchedulerHistory, inspectSchedulerData, type SchedulerDataSummary } from './inspect-data.ts';
 export { LocalSchedulerClient } from './local-scheduler-client.ts';
 export {
   damageWithoutKeys,

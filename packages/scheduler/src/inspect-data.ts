@@ -44,8 +44,7 @@ export async function inspectSchedulerData(engine: Engine, runtime: Runtime): Pr
   await members.load(engine);
   const summary = { clusterId: undefined, memberCount: members.all().length, storeCount: 0, gcSafePointMs: 0 };
   if (!hasState) return summary;
-  const storage = (await MemberLog.open(engine)) === undefined ? engine : asReplicated(engine);
-  const core = await SchedulerCore.open({ engine: storage, runtime, looksAfterRegions: false });
+  const core = await openStopped(engine, runtime);
   try {
     const { clusterId, isBootstrapped } = core;
     if (!isBootstrapped) return { ...summary, clusterId };
@@ -72,6 +71,25 @@ export async function inspectSchedulerData(engine: Engine, runtime: Runtime): Pr
   } finally {
     await core.close();
   }
+}
+
+/**
+ * Moves the safe point of a stopped scheduler that has no other members to `timestampMs`, and its timestamps beyond that. Snapshots
+ * and watches from before then find their history gone.
+ */
+export async function endSchedulerHistory(engine: Engine, runtime: Runtime, timestampMs: number): Promise<void> {
+  const core = await openStopped(engine, runtime);
+  try {
+    await core.inherit(timestampMs, core.ancestry);
+    await core.updateGcSafePoint(timestampMs);
+  } finally {
+    await core.close();
+  }
+}
+
+async function openStopped(engine: Engine, runtime: Runtime): Promise<SchedulerCore> {
+  const storage = (await MemberLog.open(engine)) === undefined ? engine : asReplicated(engine);
+  return SchedulerCore.open({ engine: storage, runtime, looksAfterRegions: false });
 }
 
 /** A member's database has the layout of replicated storage. */

@@ -1,4 +1,5 @@
 import { restartLogs } from '@flotilla/raftstore';
+import { endSchedulerHistory } from '@flotilla/scheduler';
 import type { CommandContext } from '../command-context.ts';
 import { beginSuccessor } from '../recover/successor.ts';
 import type { Examination } from './examine.ts';
@@ -29,19 +30,34 @@ export async function acceptLoss(context: CommandContext, examination: Examinati
   const { kvEngine, raftEngine } = await markedDatabases(examination);
   const ident = isNewCluster ? await beginCluster(context, examination) : examination.ident;
   if (!isNewCluster && !hasLog) await restartLogs(kvEngine, raftEngine, replicas);
-  return { originals: await replaceDirectory(context, examination, { ident, isNewCluster }), isNewCluster, doubts };
+  const hasChangedScheduler = !isNewCluster && doubts.length > 0 && (await endHistory(context, examination));
+  const originals = await replaceDirectory(context, examination, { ident, isNewCluster, hasChangedScheduler });
+  return { originals, isNewCluster, doubts };
+}
+
+/** Has watches begin anew, since they may have seen writes that are given up. Returns false where the scheduler is not this directory's alone. */
+async function endHistory(context: CommandContext, examination: Examination): Promise<boolean> {
+  const { copy, scheduler } = examination;
+  if (scheduler === undefined || scheduler.storeCount === 0 || scheduler.memberCount > 1) return false;
+  await endSchedulerHistory(await copy.open('scheduler'), context.runtime, await timeAfterLoss(context, examination));
+  return true;
+}
+
+/** A time after all commits, the lost ones included. */
+async function timeAfterLoss(context: CommandContext, examination: Examination): Promise<number> {
+  return Math.max(await timeAfterCommits(context, examination), examination.scheduler?.timestampMarkMs ?? 0);
 }
 
 async function beginCluster(context: CommandContext, examination: Examination) {
   const { copy, directory, scheduler } = examination;
-  const timestampMs = await timeAfterCommits(context, examination);
+  const timestampMs = await timeAfterLoss(context, examination);
   await copy.discard('scheduler');
   const maxReplicas = directory.kind === 'embedded' ? 1 : scheduler?.maxPeerCount;
   return beginSuccessor({
     ...(await markedDatabases(examination)),
     schedulerEngine: await copy.open('scheduler'),
     timestampMs,
-    gcSafePointMs: scheduler?.gcSafePointMs ?? timestampMs,
+    gcSafePointMs: timestampMs,
     settings: maxReplicas === undefined ? [] : [{ key: 'maxReplicas', value: String(maxReplicas) }],
     runtime: context.runtime,
     signal: context.interrupt,

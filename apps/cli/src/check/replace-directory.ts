@@ -37,6 +37,12 @@ export async function markedDatabases({
   return { kvEngine, raftEngine };
 }
 
+interface Replacement {
+  readonly ident: raft_serverpb.StoreIdent | undefined;
+  readonly isNewCluster: boolean;
+  readonly hasChangedScheduler?: boolean;
+}
+
 /**
  * Puts the private copy in the place of the directory's databases. Resolves with the folder that has the files as they were.
  *
@@ -45,7 +51,7 @@ export async function markedDatabases({
 export async function replaceDirectory(
   context: CommandContext,
   examination: Examination,
-  { ident, isNewCluster }: { readonly ident: raft_serverpb.StoreIdent | undefined; readonly isNewCluster: boolean },
+  { ident, isNewCluster, hasChangedScheduler = false }: Replacement,
 ): Promise<string> {
   const { copy, directory } = examination;
   const kv = await copy.open('kv');
@@ -62,6 +68,7 @@ export async function replaceDirectory(
   const markers = [nodeFormats, embeddedFormats].flatMap(({ markerName }) => [markerName, `${markerName}.copy`]);
   const replaced = ['kv', 'log', 'raft', ...markers];
   if (isNewCluster) replaced.push('scheduler', 'MEMBERS', 'MEMBERS.copy');
+  else if (hasChangedScheduler) replaced.push('scheduler');
   if (isNewCluster || examination.has('snapshots')) replaced.push('snapshots');
   await copy.discard('raft');
   const originals = join(directory.path, `originals-${basename(copy.path).slice(-6)}`);

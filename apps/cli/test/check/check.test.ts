@@ -8,6 +8,9 @@ import { applyStateKey, type Engine, openClassicLevelEngine, putRegionState, rea
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { readStoredReplicas } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createLocalStore } from '@flotilla/server/local-store';
+import { type Collection, createTransactionClient } from '@flotilla/transaction';
+import { openTransactionStore } from '@flotilla/transaction/store';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-file.ts';
 import { CommandBench } from '../run-command.ts';
@@ -192,6 +195,33 @@ it.each([
     expect(await check()).toMatchObject({ code: 0 });
   },
 );
+
+function withOrders<T>(work: (orders: Collection) => Promise<T>): Promise<T> {
+  return withStore(directory, async (_, { schedulerClient, store }) => {
+    const transactions = openTransactionStore({ store, schedulerClient, runtime });
+    const localStore = createLocalStore(store, undefined, transactions);
+    const client = createTransactionClient({ schedulerClient, runtime, localStore });
+    return work(client.collection('orders')).finally(() => client.close().then(() => transactions.close()));
+  });
+}
+
+it.each([
+  ['the raft log', () => flip('log', /\.log$/)],
+  ['the manifest', () => flip('kv', /^MANIFEST/)],
+])('resets a watch that resumes after the loss of %s was accepted', async (_, harm) => {
+  const after = await withOrders((orders) => orders.put('1042', 'packed'));
+  await harm();
+  expect(await check('--accept-loss')).toMatchObject({ code: 0 });
+  await withOrders(async (orders) => {
+    const types: string[] = [];
+    for await (const { type } of orders.watch({}, { after })) {
+      types.push(type);
+      if (type === 'current') break;
+    }
+    expect(types).toEqual(['reset', 'put', 'current']);
+    expect((await orders.put('1042', 'shipped')) > after).toBe(true);
+  });
+});
 
 it('gives up nothing of a store whose regions have replicas elsewhere', async () => {
   await withKv((kv, batch, id) => {
