@@ -3,6 +3,7 @@ import { runCollectionsSuite } from './collections/suite.ts';
 import { runConsoleSuite } from './console/suite.ts';
 import { runCoordinationSuite } from './coordination/suite.ts';
 import { runDiscoverySuite } from './discovery/suite.ts';
+import { runEmbeddedSuite } from './embedded/suite.ts';
 import { runEtcdSuite } from './etcd/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
@@ -20,6 +21,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['collections', runCollectionsSuite],
   ['console', runConsoleSuite],
   ['coordination', runCoordinationSuite],
+  ['embedded', runEmbeddedSuite],
   ['etcd', runEtcdSuite],
   ['discovery', runDiscoverySuite],
   ['idle-regions', runIdleRegionsSuite],

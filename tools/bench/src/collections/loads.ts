@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Collection } from 'flotilla';
-import { percentile, Samples } from '../cluster/statistics.ts';
+import { percentile } from '../cluster/statistics.ts';
 
 /** Calls a second of `clients` callers that each make one call after the other. The first fifth of the time is not counted. */
 export async function rateOf(clients: number, seconds: number, call: () => Promise<unknown>): Promise<number> {
@@ -18,29 +18,46 @@ export async function rateOf(clients: number, seconds: number, call: () => Promi
   return count / seconds;
 }
 
-/** The 99th percentile of the time from the beginning of a put to its watcher, in milliseconds, at about 200 puts a second. */
+/**
+ * The 99th percentiles of the times until a watcher has a put, in milliseconds, at about 200 puts a second. The commit lies between the
+ * put's call and its answer, one message before the answer.
+ */
 export async function watchDelayOf(
   items: Collection<Uint8Array>,
   keyOf: () => string,
   seconds: number,
-): Promise<number> {
-  const delays = new Samples();
+): Promise<{ fromCallMs: number; fromAnswerMs: number }> {
+  const seenAtMs = new Map<string, number>();
   const watch = items.watch();
   await watch.next();
   const watching = (async () => {
-    for await (const change of watch)
-      if (change.type === 'put') delays.add(performance.now() - Buffer.from(change.value).readDoubleBE());
+    for await (const { type, version } of watch) if (type === 'put') seenAtMs.set(version, performance.now());
   })();
-  const puts: Promise<unknown>[] = [];
-  for (const untilMs = performance.now() + seconds * 1_000; performance.now() < untilMs; await sleep(5)) {
-    const value = Buffer.alloc(8);
-    value.writeDoubleBE(performance.now());
-    puts.push(items.put(keyOf(), value));
-  }
-  await Promise.all(puts);
-  while (delays.count < puts.length) await Promise.race([sleep(10), watching]);
+  const put = async () => {
+    const calledMs = performance.now();
+    const version = await items.put(keyOf(), Buffer.alloc(8));
+    return { version, calledMs, answeredMs: performance.now() };
+  };
+  const begun: ReturnType<typeof put>[] = [];
+  for (const untilMs = performance.now() + seconds * 1_000; performance.now() < untilMs; await sleep(5))
+    begun.push(put());
+  const puts = await Promise.all(begun);
+  while (puts.some(({ version }) => !seenAtMs.has(version))) await Promise.race([sleep(10), watching]);
   await watch.return?.();
-  return percentile(delays.sorted(), 0.99);
+  const from = (moment: 'calledMs' | 'answeredMs'): number =>
+    percentile(Float64Array.from(puts, (one) => (seenAtMs.get(one.version) as number) - one[moment]).sort(), 0.99);
+  return { fromCallMs: from('calledMs'), fromAnswerMs: from('answeredMs') };
+}
+
+/** The changes a second that one thread could hand to each of so many watchers, if a change cost nothing but the reader's `await`. */
+export async function deliveryLimitOf(watchers: number): Promise<number> {
+  const changes = 1_000;
+  const read = async (): Promise<void> => {
+    for (let value = 0; value < changes; value += 1) await Promise.resolve({ done: false, value });
+  };
+  const beganMs = performance.now();
+  await Promise.all(Array.from({ length: watchers }, read));
+  return (1_000 * changes) / (performance.now() - beganMs);
 }
 
 /** Runs `work` while each range has a watcher that reads as fast as it can. */
@@ -63,33 +80,23 @@ export async function whileWatched<Result>(
 export async function sweepOf(
   items: Collection<Uint8Array>,
   keys: number,
+  note: (text: string) => void,
 ): Promise<{ seconds: number; pauseMs: number }> {
-  const perBatch = 250;
-  const value = Buffer.alloc(16);
-  const keyOf = (at: number): string => `expiring/${String(at).padStart(8, '0')}`;
-  const expiresAtMs = Date.now() + 3_000 + keys / 4;
-  let next = 0;
-  const fill = async (): Promise<void> => {
-    while (next < keys) {
-      const first = next;
-      next += perBatch;
-      const ttlMs = expiresAtMs - Date.now();
-      if (ttlMs <= 0) throw new Error('the keys could not be written before their expiry');
-      await items.batch(
-        Array.from({ length: Math.min(perBatch, keys - first) }, (_, at) => ({
-          type: 'put',
-          key: keyOf(first + at),
-          value,
-          ttlMs,
-        })),
-      );
-    }
-  };
-  await Promise.all([fill(), fill(), fill(), fill()]);
+  // The expiry has to lie behind the last write, so a trial shows how long the writes will take.
+  const trialKeys = Math.min(keys, 20_000);
+  const trialBeganMs = Date.now();
+  await fill(items, trialKeys, trialBeganMs + 86_400_000);
+  const expiresAtMs = Date.now() + 3_000 + Math.ceil((1.5 * (Date.now() - trialBeganMs) * keys) / trialKeys);
+  note(`writing ${keys} keys that expire in ${Math.round((expiresAtMs - Date.now()) / 1_000)} s`);
+  await fill(items, keys, expiresAtMs);
+  note('the keys are written');
   let expired = 0;
   const watching = (async () => {
     for await (const { type } of items.watch({ prefix: 'expiring/' })) {
-      if (type === 'expire') expired += 1;
+      if (type === 'reset') throw new Error('the watcher of the sweep has fallen behind the history');
+      if (type !== 'expire') continue;
+      expired += 1;
+      if (expired % 100_000 === 0) note(`${expired} keys have expired`);
       if (expired === keys) return;
     }
   })();
@@ -102,4 +109,22 @@ export async function sweepOf(
     await Promise.race([sleep(5), watching]);
   }
   return { seconds: (Date.now() - expiresAtMs) / 1_000, pauseMs };
+}
+
+async function fill(items: Collection<Uint8Array>, keys: number, expiresAtMs: number): Promise<void> {
+  const perBatch = 250;
+  const value = Buffer.alloc(16);
+  const keyOf = (at: number): string => `expiring/${String(at).padStart(8, '0')}`;
+  let next = 0;
+  const work = async (): Promise<void> => {
+    while (next < keys) {
+      const first = next;
+      next += perBatch;
+      const ttlMs = expiresAtMs - Date.now();
+      if (ttlMs <= 0) throw new Error('the keys could not be written before their expiry');
+      const length = Math.min(perBatch, keys - first);
+      await items.batch(Array.from({ length }, (_, at) => ({ type: 'put', key: keyOf(first + at), value, ttlMs })));
+    }
+  };
+  await Promise.all([work(), work(), work(), work()]);
 }

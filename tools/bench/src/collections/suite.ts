@@ -8,7 +8,8 @@ import { UsageError } from '../cluster/options.ts';
 import { median } from '../cluster/statistics.ts';
 import { type ClusterBenchParts, startSystems } from '../cluster/system.ts';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
-import { rateOf, sweepOf, watchDelayOf, whileWatched } from './loads.ts';
+import { wholeNumbers } from '../whole-numbers.ts';
+import { deliveryLimitOf, rateOf, sweepOf, watchDelayOf, whileWatched } from './loads.ts';
 
 interface Options {
   readonly rounds: number;
@@ -46,11 +47,8 @@ export async function runCollectionsSuite(print: (line: string) => void, args: r
     await compareRates(stage, parts);
     await compareWatchers(stage, parts, cluster);
     await splitCollection(cluster, 16);
-    const delays: number[] = [];
-    for (let round = 0; round < options.rounds; round += 1)
-      delays.push(await watchDelayOf(stage.items, anyKey, options.seconds));
-    print(`from the call of a put to its watcher, over 16 regions: p99 ${median(delays).toFixed(1)} ms`);
-    const { pauseMs, seconds } = await sweepOf(stage.items, options.expiring);
+    await measureDelays(stage);
+    const { pauseMs, seconds } = await sweepOf(stage.items, options.expiring, parts.note);
     print(
       `${options.expiring} keys that expire together: swept in ${seconds.toFixed(1)} s, longest get ${pauseMs.toFixed(0)} ms`,
     );
@@ -122,17 +120,32 @@ async function compareWatchers(
     await child.stop();
     return rate;
   };
-  const [alone, elsewhere, ofAll, ofOne] = await mediansOf(rounds, [
+  const [alone, elsewhere, ofAll, ofOne, limit = 0] = await mediansOf(rounds, [
     write,
     watchedElsewhere,
     watched(() => ({})),
     watched((at) => ({ key: keyAt(at * 10) })),
+    () => deliveryLimitOf(watchers),
   ]);
   const beside = '100 clients, put beside 1,000 watchers';
   const share = `the watchers have read ${(100 * median(readShares)).toFixed(0)} % by the end`;
   print(`${beside} of all keys in another process: ${compared(elsewhere, alone, 'none')}; ${share}`);
   print(`${beside} of all keys in the writers' process: ${compared(ofAll, alone, 'none')}`);
   print(`${beside} of one key each: ${compared(ofOne, alone, 'none')}`);
+  print(`1,000 readers that only await, without a database, fill a core at ${Math.round(limit)} changes a second`);
+}
+
+async function measureDelays({ items, print, rounds, seconds }: Stage): Promise<void> {
+  // A warm-up, in which the scheduler spreads the leaders of the new regions.
+  await watchDelayOf(items, anyKey, rounds * seconds);
+  const delays = [];
+  for (let round = 0; round < rounds; round += 1) delays.push(await watchDelayOf(items, anyKey, seconds));
+  for (const [moment, times] of [
+    ['call', delays.map(({ fromCallMs }) => fromCallMs)],
+    ['answer', delays.map(({ fromAnswerMs }) => fromAnswerMs)],
+  ] as const) {
+    print(`from the ${moment} of a put to its watcher, over 16 regions: p99 ${median(times).toFixed(1)} ms`);
+  }
 }
 
 async function splitCollection(cluster: FlotillaCluster, regions: number): Promise<void> {
@@ -161,14 +174,8 @@ function optionsOf(args: readonly string[]): Options {
   try {
     const number = { type: 'string' } as const;
     const { values } = parseArgs({ args: [...args], options: { rounds: number, seconds: number, expiring: number } });
-    const options = {
-      rounds: Number(values.rounds ?? 5),
-      seconds: Number(values.seconds ?? 3),
-      expiring: Number(values.expiring ?? 1_000_000),
-    };
-    for (const [name, given] of Object.entries(options))
-      if (!(Number.isInteger(given) && given > 0)) throw new Error(`--${name} needs a whole number above 0`);
-    return options;
+    const { expiring = 1_000_000, rounds = 5, seconds = 3 } = values;
+    return wholeNumbers({ rounds, seconds, expiring });
   } catch (error) {
     throw new UsageError((error as Error).message);
   }
