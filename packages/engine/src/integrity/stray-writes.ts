@@ -20,14 +20,19 @@ export class StrayWrites {
   watch(table: number, size: number, onWrite: () => void): void {
     if (process.platform !== 'linux' || this.#watchers.size >= maxWatches || this.#watchers.has(table)) return;
     const file = this.#paths.table(table);
+    let finishedAtMs = 0;
     const onChange = (): void => {
       try {
-        if (statSync(file).size === size) onWrite();
+        const live = statSync(file, { throwIfNoEntry: false });
+        // A compaction may have taken the table in since the write. The removal is reported too, and leaves the time of the link as it was.
+        if (live === undefined ? statSync(this.#paths.link(table)).mtimeMs !== finishedAtMs : live.size === size)
+          onWrite();
       } catch {
-        // A compaction has removed the table, or the table cannot be read now. The scrub decides which.
+        // The table has no link, or cannot be read now. The scrub decides which.
       }
     };
     try {
+      finishedAtMs = statSync(file).mtimeMs;
       const watcher = watch(file, { persistent: false }, onChange).on('error', () => this.forget(table));
       this.#watchers.set(table, watcher);
     } catch {

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { MemoryLogger, Random } from '@flotilla/runtime';
 import { waitUntil } from '@flotilla/test-harness';
 import { doHarm, type Harm } from './harm.ts';
@@ -37,7 +38,15 @@ export class Run {
   /** Damages a file in the first of the directories that has one of the plan's kind, and returns that directory. */
   async damage(directories: readonly string[]): Promise<string> {
     const limitMs = this.plan.moment === 'running' ? 30_000 : 0;
-    return waitUntil(`a file of the kind ${this.plan.kind}`, () => this.#damageNow(directories), limitMs);
+    const directory = await waitUntil(
+      `a file of the kind ${this.plan.kind}`,
+      () => this.#damageNow(directories),
+      limitMs,
+    );
+    // The product shares this thread, so it cannot hear of the write before the event loop has polled, as it does between two immediates.
+    await setImmediate();
+    await setImmediate();
+    return directory;
   }
 
   #damageNow(directories: readonly string[]): string | undefined {
