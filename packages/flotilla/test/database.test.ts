@@ -1,9 +1,10 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TransactionBody, TransactionError } from '@flotilla/transaction';
 import { expect, test, vi } from 'vitest';
 import { open } from '../src/index.ts';
+import { temporaryDirectory } from './databases.ts';
 
 test('text gives text and bytes give bytes, in the order of the keys', async () => {
   await using db = await open();
@@ -134,5 +135,14 @@ test('a program that runs for a moment collects the versions that are overdue', 
   } finally {
     vi.useRealTimers();
     await rm(directory, { recursive: true, force: true });
+  }
+});
+
+test('open says so when its path is a file or lies below one', async () => {
+  const file = join(await temporaryDirectory(), 'data.db');
+  await writeFile(file, 'text');
+  for (const path of [file, join(file, 'below')]) {
+    const message = expect.stringContaining('a database needs a directory');
+    await expect(open(path)).rejects.toMatchObject({ name: 'EngineError', code: 'engineIo', path, message });
   }
 });

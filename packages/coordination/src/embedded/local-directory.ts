@@ -15,6 +15,7 @@ import {
   type DirectoryMarker,
   databaseMarkKey,
   type Engine,
+  EngineError,
   embeddedMarkerFields,
   hasFormerMarker,
   LogEngine,
@@ -51,7 +52,7 @@ export async function openLocalDirectory(
   { clock, logger }: Pick<Runtime, 'clock' | 'logger'>,
   onOpen: (engine: Engine) => void,
 ): Promise<LocalDirectory> {
-  await makeDirectoryDurably(directory, 0o700);
+  await makeDirectory(directory);
   // A symbolic link may be pointed elsewhere while the databases are open.
   const path = await realpath(directory);
   if (isEarlier(path)) await takeOverDirectory(path, clock);
@@ -85,6 +86,17 @@ export async function openLocalDirectory(
   }
   await rm(join(path, 'raft'), { recursive: true, force: true });
   return { kvEngine, raftEngine, schedulerEngine, snapshotDirectory: join(path, 'snapshots') };
+}
+
+async function makeDirectory(directory: string): Promise<void> {
+  try {
+    await makeDirectoryDurably(directory, 0o700);
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code !== 'EEXIST' && code !== 'ENOTDIR') throw cause;
+    const message = 'a database needs a directory, but this path is a file or lies below one';
+    throw new EngineError('engineIo', message, directory, { cause });
+  }
 }
 
 /** Whether an earlier version wrote the directory. Format 1 may have left its raft logs without a marker. */
