@@ -1,40 +1,8 @@
-import * as z from 'zod';
 import type { KeyValue } from '../backend/key-value.ts';
 import { ValidationError } from '../coordination-error.ts';
 import type { ConfigValue, ConfigVersion } from './config-value.ts';
+import { isValueRecord, isVersionRecord, type RecordContent } from './record-shape.ts';
 import type { ValueCipher } from './value-cipher.ts';
-
-/**
- * The stored records are JSON in UTF-8, so that people can read it with other tools:
- *
- * - a value: `{"value", "createTime", "updateTime", "author"?, "comment"?, "metadata"?}`
- * - a version: `{"type", "value"?, "time", "author"?, "comment"?}`
- *
- * Times are ISO 8601. An encrypted value is `"sealed"` in place of `"value"`, and a large one that JSON would make larger still is
- * `"packed"`, its bytes in base64. Neither holds its version: that is the revision it was written at, which the backend keeps, and which a
- * value shares with its version.
- */
-const sealedValue = z.object({ keyId: z.string(), iv: z.string(), data: z.string() });
-const content = z.object({
-  value: z.string().optional(),
-  packed: z.base64().optional(),
-  sealed: sealedValue.optional(),
-});
-const time = z.iso.datetime();
-const about = z.object({ author: z.string().optional(), comment: z.string().optional() });
-const valueRecord = content
-  .extend(about.shape)
-  .extend({ createTime: time, updateTime: time, metadata: z.record(z.string(), z.string()).optional() })
-  .refine((found) => contentsOf(found) === 1);
-const versionRecord = content
-  .extend(about.shape)
-  .extend({ type: z.enum(['create', 'update', 'delete']), time })
-  .refine((found) => contentsOf(found) === (found.type === 'delete' ? 0 : 1));
-
-/** How many of the ways to hold a value a record uses. */
-function contentsOf({ value, packed, sealed }: z.infer<typeof content>): number {
-  return [value, packed, sealed].filter((field) => field !== undefined).length;
-}
 
 /** The size up to which any value fits: base64 adds a third, and a write of at most 1.5 MiB holds the value twice. */
 export const safeValueBytes = 512 * 1024;
@@ -78,12 +46,12 @@ export class ConfigRecords {
 
   /** A value that another tool wrote is its whole text, without times. @throws {ValidationError} as `ValueCipher.open` does. */
   decodeValue(key: string, kv: KeyValue): ConfigValue {
-    const parsed = valueRecord.safeParse(jsonOf(kv.value));
-    if (!parsed.success) return foreignValue(key, kv);
-    const { createTime, updateTime, author, comment, metadata } = parsed.data;
+    const record = jsonOf(kv.value);
+    if (!isValueRecord(record)) return foreignValue(key, kv);
+    const { createTime, updateTime, author, comment, metadata } = record;
     return {
       key,
-      value: this.#valueOf(key, parsed.data),
+      value: this.#valueOf(key, record),
       version: kv.modRevision,
       createTime: new Date(createTime),
       updateTime: new Date(updateTime),
@@ -95,38 +63,38 @@ export class ConfigRecords {
 
   /** The creation time of a key, which can be read without decrypting the value. */
   createTimeOf(kv: KeyValue): Date {
-    const parsed = valueRecord.safeParse(jsonOf(kv.value));
-    return new Date(parsed.success ? parsed.data.createTime : 0);
+    const record = jsonOf(kv.value);
+    return new Date(isValueRecord(record) ? record.createTime : 0);
   }
 
   /** @throws {ValidationError} when the record is not a version, or cannot be decrypted. */
   decodeVersion(key: string, kv: KeyValue): ConfigVersion {
-    const parsed = versionRecord.safeParse(jsonOf(kv.value));
-    if (!parsed.success) {
+    const record = jsonOf(kv.value);
+    if (!isVersionRecord(record)) {
       throw new ValidationError(
         `the history of ${JSON.stringify(key)} holds a record that is not a version: ${Buffer.from(kv.key)}`,
       );
     }
-    const { type, time, author, comment } = parsed.data;
+    const { type, time, author, comment } = record;
     return {
       key,
       version: kv.modRevision,
       type,
-      value: type === 'delete' ? undefined : this.#valueOf(key, parsed.data),
+      value: type === 'delete' ? undefined : this.#valueOf(key, record),
       createTime: new Date(time),
       author,
       comment,
     };
   }
 
-  #content(key: string, value: string): z.infer<typeof content> {
+  #content(key: string, value: string): RecordContent {
     if (this.#cipher !== undefined) return { sealed: this.#cipher.seal(key, value) };
     // JSON takes up to six characters for one.
     const isLong = value.length * 6 > mostPlainBytes && Buffer.byteLength(JSON.stringify(value)) > mostPlainBytes;
     return isLong ? { packed: Buffer.from(value).toString('base64') } : { value };
   }
 
-  #valueOf(key: string, { value, packed, sealed }: z.infer<typeof content>): string {
+  #valueOf(key: string, { value, packed, sealed }: RecordContent): string {
     if (packed !== undefined) return Buffer.from(packed, 'base64').toString('utf8');
     if (sealed === undefined) return value ?? '';
     if (this.#cipher === undefined) {
