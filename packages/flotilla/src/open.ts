@@ -1,11 +1,5 @@
-import { createRawClient } from '@flotilla/client';
-import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
-import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
-import { createLocalStore } from '@flotilla/server/local-store';
-import { createTransactionClient } from '@flotilla/transaction';
-import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
-import { Database } from './database.ts';
-import { startLocalCollection } from './local-collection.ts';
+import { optionCheck } from '@flotilla/runtime';
+import type { Database } from './database.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 
 /** How a database is opened. */
@@ -37,6 +31,8 @@ export async function open(directory?: string, options: OpenOptions = {}): Promi
   const { timeoutMs = 10_000 } = options;
   if (options.listen === undefined) {
     refuseNodeOptions(options);
+    // A program that only connects does not load the engine.
+    const { openAlone } = await import('./open-alone.ts');
     return openAlone(directory, timeoutMs);
   }
   if (directory === undefined) {
@@ -52,36 +48,4 @@ function refuseNodeOptions(options: NodeOptions): void {
     if (options[name] === undefined || options[name] === false) continue;
     throw new TypeError(`${name} needs listen, the address of this node, as in { listen: '127.0.0.1:7410' }`);
   }
-}
-
-async function openAlone(directory: string | undefined, timeoutMs: number): Promise<Database> {
-  const runtime = createSystemRuntime({ logger: silentLogger });
-  const node = await openLocalNode({
-    runtime,
-    dataDirectory: directory,
-    machines: [createCoordinationMachine()],
-    storeConfig: { maxKeyBytes: maxRecordKeyBytes },
-  });
-  const { schedulerClient, store } = node;
-  const transactions = openTransactionStore({ store, schedulerClient, runtime });
-  const localStore = createLocalStore(store, undefined, transactions, runtime);
-  let stopCollection: (() => void) | undefined;
-  const client = createRawClient({ schedulerClient, runtime, localStore, config: { requestTimeoutMs: timeoutMs } });
-  return new Database({
-    client,
-    transact(encoding) {
-      const client = createTransactionClient({ schedulerClient, runtime, localStore, encoding, config: { timeoutMs } });
-      stopCollection ??= startLocalCollection(client, schedulerClient, runtime);
-      return client;
-    },
-    coordinate: () => coordinatorOver({ runtime, schedulerClient, localStore }),
-    cluster: { runtime, schedulerClient },
-    async close() {
-      // From now on none begins.
-      stopCollection ??= () => {};
-      stopCollection();
-      transactions.close();
-      await node.close();
-    },
-  });
 }
