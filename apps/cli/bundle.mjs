@@ -4,6 +4,7 @@ import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
+import { writeLicences } from '../../tools/dev/src/bundle/licences.mjs';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const folder = join(here, 'dist', 'bundle');
@@ -29,6 +30,7 @@ const resolving = {
 const bundling = {
   ...common,
   bundle: true,
+  metafile: true,
   format: 'esm',
   conditions: ['module'],
   mainFields: ['module', 'main'],
@@ -43,7 +45,7 @@ const bundling = {
 rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 copyFileSync(join(here, 'loader.cjs'), join(folder, 'loader.cjs'));
-const { outputFiles } = await build({
+const { metafile, outputFiles } = await build({
   ...bundling,
   entryPoints: [join(here, 'dist', 'main.js')],
   outdir: folder,
@@ -55,12 +57,13 @@ const { outputFiles } = await build({
 });
 for (const { path, text } of outputFiles) writeFileSync(path, await asCommonJs(text));
 
-await build({
+const grpcBundle = await build({
   ...bundling,
   format: 'cjs',
   stdin: { contents: `module.exports = require('${grpc}');`, resolveDir: here },
   outfile: join(folder, 'grpc.cjs'),
 });
+writeLicences(folder, [metafile, grpcBundle.metafile]);
 
 // The thread that renews leases. Coordination looks for it beside the module that it is in, which is `dist/bundle.cjs` to it.
 await build({

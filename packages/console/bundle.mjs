@@ -2,15 +2,17 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { writeLicences } from '../../tools/dev/src/bundle/licences.mjs';
 
 const path = (name) => fileURLToPath(new URL(name, import.meta.url));
 
 mkdirSync(path('dist/page'), { recursive: true });
 copyFileSync(path('pages/index.html'), path('dist/page/index.html'));
-await build({
+const { metafile } = await build({
   entryPoints: [path('pages/console.tsx')],
   outdir: path('dist/page'),
   bundle: true,
+  metafile: true,
   format: 'esm',
   target: 'es2022',
   minify: true,
@@ -21,3 +23,4 @@ await build({
   // The document follows the compiler's configuration of the checkout in nothing but types.
   tsconfigRaw: {},
 });
+writeLicences(path('dist/page'), [metafile]);

@@ -14,6 +14,11 @@ const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
 const pinned = { '@types/node': '~20.19.0' };
 /**
+ * The libraries that users need not install, because the bundles hold all that is used of them. rxjs and zod are bundled too, but users
+ * need their types. The audit finds all of them among the dependencies of the parts.
+ */
+const notInstalled = ['protobufjs', 'pure-rand', 'snappyjs', 'tinyqueue'];
+/**
  * The libraries of the adapters, which users bring. The store for Keyv imports nothing of it, and with a narrower range npm would refuse
  * the whole package in a project that has another Keyv.
  */
@@ -52,7 +57,7 @@ export function derivedFields(parts, at) {
     // The command is a bundle, which holds all that it needs beyond other parts.
     if (name === 'ctl') continue;
     for (const [library, version] of Object.entries(manifest.dependencies ?? {})) {
-      if (!library.startsWith('@flotilla/')) dependencies[library] = version;
+      if (!library.startsWith('@flotilla/') && !notInstalled.includes(library)) dependencies[library] = version;
     }
   }
   const sorted = (fields) => Object.fromEntries(Object.entries(fields).sort(([a], [b]) => (a < b ? -1 : 1)));

@@ -1,6 +1,5 @@
 // The exports of the coordination machine for stores and servers, without this package's clients.
 
-export { openLocalNode } from './embedded/local-node.ts';
 export { secretKeyBytes } from './machine/accounts.ts';
 export { createCoordinationMachine } from './machine/coordination-machine.ts';
 export { followAccess } from './machine/follow-access.ts';

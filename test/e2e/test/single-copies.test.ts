@@ -118,7 +118,7 @@ test('no thread of any program has two copies of a library whose identity matter
   expect([...new Set([...held.values()].flat())].sort()).toEqual(Object.keys(signatures).sort());
 });
 
-test('a program reaches etcd although npm has given the package etcd3 another copy of grpc-js', async () => {
+test('a program reaches etcd although npm has given the package a copy of grpc-js of its own', async () => {
   // So it is in a project that depends on another version of grpc-js itself.
   const modules = join(directory, 'apart', 'node_modules');
   const copy = (name: string, to: string) => cp(join(project, 'node_modules', name), to, { recursive: true });

@@ -1,7 +1,8 @@
 // Commands read a stopped node through the real store, which alone knows what open locks and expiries mean. A private copy of the node
 // becomes a cluster of one for that.
 import { createRawClient } from '@flotilla/client';
-import { createCoordinationMachine, openLocalNode } from '@flotilla/coordination/machine';
+import { openLocalNode } from '@flotilla/coordination/local-node';
+import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
 import { collectionPrefix, entriesPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';

@@ -1,28 +1,26 @@
-import { createRequire } from 'node:module';
 import { type Client, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
+import { fromJSON } from '@grpc/proto-loader';
+import { etcdDescriptor } from '../generated/etcd-descriptor.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** The services that are called here. */
 export type EtcdService = 'KV' | 'Lease' | 'Watch' | 'Auth';
 
-interface ProtoLoader {
-  loadSync(path: string, options: object): Parameters<typeof loadPackageDefinition>[0];
-}
+type EtcdServices = Readonly<Record<EtcdService, ServiceClientConstructor>>;
+
+let services: EtcdServices | undefined;
 
 /**
- * Generates the clients from the proto files of the package etcd3, with that package's loader and options, so that messages have etcd3's
- * types. etcd3's own clients are not used: they come from whichever copy of grpc-js npm or a bundler has left for etcd3, and grpc-js
- * refuses credentials that another copy has made.
+ * The constructor of the gRPC client of one of etcd's services. The constructors are made on first use, from the proto files of the package
+ * etcd3 and with that package's options, so that messages have etcd3's types.
  */
-function loadServices(): Readonly<Record<EtcdService, ServiceClientConstructor>> {
-  const proto = createRequire(import.meta.url).resolve('etcd3/proto/rpc.proto');
-  const { loadSync } = createRequire(proto)('@grpc/proto-loader') as ProtoLoader;
-  const definition = loadSync(proto, { keepCase: true, longs: String, enums: String, defaults: true, oneofs: true });
-  return loadPackageDefinition(definition)['etcdserverpb'] as Record<EtcdService, ServiceClientConstructor>;
+export function etcdClientClass(service: EtcdService): ServiceClientConstructor {
+  if (services === undefined) {
+    const options = { longs: String, enums: String, defaults: true, oneofs: true };
+    services = loadPackageDefinition(fromJSON(JSON.parse(etcdDescriptor), options))['etcdserverpb'] as EtcdServices;
+  }
+  return services[service];
 }
-
-/** The constructors of the gRPC clients of etcd's services. */
-export const etcdServices: Readonly<Record<EtcdService, ServiceClientConstructor>> = loadServices();
 
 let connections = 0;
 
@@ -44,7 +42,7 @@ export class EtcdClients {
     if (client === undefined) {
       const { channelOptions, credentials } = this.#settings;
       const options = { ...channelOptions, 'flotilla.host': this.#connection };
-      client = new etcdServices[service](this.#address, credentials, options);
+      client = new (etcdClientClass(service))(this.#address, credentials, options);
       this.#clients.set(service, client);
     }
     return client;

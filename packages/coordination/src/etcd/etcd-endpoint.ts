@@ -1,7 +1,7 @@
 import type { Runtime } from '@flotilla/runtime';
 import { type Client, connectivityState, type MethodDefinition } from '@grpc/grpc-js';
 import { onAbort } from './call-scope.ts';
-import { EtcdClients, type EtcdService, etcdServices } from './etcd-clients.ts';
+import { EtcdClients, type EtcdService, etcdClientClass } from './etcd-clients.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** An endpoint that could not be reached; nothing was sent. */
@@ -38,7 +38,7 @@ export class EtcdEndpoint {
    * protobufjs expects it, and then lease ids are silently rounded.
    */
   get keepsWideIntegers(): boolean {
-    const revoke = etcdServices.Lease.service['LeaseRevoke'] as MethodDefinition<object, object>;
+    const revoke = etcdClientClass('Lease').service['LeaseRevoke'] as MethodDefinition<object, object>;
     const back = revoke.requestDeserialize(revoke.requestSerialize({ ID: wideInteger })) as { readonly ID: unknown };
     return back.ID === wideInteger;
   }

@@ -41,21 +41,29 @@ const verdictByText: readonly (readonly [string, Verdict])[] = [
   ['No connection established', ['notTaken', 'unavailable']],
 ];
 
-const verdictByStatus: ReadonlyMap<number, Verdict> = new Map<number, Verdict>([
-  [status.INVALID_ARGUMENT, ['refused', 'invalidArgument']],
-  [status.OUT_OF_RANGE, ['refused', 'invalidArgument']],
-  [status.FAILED_PRECONDITION, ['refused', 'invalidArgument']],
-  [status.NOT_FOUND, ['refused', 'invalidArgument']],
-  [status.ALREADY_EXISTS, ['refused', 'invalidArgument']],
-  [status.PERMISSION_DENIED, ['refused', 'permissionDenied']],
-  [status.UNAUTHENTICATED, ['token', 'unauthenticated']],
-  [status.UNIMPLEMENTED, ['refused', 'unavailable']],
-]);
+function verdictOfStatus(code: number): Verdict | undefined {
+  switch (code) {
+    case status.INVALID_ARGUMENT:
+    case status.OUT_OF_RANGE:
+    case status.FAILED_PRECONDITION:
+    case status.NOT_FOUND:
+    case status.ALREADY_EXISTS:
+      return ['refused', 'invalidArgument'];
+    case status.PERMISSION_DENIED:
+      return ['refused', 'permissionDenied'];
+    case status.UNAUTHENTICATED:
+      return ['token', 'unauthenticated'];
+    case status.UNIMPLEMENTED:
+      return ['refused', 'unavailable'];
+    default:
+      return undefined;
+  }
+}
 
 /** Classifies a failed call by the error that gRPC reports. */
 export function etcdFailure(error: unknown): EtcdFailure {
   const { code, details } = serviceErrorOf(error);
-  const known = verdictByText.find(([text]) => details.includes(text))?.[1] ?? verdictByStatus.get(code);
+  const known = verdictByText.find(([text]) => details.includes(text))?.[1] ?? verdictOfStatus(code);
   const [type, backendCode] = known ?? (['ambiguous', 'unavailable'] as const);
   return { type, error: new BackendError(backendCode, `etcd: ${details}`, { cause: error }) };
 }

@@ -1,0 +1,63 @@
+// Puts the code of all entries and servers into `dist/bundle`, where each module exists once. At the place where an entry is
+// looked for, a file of one line leads there.
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { writeBundles } from '../../../tools/dev/src/bundle/write-bundles.mjs';
+import { builtPath, compiled, dist, modulesByName, parts, shippedPath, specifierFrom, write } from './layout.mjs';
+
+const folder = join(dist, 'bundle');
+/** What `connect` and `open` load, which comes in as few files as possible. */
+const quick = ['index.js', 'open-alone.js'].map((name) => join(compiled, name));
+/** The entries that are used without a database, and so must not get its code or its native libraries. */
+const lean = ['client', 'coordination/lease-thread', 'discovery/client', 'protocol', 'raft', 'runtime', 'transaction'];
+
+/** Writes the code behind `exported`, the files that the manifest exports, and of all that the checkout starts from a bundle. */
+export async function writeCode(exported) {
+  const started = parts.flatMap(({ directory }) =>
+    readdirSync(join(directory, 'dist'), { recursive: true })
+      .filter((path) => path.endsWith('.bundle.js'))
+      .map((path) => join(directory, 'dist', path)),
+  );
+  const moduleOf = (bundle) => bundle.replace(/\.bundle\.js$/, '.js');
+  const threads = started.filter((bundle) => basename(bundle) === 'entry.bundle.js');
+  const servers = started.filter((bundle) => !threads.includes(bundle));
+  const modulesByPlace = new Map([
+    ...exported.map((place) => [place, builtPath(place)]),
+    ...servers.map((bundle) => [shippedPath(bundle), moduleOf(bundle)]),
+    [join(dist, 'ctl', 'dist', 'flotilla-lease-thread.js'), modulesByName.get('@flotilla/coordination/lease-thread')],
+  ]);
+  await writeBundles({
+    ...into(folder),
+    entries: Object.fromEntries([...modulesByPlace.values()].sort().map((module) => [nameOf(module), module])),
+    quick,
+    lean: lean.map((name) => modulesByName.get(`@flotilla/${name}`)),
+  });
+  // A node's thread shares no objects, and uses a small part of its modules. A bundle of its own leaves out the rest.
+  for (const bundle of threads) {
+    await writeBundles({ ...into(dirname(shippedPath(bundle))), entries: { 'entry.bundle': moduleOf(bundle) } });
+  }
+  for (const [place, module] of modulesByPlace) {
+    write(place, `export * from '${specifierFrom(dirname(place), join(folder, `${nameOf(module)}.js`))}';\n`);
+  }
+  for (const name of readdirSync(folder)) resolveUnbundled(join(folder, name));
+}
+
+function into(target) {
+  // With a bare `import.meta.url`, the bundlers of users would take the path for a file that has to exist.
+  const addressOf = (module) =>
+    `new URL('${specifierFrom(target, shippedPath(module))}', String(import.meta.url)).href`;
+  return { folder: target, addressOf };
+}
+
+function nameOf(module) {
+  const steps = relative(dist, shippedPath(module)).replace(/\.js$/, '').split(sep);
+  return steps.filter((step) => step !== 'dist' && step !== 'index').join('.');
+}
+
+/** `open` hides from all bundlers that it imports the storage node, so that the name is still in the bundle. */
+function resolveUnbundled(file) {
+  const text = readFileSync(file, 'utf8');
+  const hidden = /(?<=loadUnbundled\(")@flotilla\/[^"]+/g;
+  const resolved = text.replace(hidden, (name) => `./${nameOf(modulesByName.get(name))}.js`);
+  if (resolved !== text) write(file, resolved);
+}

@@ -1,0 +1,112 @@
+import { mkdtemp, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { ProcessCluster, ProcessUnderTest } from '@flotilla/test-harness';
+import { expect, onTestFinished, test } from 'vitest';
+import { installedPackage } from '../src/installed-package.ts';
+
+// What the bundles of the installed package save, and what they must not change.
+
+const { directory: project, programs } = installedPackage();
+const probe = fileURLToPath(new URL('./loaded-scripts.cjs', import.meta.url));
+const require = createRequire(join(project, 'package.json'));
+
+/** Runs a program, whose argument is a path that is free. Returns its output and what its threads have loaded of installed packages. */
+async function run(text: string) {
+  const directory = await mkdtemp(join(project, 'bundles-'));
+  const lists = await mkdtemp(join(directory, 'scripts-'));
+  const program = join(directory, 'program.mjs');
+  await writeFile(program, text);
+  const environment = { NODE_OPTIONS: `--require ${JSON.stringify(probe)}`, LOADED_SCRIPTS: lists };
+  const ended = await new ProcessUnderTest('program', [program, join(directory, 'data')], { environment }).ended;
+  expect(ended).toMatchObject({ code: 0, errors: '' });
+  const texts = await Promise.all((await readdir(lists)).map((name) => readFile(join(lists, name), 'utf8')));
+  const urls = [...new Set(texts.join('').split('\n'))].filter((url) => url.includes('/node_modules/'));
+  const files = await Promise.all(urls.map((url) => stat(new URL(url))));
+  return {
+    output: ended.output.toString(),
+    modules: urls.length,
+    bytes: files.reduce((sum, { size }) => sum + size, 0),
+    packages: [...new Set(urls.map((url) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1]))].sort(),
+  };
+}
+
+test('open, a put and close load few modules, and only the libraries of storage', async () => {
+  const { bytes, modules, packages } = await run(`
+    import { open } from 'flotilla';
+    const db = await open(process.argv[2]);
+    await db.put('a', '1');
+    await db.close();`);
+  expect(packages).toEqual([
+    '@node-rs/crc32',
+    'abstract-level',
+    'classic-level',
+    'flotilla',
+    'level-supports',
+    'level-transcoder',
+    'maybe-combine-errors',
+    'module-error',
+    'node-gyp-build',
+    'sorted-btree',
+  ]);
+  expect(modules).toBeLessThanOrEqual(70);
+  expect(bytes).toBeLessThanOrEqual(3_800_000);
+});
+
+test('connect, a get and close load gRPC, but not the engine', async () => {
+  const cluster = await ProcessCluster.start({ programs, nodes: 1 });
+  onTestFinished(() => cluster.close());
+  const { bytes, modules, packages } = await run(`
+    import { connect } from 'flotilla';
+    const db = await connect('${cluster.schedulerAddress}');
+    await db.get('a');
+    await db.close();`);
+  expect(packages).toEqual(['@grpc/grpc-js', '@js-sdsl/ordered-map', 'flotilla', 'sorted-btree']);
+  expect(modules).toBeLessThanOrEqual(100);
+  expect(bytes).toBeLessThanOrEqual(2_900_000);
+});
+
+test('exported classes have their own names, and entries share them', () => {
+  const entries = Object.keys(require('flotilla/package.json').exports).filter((entry) => !/json$|thread$/.test(entry));
+  const renamed = entries
+    .flatMap((entry) => Object.values(require(entry.replace('.', 'flotilla'))))
+    .flatMap((value) => (typeof value === 'function' && String(value).startsWith('class') ? [value.name] : []))
+    .filter((name) => /^_|\d$/.test(name));
+  expect(renamed).toEqual([]);
+  expect(require('flotilla/client').ClosedError.prototype).toBeInstanceOf(require('flotilla').FlotillaError);
+  expect(require('flotilla/transaction').ConditionError).toBe(require('flotilla').ConditionError);
+});
+
+test("tracing, metrics, schemas and Observables work with the program's own libraries", async () => {
+  const { output } = await run(`
+    import { INVALID_SPAN_CONTEXT, trace } from '@opentelemetry/api';
+    import { create } from 'flotilla/coordination';
+    import { Registry } from 'prom-client';
+    import { from, isObservable, lastValueFrom, toArray } from 'rxjs';
+    import * as z from 'zod';
+
+    let spans = 0;
+    const startSpan = () => (spans++, trace.wrapSpanContext(INVALID_SPAN_CONTEXT));
+    const startActiveSpan = (...args) => args.at(-1)(startSpan());
+    trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan, startActiveSpan }) });
+    const coordinator = await create({ enableMetrics: true, enableTracing: true });
+    await coordinator.configCenter().set('size', '7');
+    const size = await coordinator.configCenter().typed('size', z.number()).get();
+    const registration = await coordinator.serviceRegistry().register({ name: 'orders', instanceId: 'a', address: '127.0.0.1:1' });
+    const { events } = registration;
+    const ends = [events, from(events)].map((source) => lastValueFrom(source.pipe(toArray())));
+    await coordinator.close();
+    await Promise.all(ends);
+    console.log(JSON.stringify([spans > 0, coordinator.metrics instanceof Registry, size.value, isObservable(events)]));`);
+  expect(JSON.parse(output)).toEqual([true, true, 7, true]);
+});
+
+test.for([
+  ['bundle', 'protobufjs'],
+  ['ctl/dist/bundle', 'commander'],
+  ['console/dist/page', 'preact'],
+] as const)('%s has the licence of %s', async ([folder, library]) => {
+  const notices = await readFile(join(project, 'node_modules/flotilla/dist', folder, 'LICENSES.txt'), 'utf8');
+  expect(notices.split(/^===== /m).find((notice) => notice.startsWith(`${library} `))).toContain('Copyright');
+});

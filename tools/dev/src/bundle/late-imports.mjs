@@ -1,0 +1,43 @@
+// Makes a module load a heavy library when it first uses one of the library's names. Sources import such a library by name, as usual. A
+// use at the top level of a module still loads the library with that module.
+import { transform } from 'esbuild';
+import { bindingsOf, namedImport } from './import-statements.mjs';
+
+/**
+ * The libraries that are loaded late, by the file that loads them. A user's bundler follows all libraries of a file, so that native code
+ * must not share one with what a client needs.
+ */
+const libraryGroups = {
+  grpc: ['@grpc/grpc-js', '@grpc/proto-loader'],
+  native: ['@node-rs/crc32', 'classic-level'],
+  node: ['node:child_process', 'node:crypto', 'node:http', 'node:http2', 'node:https', 'node:tls', 'node:zlib'],
+  telemetry: ['@opentelemetry/api', 'pino', 'prom-client'],
+};
+
+/** The names and texts of those files, which belong beside a bundle. They are CommonJS, whose `require` is synchronous. */
+export const lateLoaders = Object.entries(libraryGroups).map(([group, libraries]) => {
+  const getters = libraries.map(
+    (name) => `  get ${keyOf(name)}() { return ${keyOf(name)} ??= require('${name}'); },\n`,
+  );
+  return [`late-${group}.cjs`, `let ${libraries.map(keyOf).join(', ')};\nmodule.exports = {\n${getters.join('')}};\n`];
+});
+
+/** The text of a built module, in which each name from a late library is read through that library's loader. */
+export async function withLateImports(text) {
+  const define = {};
+  const imports = new Set();
+  const rest = text.replace(namedImport, (statement, list, library) => {
+    const group = Object.keys(libraryGroups).find((name) => libraryGroups[name].includes(library));
+    if (group === undefined) return statement;
+    imports.add(`import late_${group} from './late-${group}.cjs';\n`);
+    for (const { name, alias } of bindingsOf(list)) define[alias] = `late_${group}.${keyOf(library)}.${name}`;
+    return '';
+  });
+  if (imports.size === 0) return text;
+  const { code } = await transform(rest, { define });
+  return [...imports, code].join('');
+}
+
+function keyOf(library) {
+  return library.replace(/\W/g, '_');
+}

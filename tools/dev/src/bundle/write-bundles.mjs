@@ -1,0 +1,81 @@
+// Bundles built modules, for the programs and threads of the checkout and for the package `flotilla`. Nothing is minified, so that stack
+// traces stay readable.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import { withDirectImports } from './direct-imports.mjs';
+import { lateLoaders, withLateImports } from './late-imports.mjs';
+import { writeLicences } from './licences.mjs';
+import { withMergedChunks } from './merged-chunks.mjs';
+
+const root = fileURLToPath(new URL('../../../..', import.meta.url));
+/** The libraries that go into bundles. All others are loaded from where npm has installed them. */
+const bundledLibraries = /^(long|protobufjs|pure-rand|rxjs|snappyjs|tinyqueue|tslib|zod)($|\/)/;
+/** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
+const ownAddress = /(?<!new URL\('\.\/[^']*', )import\.meta\.url(?!\)\('[^.])/g;
+
+/**
+ * Writes a file into `folder` for each of `entries`, which maps names to built modules. What several entries use goes into shared files,
+ * so that each class and each variable exists once. `addressOf` gives the expression that replaces a module's `import.meta.url`, by
+ * which modules find threads and pages. The modules `quick` and `lean` decide which shared files are merged; see `merged-chunks.mjs`.
+ */
+export async function writeBundles({ entries, folder, addressOf, quick = [], lean = [] }) {
+  const { metafile, outputFiles } = await build({
+    absWorkingDir: root,
+    entryPoints: entries,
+    outdir: folder,
+    bundle: true,
+    splitting: Object.keys(entries).length > 1,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    logLevel: 'warning',
+    metafile: true,
+    write: false,
+    plugins: [libraries, ownModules(addressOf)],
+  });
+  mkdirSync(folder, { recursive: true });
+  const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
+  const fromRoot = (module) => relative(root, module).split(sep).join('/');
+  const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
+  for (const [name, text] of merged) writeFileSync(join(folder, name), withClassNames(text));
+  for (const [name, text] of lateLoaders) writeFileSync(join(folder, name), text);
+  writeLicences(folder, [metafile], root);
+}
+
+const libraries = {
+  name: 'libraries',
+  setup({ onResolve }) {
+    // What rxjs offers to Node is CommonJS, of which nothing can be left out.
+    const rxjs = join(dirname(fileURLToPath(import.meta.resolve('rxjs/package.json'))), 'dist/esm/index.js');
+    onResolve({ filter: /^rxjs$/ }, () => ({ path: rxjs }));
+    onResolve({ filter: /^[^.]|^\.\/late-\w+\.cjs$/ }, ({ kind, path }) => {
+      if (kind === 'entry-point' || path.startsWith('@flotilla/') || bundledLibraries.test(path)) return undefined;
+      return { path, external: true, sideEffects: false };
+    });
+  },
+};
+
+function ownModules(addressOf) {
+  return {
+    name: 'own modules',
+    setup({ onLoad }) {
+      onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, async ({ path }) => {
+        if (!/^(apps|packages)[\\/][^\\/]+[\\/]dist[\\/]/.test(relative(root, path))) return undefined;
+        const text = readFileSync(path, 'utf8').replace(ownAddress, () => addressOf(path));
+        return { contents: await withLateImports(withDirectImports(text, path)) };
+      });
+    },
+  };
+}
+
+/**
+ * esbuild renames a class that refers to itself or shares its name with another, and errors take their names from their classes. Its
+ * option `keepNames` is not used, because that would slow down the creation of every named closure.
+ */
+function withClassNames(text) {
+  return text.replace(/^var (\w+?)([2-9]*) = class (_\w+ )?.*\{$/gm, (line, name, number, inner) =>
+    number || inner ? `${line}\n  static { Object.defineProperty(this, "name", { value: "${name}" }); }` : line,
+  );
+}
