@@ -57,7 +57,9 @@ test('a damaged table refuses its keys at once, warns once, and serves the other
 
   await expect(db.transaction((transaction) => transaction.get('key-150'))).rejects.toMatchObject(refusal);
   await expect(db.transaction((transaction) => collect(transaction.scan()))).rejects.toMatchObject(refusal);
-  await expect(db.transaction((transaction) => transaction.put('key-150', 'blind'))).rejects.toMatchObject(refusal);
+  await expect(db.transaction(async (transaction) => transaction.put('key-150', 'blind'))).rejects.toMatchObject(
+    refusal,
+  );
   await db.transaction(async (transaction) => transaction.put('key-001', `${await transaction.get('key-001')}!`));
   expect(await (await db.snapshot()).get('key-001')).toBe(`${valueFor('transaction', 'key-001')}!`);
   expect(warnings).toEqual([expect.stringContaining(file)]);
