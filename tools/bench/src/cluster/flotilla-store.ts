@@ -1,5 +1,5 @@
-import type { RawClient } from '@flotilla/client';
-import type { TransactionClient } from '@flotilla/transaction';
+import type { RawClient } from 'flotilla/client';
+import type { TransactionClient } from 'flotilla/transaction';
 import type { LoadedStore } from './load.ts';
 
 /** Puts and linearizable gets by clients of the cluster, used in turn; each has connections of its own. */

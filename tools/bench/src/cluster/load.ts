@@ -1,4 +1,4 @@
-import { createSeededRandom, type Random, type Runtime } from '@flotilla/runtime';
+import { createSeededRandom, type Random, type Runtime } from 'flotilla/runtime';
 import type { LoadPlan, LoadResult, ProbePlan } from './message.ts';
 import { percentile, Samples } from './statistics.ts';
 import { Timeline } from './timeline.ts';

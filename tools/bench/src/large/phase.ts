@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { createSeededRandom, type Runtime } from '@flotilla/runtime';
+import { createSeededRandom, type Runtime } from 'flotilla/runtime';
 
 /** Bytes of every value. */
 export const valueBytes = 1024;

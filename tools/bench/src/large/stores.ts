@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
-import { createRawClient } from '@flotilla/client';
-import type { Runtime } from '@flotilla/runtime';
-import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
+import { createRawClient } from 'flotilla/client';
+import type { Runtime } from 'flotilla/runtime';
+import { GrpcSchedulerClient } from 'flotilla/scheduler-client';
 import type { KeyValueStore } from './phase.ts';
 
 /** What the large suite's driver opens. */

@@ -1,4 +1,4 @@
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
 import { Phase, scatteredKey } from '../../large/phase.ts';
 import { openStore, type StoreTarget } from '../../large/stores.ts';
 import { serveRequests } from '../serve-requests.ts';

@@ -1,8 +1,8 @@
-import { createRawClient } from '@flotilla/client';
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { withCertificates } from '@flotilla/security';
-import { createTransactionClient } from '@flotilla/transaction';
+import { createRawClient } from 'flotilla/client';
+import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
+import { GrpcSchedulerClient } from 'flotilla/scheduler-client';
+import { withCertificates } from 'flotilla/security';
+import { createTransactionClient } from 'flotilla/transaction';
 import { EtcdStore } from '../etcd-store.ts';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, type LoadedStore, runLoad, runProbe } from '../load.ts';

@@ -1,10 +1,10 @@
-import { createProgramLogger } from '@flotilla/program';
-import { flotillapb, metapb, raft_cmdpb } from '@flotilla/protocol';
-import { createSystemRuntime } from '@flotilla/runtime';
-import { OperatorClient } from '@flotilla/scheduler-client';
-import { routeGrpcLogs } from '@flotilla/server';
-import { defaultStorageNodeConfig, startStorageNode } from '@flotilla/storage-node';
-import { clusterKeyOf } from '@flotilla/transaction';
+import { createProgramLogger } from 'flotilla/program';
+import { flotillapb, metapb, raft_cmdpb } from 'flotilla/protocol';
+import { createSystemRuntime } from 'flotilla/runtime';
+import { OperatorClient } from 'flotilla/scheduler-client';
+import { routeGrpcLogs } from 'flotilla/server';
+import { defaultStorageNodeConfig, startStorageNode } from 'flotilla/storage-node';
+import { clusterKeyOf } from 'flotilla/transaction';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, keyOf, runLoad } from '../load.ts';
 import type { NodeState } from '../message.ts';
