@@ -82,11 +82,11 @@ export async function sweepOf(
   keys: number,
   note: (text: string) => void,
 ): Promise<{ seconds: number; pauseMs: number }> {
-  // The expiry has to lie behind the last write, so a trial shows how long the writes will take.
+  // The expiry has to lie behind the last write, so a trial shows how long the writes will take. Splits and compactions slow later ones.
   const trialKeys = Math.min(keys, 20_000);
   const trialBeganMs = Date.now();
   await fill(items, trialKeys, trialBeganMs + 86_400_000);
-  const expiresAtMs = Date.now() + 3_000 + Math.ceil((1.5 * (Date.now() - trialBeganMs) * keys) / trialKeys);
+  const expiresAtMs = Date.now() + 3_000 + Math.ceil((3 * (Date.now() - trialBeganMs) * keys) / trialKeys);
   note(`writing ${keys} keys that expire in ${Math.round((expiresAtMs - Date.now()) / 1_000)} s`);
   await fill(items, keys, expiresAtMs);
   note('the keys are written');
