@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { KeyCollection } from '@flotilla/transaction';
+import { checkDatabase } from './adapted-database.ts';
 import type { Database } from './database.ts';
 
 /** A collection takes no expiry beyond a hundred years. */
@@ -13,9 +14,10 @@ export class FlotillaKeyv extends EventEmitter {
   namespace: string | undefined;
   readonly #collection: KeyCollection<string>;
 
-  /** @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters. */
+  /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(database: Pick<Database, 'collection'>, name = 'keyv') {
     super();
+    checkDatabase('FlotillaKeyv', database);
     this.#collection = database.collection(name, { values: 'text' });
   }
 

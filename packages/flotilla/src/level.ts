@@ -1,5 +1,6 @@
 import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
+import { checkDatabase } from './adapted-database.ts';
 import type { Database } from './database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
 import { boundsOf, type LevelRange, limitOf } from './level-range.ts';
@@ -45,12 +46,13 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
   /** The calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
 
-  /** @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters. */
+  /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(
     database: Pick<Database, 'collection' | 'snapshot'>,
     name: string,
     options?: AbstractDatabaseOptions<Key, Value>,
   ) {
+    checkDatabase('FlotillaLevel', database);
     const collection = database.collection(name, { keys: 'bytes', values: 'bytes' });
     super(manifest, options);
     this.#database = database;

@@ -129,3 +129,28 @@ test('a former holder of a lock cannot commit once its successor has, even if it
   await expect(write(first, 'd')).rejects.toMatchObject({ code: 'fenced' });
   expect(await all(jobs.keys())).toEqual(['a', 'c']);
 });
+
+test('a stored value of another kind is named by its key, and a watch can go on behind it', async () => {
+  const notes = db.collection('mixed');
+  const first = await notes.put('a', 1);
+  const stray = await db.collection('mixed', { values: 'text' }).put('b', 'no JSON');
+  const named = "key 'b' of collection 'mixed': the stored value is no JSON";
+  await expect(notes.get('b')).rejects.toThrow(named);
+  await expect(notes.getMany(['a', 'b'])).rejects.toThrow(named);
+  await expect(all(notes.scan())).rejects.toThrow(named);
+  await expect(db.transaction((tx) => tx.in(notes).get('b'))).rejects.toThrow(named);
+  await expect(db.transaction((tx) => tx.in(notes).getForUpdate('b'))).rejects.toThrow(named);
+  await expect(all(db.collection('mixed', { keys: 'tuple' }).keys())).rejects.toThrow('key <Buffer 61> of');
+  await notes.put('b', 2);
+  await expect(notes.watch({}, { after: first }).next()).rejects.toThrow(new RegExp(`${named}.*after: '${stray}'`));
+  const resumed = notes.watch({}, { after: stray });
+  expect((await resumed.next()).value).toMatchObject({ type: 'put', key: 'b', value: 2 });
+  await resumed.return?.();
+});
+
+test('a failed condition of a batch names its key, also an absent one', async () => {
+  const berths = db.collection('berths');
+  const ifVersion = await berths.put('a', 1);
+  const writes = ['a', 'b'].map((key) => ({ type: 'delete' as const, key, ifVersion }));
+  await expect(berths.batch(writes)).rejects.toThrow("key 'b' of collection 'berths' has the version");
+});

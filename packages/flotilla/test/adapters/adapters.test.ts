@@ -75,3 +75,7 @@ describe('FlotillaKeyv', () => {
     expect(await keyv.get(['a', 'a\0'])).toEqual([undefined, 2]);
   });
 });
+
+test.each([FlotillaLevel, FlotillaKeyv])('%o says that it takes a database, and no path', (Adapter) => {
+  expect(() => new Adapter('./data' as never, 'name')).toThrow('the first argument must be an open database');
+});

@@ -51,10 +51,10 @@ export async function applyBatch<Value, Key>(
 ): Promise<void> {
   const conditions = writes.filter(({ ifVersion }) => ifVersion !== undefined);
   const found = conditions.length === 0 ? [] : await tx.readStored(conditions.map(({ key }) => key));
-  for (const [at, { ifVersion = null }] of conditions.entries()) {
+  for (const [at, { ifVersion = null, key }] of conditions.entries()) {
     const pair = found[at];
     const version = pair === undefined ? null : formatVersion(pair.commitTs ?? 0n, pair.startTs ?? 0n);
-    if (version !== ifVersion) throw new ConditionError(ifVersion, pair && shape.entryOf(pair));
+    if (version !== ifVersion) throw new ConditionError(shape.describe(key), ifVersion, pair && shape.entryOf(pair));
   }
   for (const { key, value } of writes) tx.writeStored(key, value);
 }

@@ -103,23 +103,46 @@ export class CollectionShape<Value, Key> {
   }
 
   keyOf(stored: Uint8Array): Key {
-    return this.#keys.decode(stored.subarray(this.#prefix.length)) as Key;
+    try {
+      return this.#keys.decode(stored.subarray(this.#prefix.length)) as Key;
+    } catch (error) {
+      throw this.#unreadable(stored, error);
+    }
   }
 
-  decode(stored: Uint8Array): Value {
-    return this.decodeContent(contentOf(stored));
+  decode(storedKey: Uint8Array, stored: Uint8Array): Value {
+    return this.decodeContent(storedKey, contentOf(stored));
   }
 
-  decodeContent(content: Uint8Array): Value {
-    return this.#values.decode(content) as Value;
+  decodeContent(storedKey: Uint8Array, content: Uint8Array): Value {
+    try {
+      return this.#values.decode(content) as Value;
+    } catch (error) {
+      throw this.#unreadable(storedKey, error);
+    }
+  }
+
+  /** Names a stored key and its collection in a message. A key of another kind than the collection's is shown as bytes. */
+  describe(storedKey: Uint8Array): string {
+    const bytes = Buffer.from(storedKey.subarray(this.#prefix.length));
+    const named = (key: unknown): string => `key ${shown(key)} of collection ${shown(this.name)}`;
+    try {
+      return named(this.#keys.decode(bytes));
+    } catch {
+      return named(bytes);
+    }
   }
 
   /** A transaction's own write has an empty version. */
   entryOf({ commitTs, key, startTs = 0n, value }: BytePair): Entry<Value, Key> {
     const version = commitTs === undefined ? '' : formatVersion(commitTs, startTs);
-    const entry = { key: this.keyOf(key), value: this.decode(value), version };
+    const entry = { key: this.keyOf(key), value: this.decode(key, value), version };
     const expiresAtMs = expiryOf(value);
     return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
+  }
+
+  #unreadable(storedKey: Uint8Array, error: unknown): Error {
+    return invalid(`${this.describe(storedKey)}: ${(error as Error).message}`);
   }
 }
 

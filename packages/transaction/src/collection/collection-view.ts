@@ -35,7 +35,7 @@ export class CollectionView<Value, Key = string> {
   }
 
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
-    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.value));
+    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
   }
 
   /** A transaction's own write has an empty version. */
@@ -89,8 +89,9 @@ export class TransactionCollection<Value, Key = string> extends CollectionView<V
   /** Reads a key and keeps others from writing it until the transaction ends. */
   async getForUpdate(key: Key, options: LockOptions = {}): Promise<Value | undefined> {
     checkOptions('getForUpdate', options, { waitMs: true });
-    const value = await this.#writer.lock(this.#shape.storedKey(key), options);
-    return value && this.#shape.decode(value);
+    const storedKey = this.#shape.storedKey(key);
+    const value = await this.#writer.lock(storedKey, options);
+    return value && this.#shape.decode(storedKey, value);
   }
 
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */

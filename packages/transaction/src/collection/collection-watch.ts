@@ -146,14 +146,20 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   }
 
   *#changesOf(changes: readonly FetchedChange[], first: number): Generator<Change<Value, Key>> {
+    for (let at = first; at < changes.length; at += 1) yield this.#changeOf(changes[at] as FetchedChange);
+  }
+
+  #changeOf(fetched: FetchedChange): Change<Value, Key> {
     const shape = this.#shape;
-    for (let at = first; at < changes.length; at += 1) {
-      const fetched = changes[at] as FetchedChange;
-      const { change, version } = fetched;
+    const { change, version } = fetched;
+    try {
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
-      if (change.kind === Kind.PUT) yield { type: 'put', key, value: shape.decodeContent(fetched.content), version };
-      else yield { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+      if (change.kind !== Kind.PUT) return { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+      return { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
+    } catch (error) {
+      // The change stays in the history, so a resumed watch meets it again even after the key has been rewritten.
+      throw invalid(`${(error as Error).message}, or skip this change's transaction with after: '${version}'`);
     }
   }
 

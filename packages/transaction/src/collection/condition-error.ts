@@ -6,9 +6,10 @@ export class ConditionError<Value = unknown, Key = unknown> extends TransactionE
   /** The entry as it is; `undefined` for an absent key. */
   readonly entry: Entry<Value, Key> | undefined;
 
-  constructor(wanted: string | null, entry: Entry<Value, Key> | undefined) {
+  /** `place` names the key and its collection. */
+  constructor(place: string, wanted: string | null, entry: Entry<Value, Key> | undefined) {
     const state = (version: string | null | undefined) => (version ? `has the version ${version}` : 'is absent');
-    super('conflict', `the write asks that the key ${state(wanted)}, but the key ${state(entry?.version)}`);
+    super('conflict', `the write asks that ${place} ${state(wanted)}, but the key ${state(entry?.version)}`);
     this.name = 'ConditionError';
     this.entry = entry;
   }

@@ -77,7 +77,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
 
   async get(key: Key, options?: Options): Promise<Value | undefined> {
     const pair = await this.#read('get', key, options);
-    return pair && this.#shape.decode(pair.value);
+    return pair && this.#shape.decode(pair.key, pair.value);
   }
 
   async has(key: Key, options?: Options): Promise<boolean> {
@@ -98,7 +98,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       const values = new Array<Value | undefined>(stored.length);
       await sideBySide(stored, maxReadsUnderWay, async (key, at) => {
         const value = await reader.get(key, time);
-        values[at] = value && this.#shape.decode(value);
+        values[at] = value && this.#shape.decode(key, value);
       });
       return values;
     });
@@ -226,7 +226,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return send({ ...write, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
       const { isConditionFailed, present } = written.answer;
       if (!isConditionFailed) return written;
-      throw new ConditionError(ifVersion, present && this.#shape.entryOf(present));
+      throw new ConditionError(this.#shape.describe(write.key), ifVersion, present && this.#shape.entryOf(present));
     });
   }
 
@@ -242,7 +242,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     };
     let pair = await step((time) => readEntry(parts, key, time));
     for (let conflicts = 0; whole.remainingMs > 0; conflicts += 1) {
-      const next = await change(pair && this.#shape.decode(pair.value));
+      const next = await change(pair && this.#shape.decode(key, pair.value));
       const content =
         next === undefined ? undefined : contentOf(await this.#shape.storedValue(next as Value, undefined));
       const effect =

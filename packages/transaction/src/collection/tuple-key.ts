@@ -28,7 +28,7 @@ export function decodeTuple(key: Uint8Array): TupleKey {
   for (let at = 0; at < bytes.length; ) {
     const found = decodePart(bytes, at + 1, bytes[at] as number);
     if (found === undefined || found.end > bytes.length)
-      throw invalid('a stored key is no tuple; open the collection with the keys that it was written with');
+      throw invalid('the stored key is no tuple; open the collection with the keys that it was written with');
     parts.push(found.part);
     at = found.end;
   }

@@ -36,7 +36,7 @@ const json: ValueCodec = {
     try {
       return JSON.parse(text);
     } catch {
-      throw invalid("a stored value is no JSON; open the collection with values: 'text' or 'bytes'");
+      throw invalid("the stored value is no JSON; open the collection with values: 'text' or 'bytes'");
     }
   },
 };
@@ -80,7 +80,7 @@ export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
   const text = utf8TextOf(bytes);
   if (text !== undefined) return text;
   throw invalid(
-    `a stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
+    `the stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
   );
 }
 
