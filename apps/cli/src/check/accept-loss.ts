@@ -39,18 +39,14 @@ export async function acceptLoss(context: CommandContext, examination: Examinati
 async function endHistory(context: CommandContext, examination: Examination): Promise<boolean> {
   const { copy, scheduler } = examination;
   if (scheduler === undefined || scheduler.storeCount === 0 || scheduler.memberCount > 1) return false;
-  await endSchedulerHistory(await copy.open('scheduler'), context.runtime, await timeAfterLoss(context, examination));
+  const timestampMs = await timeAfterCommits(context, examination, scheduler);
+  await endSchedulerHistory(await copy.open('scheduler'), context.runtime, timestampMs);
   return true;
-}
-
-/** A time after all commits, the lost ones included. */
-async function timeAfterLoss(context: CommandContext, examination: Examination): Promise<number> {
-  return Math.max(await timeAfterCommits(context, examination), examination.scheduler?.timestampMarkMs ?? 0);
 }
 
 async function beginCluster(context: CommandContext, examination: Examination) {
   const { copy, directory, scheduler } = examination;
-  const timestampMs = await timeAfterLoss(context, examination);
+  const timestampMs = await timeAfterCommits(context, examination, scheduler);
   await copy.discard('scheduler');
   const maxReplicas = directory.kind === 'embedded' ? 1 : scheduler?.maxPeerCount;
   return beginSuccessor({

@@ -54,7 +54,7 @@ export async function exportCopy(
 ): Promise<BackupSize> {
   const { copy, directory, ident } = examination;
   const aheadMs = Math.floor(context.runtime.clock.wallMs()) + (await readMembersFile(directory)).timestampLeadMs;
-  const timestampMs = Math.max(await timeAfterCommits(context, examination), scheduler?.timestampMarkMs ?? 0, aheadMs);
+  const timestampMs = Math.max(await timeAfterCommits(context, examination, scheduler), aheadMs);
   const kv = await copy.open('kv');
   // The one replica of `open()` is no wish of an operator.
   const wishes = directory.kind === 'embedded' ? undefined : scheduler;

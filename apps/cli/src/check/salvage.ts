@@ -3,6 +3,7 @@ import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import { transactionalKeyLength } from '@flotilla/region';
+import type { SchedulerDataSummary } from '@flotilla/scheduler';
 import { physicalOf, versionOf } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
 import { withProgress } from './check-progress.ts';
@@ -62,9 +63,17 @@ export async function salvage(
   return { regions, replayed, doubts };
 }
 
-/** Unix milliseconds after every commit in the copy, and not before now. A scheduler that was lost may have been ahead of the clock. */
-export async function timeAfterCommits(context: CommandContext, examination: Examination): Promise<number> {
-  return Math.max((await latestCommitMs(context, examination)) + 1, Math.floor(context.runtime.clock.wallMs()));
+/**
+ * Unix milliseconds after every commit in the copy and after every timestamp that `scheduler` has given out, and not before now. A
+ * scheduler that was lost may have been ahead of the clock.
+ */
+export async function timeAfterCommits(
+  context: CommandContext,
+  examination: Examination,
+  scheduler: SchedulerDataSummary | undefined,
+): Promise<number> {
+  const latestMs = await latestCommitMs(context, examination);
+  return Math.max(latestMs + 1, scheduler?.timestampMarkMs ?? 0, Math.floor(context.runtime.clock.wallMs()));
 }
 
 /** The physical part of the latest commit in the copy; 0 if there is none. */

@@ -52,7 +52,7 @@ async function makeClusterOfCopy(context: CommandContext, { gather, scheduler, s
   const { copy } = first;
   await gather();
   const nowMs = runtime.clock.wallMs();
-  const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await timeAfterCommits(context, first));
+  const lastMs = await timeAfterCommits(context, first, scheduler);
   await copy.discard('log');
   await copy.discard('scheduler');
   await beginSuccessor({
