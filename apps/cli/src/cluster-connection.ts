@@ -42,7 +42,8 @@ export interface KeyAccess {
   readonly clusterId: number;
   readonly limits: RecordLimits;
   get(key: Uint8Array, signal?: AbortSignal): Promise<Uint8Array | undefined>;
-  put(key: Uint8Array, value: Uint8Array, signal?: AbortSignal): Promise<void>;
+  /** Only the keys of a collection take `ttlMs`. */
+  put(key: Uint8Array, value: Uint8Array, signal?: AbortSignal, ttlMs?: number): Promise<void>;
   /** Puts pairs in batches. @throws {BatchIncompleteError} that tells which failed; after another error any may have. */
   putMany(pairs: readonly Pair[], signal?: AbortSignal): Promise<unknown>;
   delete(key: Uint8Array, signal?: AbortSignal): Promise<void>;

@@ -176,6 +176,7 @@ function addDataCommands(program: Command, run: Run): void {
     .description('write a value')
     .argument('<key>', 'key, at least one byte')
     .argument('<value>', 'value; - reads it from standard input')
+    .option('--ttl-ms <ms>', 'with --in: let the key expire after this time', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .action((key: string, value: string, options: EncodingOptions, command: Command) =>
       run(command, async () => (await import('./command/put.ts')).put, { ...options, key, value }),
     );

@@ -20,8 +20,8 @@ export async function collectionAccess(
     clusterId: connection.clusterId,
     limits,
     get: (key, signal) => collection.get(key, { signal, timeoutMs }),
-    put: async (key, value, signal) => {
-      await collection.put(key, value, { signal, timeoutMs });
+    put: async (key, value, signal, ttlMs) => {
+      await collection.put(key, value, { signal, timeoutMs, ttlMs });
     },
     putMany: async (pairs, signal) => {
       for await (const page of pairPages(pairs)) {

@@ -8,7 +8,7 @@ const patienceMs = 1_000;
 const maxNamed = 3;
 
 /**
- * Sentences that say where else a key exists that is no raw key. What cannot be read in a short time, or not by this user, is left
+ * Sentences that say where else a key exists that was not found. What cannot be read in a short time, or not by this user, is left
  * out, so this never rejects.
  */
 export async function hintsAboutKey(

@@ -9,7 +9,7 @@ import { jsonPair } from './json-pair.ts';
 
 /**
  * `get KEY`: prints the value as it is stored, and nothing else; on a terminal a line end follows. An absent key prints
- * nothing on standard output and exits with 1. If a collection or the transactions have the key that the raw keys lack,
+ * nothing on standard output and exits with 1. If a collection or the transactions have that key,
  * standard error says so.
  */
 export const get: Command<{ readonly key: string } & EncodingOptions & InCollection & InDirectories> = async (
@@ -24,7 +24,8 @@ export const get: Command<{ readonly key: string } & EncodingOptions & InCollect
     if (found !== undefined) return found;
     const note = (text: string): void => terminal.writeError(`${terminal.style('error', 'dim', text)}\n`);
     if (terminal.isErrorTty) note('not found');
-    if (args.in === undefined) {
+    // A person may have misspelt a collection's name; a script is spared the search.
+    if (args.in === undefined || terminal.isErrorTty) {
       const { hintsAboutKey } = await import('../collection/key-elsewhere.ts');
       for (const hint of await hintsAboutKey(context, connection, key)) note(hint);
     }

@@ -6,12 +6,18 @@ import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
 
+interface PutArguments extends EncodingOptions, InCollection {
+  readonly key: string;
+  readonly value: string;
+  readonly ttlMs?: number | undefined;
+}
+
 /** `put KEY VALUE`: writes one pair; the value `-` is read from standard input, byte for byte unless encoded. */
-export const put: Command<{ readonly key: string; readonly value: string } & EncodingOptions & InCollection> = async (
-  context,
-  args,
-) => {
+export const put: Command<PutArguments> = async (context, args) => {
   const { terminal } = context;
+  if (args.ttlMs !== undefined && args.in === undefined) {
+    throw new CommandError('--ttl-ms needs --in, because only the keys of collections expire', exitCode.usage);
+  }
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);
   return withKeys(context, args, async (keys) => {
@@ -25,7 +31,7 @@ export const put: Command<{ readonly key: string; readonly value: string } & Enc
     if (value.length > maxValueBytes) {
       throw new CommandError(tooLarge('value', value.length, maxValueBytes), exitCode.badData);
     }
-    await keys.put(key, value, context.interrupt);
+    await keys.put(key, value, context.interrupt, args.ttlMs);
     if (context.options.json) await terminal.write('{"ok":true}\n');
     else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
     return exitCode.ok;

@@ -97,3 +97,10 @@ test('watch prints changes until Ctrl-C, and resumes behind a version', async ()
   expect(await resumed).toMatch(/^\{"type":"put","version":"\w{32}","key":"b","value":"other"\}$/m);
   await run('watch a --in log --prefix a', { code: 64 });
 });
+
+test('put sets an expiry in a collection, and refuses one for a raw key', async () => {
+  await run('put a 1 --in sessions --ttl-ms 600000');
+  expect((await transactions.client.collection('sessions').getEntry('a'))?.expiresAt).toBeInstanceOf(Date);
+  await run('put a 1 --ttl-ms 600000', { code: 64 });
+  expect(bench.cluster.pairs.size).toBe(0);
+});

@@ -17,4 +17,7 @@ test('get says where else a key is, and still finds nothing', async () => {
   expect(bench.terminal.errors).toBe(
     'collection boats has this key; --in reads it there\ntransactions have this key; `flotilla txn` reads it there\n',
   );
+  bench.terminal.isErrorTty = true;
+  expect(await bench.run('get', 'aurora', '--in', 'shipps')).toBe(1);
+  expect(bench.terminal.errors).toContain('collection ships has this key');
 });

@@ -115,7 +115,7 @@ function doubtOf({ doubt, isMerging, shapes }: ReplayedRegion, holders: readonly
       const voters = peers.filter(({ role }) => role !== Learner && role !== other);
       const lost = voters.filter(({ storeId }) => !holders.includes(storeId));
       if (2 * lost.length > voters.length)
-        return `${lost.length} of its ${voters.length} replicas ${lost.length === 1 ? 'is' : 'are'} lost`;
+        return `${lost.length} of its ${voters.length} replicas ${lost.length === 1 ? 'is' : 'are'} missing`;
     }
   }
   return undefined;
