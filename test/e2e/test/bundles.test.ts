@@ -48,9 +48,10 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'maybe-combine-errors',
     'module-error',
     'node-gyp-build',
+    'rxjs',
     'sorted-btree',
   ]);
-  expect(modules).toBeLessThanOrEqual(70);
+  expect(modules).toBeLessThanOrEqual(88);
   expect(bytes).toBeLessThanOrEqual(3_800_000);
 });
 
@@ -62,8 +63,8 @@ test('connect, a get and close load gRPC, but not the engine', async () => {
     const db = await connect('${cluster.schedulerAddress}');
     await db.get('a');
     await db.close();`);
-  expect(packages).toEqual(['@grpc/grpc-js', '@js-sdsl/ordered-map', 'flotilla', 'sorted-btree']);
-  expect(modules).toBeLessThanOrEqual(100);
+  expect(packages).toEqual(['@grpc/grpc-js', '@js-sdsl/ordered-map', 'flotilla', 'rxjs', 'sorted-btree']);
+  expect(modules).toBeLessThanOrEqual(118);
   expect(bytes).toBeLessThanOrEqual(2_900_000);
 });
 
@@ -83,7 +84,7 @@ test("tracing, metrics, schemas and Observables work with the program's own libr
     import { INVALID_SPAN_CONTEXT, trace } from '@opentelemetry/api';
     import { create } from 'flotilla/coordination';
     import { Registry } from 'prom-client';
-    import { from, isObservable, lastValueFrom, toArray } from 'rxjs';
+    import { from, lastValueFrom, Observable, toArray } from 'rxjs';
     import * as z from 'zod';
 
     let spans = 0;
@@ -98,7 +99,7 @@ test("tracing, metrics, schemas and Observables work with the program's own libr
     const ends = [events, from(events)].map((source) => lastValueFrom(source.pipe(toArray())));
     await coordinator.close();
     await Promise.all(ends);
-    console.log(JSON.stringify([spans > 0, coordinator.metrics instanceof Registry, size.value, isObservable(events)]));`);
+    console.log(JSON.stringify([spans > 0, coordinator.metrics instanceof Registry, size.value, events instanceof Observable]));`);
   expect(JSON.parse(output)).toEqual([true, true, 7, true]);
 });
 

@@ -21,19 +21,20 @@ const ownAddress = /(?<!new URL\('\.\/[^']*', )import\.meta\.url(?!\)\('[^.])/g;
  * which modules find threads and pages. The modules `quick` and `lean` decide which shared files are merged; see `merged-chunks.mjs`.
  */
 export async function writeBundles({ entries, folder, addressOf, quick = [], lean = [] }) {
+  const isLibrary = Object.keys(entries).length > 1;
   const { metafile, outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: entries,
     outdir: folder,
     bundle: true,
-    splitting: Object.keys(entries).length > 1,
+    splitting: isLibrary,
     format: 'esm',
     platform: 'node',
     target: 'node20',
     logLevel: 'warning',
     metafile: true,
     write: false,
-    plugins: [libraries, ownModules(addressOf)],
+    plugins: [...(isLibrary ? [usersObservable] : []), libraries, ownModules(addressOf)],
   });
   mkdirSync(folder, { recursive: true });
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
@@ -43,6 +44,18 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   for (const [name, text] of lateLoaders) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
+
+/** Programs check with `instanceof`, so that this one class of rxjs is the installed one. */
+const usersObservable = {
+  name: "users' Observable",
+  setup({ onResolve }) {
+    onResolve({ filter: /^\..*\/Observable$/ }, () => ({
+      path: 'rxjs/internal/Observable',
+      external: true,
+      sideEffects: false,
+    }));
+  },
+};
 
 const libraries = {
   name: 'libraries',
