@@ -152,7 +152,6 @@ export class StoreMetrics {
   #logBytes = 0;
   #logAppends = 0;
   #appliedOperations = 0;
-  #reads = 0;
   readonly #proposeToApply = new LatencyHistogram();
   readonly #read = new LatencyHistogram();
   readonly logWrite = new LatencyHistogram();
@@ -165,12 +164,11 @@ export class StoreMetrics {
 
   readDone(ms: number): void {
     this.#read.record(ms);
-    this.#reads += 1;
   }
 
   /** Reads and written keys since the store was opened. */
   get operations(): number {
-    return this.#reads + this.#appliedOperations;
+    return this.#read.count + this.#appliedOperations;
   }
 
   get logBytes(): number {

@@ -6,7 +6,7 @@ const restFactor = 15;
 const maxRestMs = 300_000;
 
 /**
- * Spaces out the comparisons of a store that serves clients, since hashing at the default rate takes about a quarter of a core. A lower
+ * Spaces out the comparisons of a store that serves clients, since hashing competes with them for the processor. A lower
  * rate would not do: each hash would keep its engine snapshot for longer, and every write to the region pays for that.
  */
 export class HashDuty {
