@@ -1,5 +1,6 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { keepPrivate, makeWritable } from '@flotilla/program';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
@@ -71,6 +72,7 @@ export async function openDataDirectory(dataDir: string): Promise<DataDirectory>
 
 /** Records whose the directory is, durably; one of `open()` is a node's from then on. The caller holds the databases' locks. */
 export async function recordIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
+  if (directory.marker.isEmbedded !== true && isDeepStrictEqual(directory.identity, identity)) return;
   await updateMarker(directory.path, { ...identity, isEmbedded: undefined });
 }
 

@@ -54,6 +54,7 @@ export async function openDatabases(
       createIfMissing: mayBeNew,
       exclusive: true,
       writeBufferBytes,
+      awaitsScrub: true,
       checksums: { onlyWithKey: databaseMarkKey, logger, signal },
     }),
   );

@@ -30,7 +30,7 @@ import type { HealingState } from './healing/healing-state.ts';
 import { RenewalFollowUp } from './healing/renewal-follow-up.ts';
 import { RenewalSteps } from './healing/renewal-steps.ts';
 import { resumeSettingAside } from './healing/set-aside.ts';
-import { markerPath } from './marker.ts';
+import { markerPath, updateMarker } from './marker.ts';
 import { NodeConsole, overhear } from './node-console.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
@@ -147,6 +147,8 @@ async function start(context: StartContext): Promise<NodeRun> {
   await steps.renewStore(address, link);
   const { directory } = steps;
   const databases = early ?? (await openDatabases(directory, cleanup, runtime, context.signal));
+  // This repairs the marker and its copy. Once the store runs, each step of the write would wait behind the replay of raft logs.
+  await updateMarker(directory.path, {});
   const followUp = new RenewalFollowUp(directory, runtime);
   const history = await nodeConsole.openHistory(directory);
   const scheduler = overhear(link.client, {

@@ -44,6 +44,8 @@ export interface ClassicLevelOptions {
   readonly checksums?: boolean | ChecksumOptions | undefined;
   /** A database of up to this size is verified before it opens, default 256 MiB. The tables of a larger one are verified before they are first read. */
   readonly verifyBytesAtOpen?: number | undefined;
+  /** The background verifies those tables only once `integrity.scrub` is called. Otherwise it begins at once, as fast as it can, which slows a start. */
+  readonly awaitsScrub?: boolean | undefined;
   /** Memory for blocks that were read, default 64 MiB. */
   readonly cacheBytes?: number | undefined;
   /** Size at which LevelDB turns its log into a table, default 32 MiB; up to two are in memory. A larger one means fewer compactions and slower inserts. */
@@ -75,6 +77,7 @@ export async function openClassicLevelEngine(options: ClassicLevelOptions): Prom
       },
       checksums,
       verifyBytesAtOpen: options.verifyBytesAtOpen ?? 256 * 1024 * 1024,
+      awaitsScrub: options.awaitsScrub === true,
     });
     if (options.exclusive === true && database.isGuest) {
       await database.leave();

@@ -9,7 +9,6 @@ import { type ClassicLevelOptions, openClassicLevelEngine } from '../src/classic
 import type { Engine } from '../src/engine.ts';
 import { DamageError } from '../src/integrity/damage.ts';
 import { StrayWrites } from '../src/integrity/stray-writes.ts';
-import { TableWatch } from '../src/integrity/table-watch.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 export const keyCount = 600;
@@ -120,12 +119,6 @@ export async function compactBeside(path: string): Promise<void> {
 export function hideWrites(): void {
   const watch = vi.spyOn(StrayWrites.prototype, 'watch').mockReturnValue();
   onTestFinished(() => watch.mockRestore());
-}
-
-/** For the running test, keeps the background from verifying the tables that an opening has left out. It would race with the test's reads. */
-export function holdFirstPass(): void {
-  const pass = vi.spyOn(TableWatch.prototype, 'verifyRest').mockResolvedValue();
-  onTestFinished(() => pass.mockRestore());
 }
 
 /** A runtime whose pauses last until `pass` is called. */

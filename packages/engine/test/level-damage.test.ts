@@ -29,7 +29,6 @@ import {
   flipNear,
   heldRuntime,
   hideWrites,
-  holdFirstPass,
   keyCount,
   keyOf,
   openForTest,
@@ -199,19 +198,26 @@ describe('a damaged block', () => {
   });
 
   test('in a table that the opening left out is found by the first read that depends on it', async () => {
-    holdFirstPass();
     const path = await compactedCopy();
     // The byte before a key's sequence number says that the entry is a put; flipped, it says delete.
     flipNear(path, oldKey, -8);
-    const engine = await openClassicLevelEngine({ path, verifyBytesAtOpen: 0 });
+    const engine = await openClassicLevelEngine({ path, verifyBytesAtOpen: 0, awaitsScrub: true });
     expect(engine.integrity!.damage).toEqual([]);
     expect(() => engine.getSync(keyOf(oldKey))).toThrow(DamageError);
     expect((await refusedKeys(engine)).length).toBeLessThan(40);
     await engine.close();
   });
 
+  test('in a table that the opening left out is found without a read once the scrub begins, even at a rate of 0', async () => {
+    const path = await compactedCopy();
+    const file = flipNear(path, oldKey, -8);
+    const { integrity } = await openForTest(path, { verifyBytesAtOpen: 0, awaitsScrub: true });
+    const heard = new Promise((resolve) => integrity.onDamage(resolve));
+    integrity.scrub({ runtime: heldRuntime().runtime, bytesPerSecond: 0 });
+    expect(await heard).toMatchObject({ file });
+  });
+
   test('in level 0 is found by the first read too, although the tables there overlap', async () => {
-    holdFirstPass();
     const path = await scratch();
     // Each opening makes a table of the writes before it.
     for (const numbers of [[0, 200], [5, 10], []]) {
@@ -222,34 +228,32 @@ describe('a damaged block', () => {
       await engine.close();
     }
     flipNear(path, 200, -8);
-    const engine = await openForTest(path, { verifyBytesAtOpen: 0 });
+    const engine = await openForTest(path, { verifyBytesAtOpen: 0, awaitsScrub: true });
     expect(engine.integrity.damage).toEqual([]);
     expect(() => engine.getSync(keyOf(200))).toThrow(DamageError);
   });
 
   test('in a replaced table that the opening left out is found before anything is called verified', async () => {
-    holdFirstPass();
     const path = await compactedCopy();
     const damaged = flipNear(await scratch(template), oldKey, 5);
     mkdirSync(join(path, 'verify'), { recursive: true });
     copyFileSync(damaged, join(path, 'verify', '900000.ldb'));
-    const { integrity } = await openForTest(path, { verifyBytesAtOpen: 0 });
+    const { integrity } = await openForTest(path, { verifyBytesAtOpen: 0, awaitsScrub: true });
     expect(integrity.damage).toEqual([]);
     await expect(integrity.verify([{ start: keyOf(oldKey) }])).rejects.toBeInstanceOf(DamageError);
   });
 
   test('is looked for in all tables at the opening when the process before ended with unverified ones', async () => {
-    holdFirstPass();
     const path = await compactedCopy();
     flipNear(path, oldKey, -9, 6);
-    const engine = await openClassicLevelEngine({ path, verifyBytesAtOpen: 0 });
+    const engine = await openClassicLevelEngine({ path, verifyBytesAtOpen: 0, awaitsScrub: true });
     const wasMarked = existsSync(join(path, 'UNVERIFIED'));
     await engine.close();
     expect([wasMarked, existsSync(join(path, 'UNVERIFIED'))]).toEqual([true, false]);
     const crashed = await compactedCopy();
     flipNear(crashed, oldKey, -9, 6);
     writeFileSync(join(crashed, 'UNVERIFIED'), '');
-    const { integrity } = await openForTest(crashed, { verifyBytesAtOpen: 0 });
+    const { integrity } = await openForTest(crashed, { verifyBytesAtOpen: 0, awaitsScrub: true });
     expect([integrity.damage.length, integrity.needsReopening]).toEqual([1, false]);
   });
 

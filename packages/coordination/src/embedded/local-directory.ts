@@ -63,6 +63,7 @@ export async function openLocalDirectory(
       createIfMissing,
       exclusive: true,
       writeBufferBytes,
+      awaitsScrub: name === 'kv',
       checksums: { onlyWithKey: name === 'kv' ? databaseMarkKey : schedulerMarkKey, logger },
     });
     onOpen(engine);

@@ -26,8 +26,8 @@ export interface Inspection {
 }
 
 /**
- * Verifies a database that is locked and not open. First come the tables that compactions have replaced, up to `budgetBytes`. The others
- * are verified if they all fit into the rest of that, and else are left to the background and to the reads that need them.
+ * Verifies a database that is locked and not open. Its tables are verified if they all fit into `budgetBytes`, and else are left to the
+ * background and to the reads that need them. The tables that compactions have replaced get the rest of the budget.
  *
  * LevelDB aborts the process when it meets keys out of order. So that this cannot happen at every start, all tables are verified if the
  * process before ended with unverified tables, and without closing the database.
@@ -39,6 +39,8 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   const { manifest } = structure;
   const damage = new DamageList([...structure.damage, ...(await readDamageFile(paths))]);
   let leftBytes = existsSync(paths.unverified) ? Number.POSITIVE_INFINITY : budgetBytes;
+  for (const { size } of manifest?.tables.values() ?? []) leftBytes -= size;
+  const isLarge = leftBytes < 0;
   const replaced: TableFile[] = [];
   const isLeftForLater = (table: TableFile): boolean => {
     leftBytes -= table.size;
@@ -53,10 +55,9 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
 
   const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));
   const unverified: TableFile[] = [];
-  for (const { size } of manifest.tables.values()) leftBytes -= size;
   // The background goes from the top level down, where compactions begin.
   for (const table of [...manifest.tables.values()].sort((a, b) => a.level - b.level)) {
-    if (leftBytes < 0 && !suspects.has(table.number)) unverified.push(table);
+    if (isLarge && !suspects.has(table.number)) unverified.push(table);
     else await mendTable(paths, table, { damage, lastSequence: manifest.lastSequence, pace });
   }
   const needsLink = new Set([...unverified, ...replaced].map(({ number }) => number));

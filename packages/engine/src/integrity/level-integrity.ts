@@ -32,14 +32,12 @@ export class LevelIntegrity implements Integrity, ReadGuard {
   readonly #unpaced: Pace = () => this.#closing.signal.throwIfAborted();
   #scrub: ScrubOptions | undefined;
   #owedMs = 0;
-  readonly #firstPass: Promise<void>;
+  #firstPass: Promise<void> | undefined;
 
   constructor(paths: DatabasePaths, manifestPath: string, { damage, replaced, unverified }: Inspection) {
     this.#paths = paths;
     this.#found = new FoundDamage(paths, damage);
     this.#tables = new TableWatch({ paths, manifestPath, found: this.#found, replaced, unverified });
-    // After a failure the scrub tries again, and until then reads verify for themselves.
-    this.#firstPass = this.#track(this.#verifyRest()).catch(() => {});
   }
 
   get damage(): readonly Damage[] {
@@ -78,9 +76,15 @@ export class LevelIntegrity implements Integrity, ReadGuard {
     return this.#whileOpen(() => this.#found.repaired(ranges));
   }
 
+  /** Begins to verify the tables that the opening has left out. After a failure the scrub tries again, and until then reads verify for themselves. */
+  beginFirstPass(): void {
+    this.#firstPass ??= this.#track(this.#verifyRest()).catch(() => {});
+  }
+
   scrub(options: ScrubOptions): void {
     if (this.#scrub !== undefined || this.#closing.signal.aborted) return;
     this.#scrub = options;
+    this.beginFirstPass();
     this.#repeat(options, followIntervalMs, async () => {
       await this.#tables.linkNew();
       await this.#tables.verifyCompacted(this.#unpaced);

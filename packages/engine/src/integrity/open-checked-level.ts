@@ -23,6 +23,7 @@ export interface CheckedLevelOptions {
   readonly level: LevelOptions;
   readonly checksums: ChecksumOptions | undefined;
   readonly verifyBytesAtOpen: number;
+  readonly awaitsScrub: boolean;
 }
 
 /** A database that this thread has opened first. */
@@ -60,6 +61,7 @@ export async function openCheckedLevel(path: string, options: CheckedLevelOption
     syncedLog = writer;
     const levels = new ManifestLevels(manifestPath);
     const integrity = new LevelIntegrity(paths, manifestPath, inspection);
+    if (!options.awaitsScrub) integrity.beginFirstPass();
     const files = levelFilesIn(path);
     // On macOS each sync empties the disk's whole cache, and Windows keeps the name of a removed file while the file is open.
     const early = process.platform === 'linux' ? new EarlySyncs(paths) : undefined;
