@@ -7,6 +7,7 @@ import type { EntryWriter } from './entry-writer.ts';
 import type { RegionSteps } from './region-steps.ts';
 import { RegionSweeper } from './region-sweeper.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
+import { SweepTurns } from './sweep-turns.ts';
 
 const entryRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(prefixEnd(entriesPrefix)) };
 const countedPerRequest = 4_096;
@@ -18,6 +19,7 @@ export class EntryStore {
   readonly #writer: EntryWriter;
   readonly #reads: SnapshotReads;
   readonly #changes: ChangeReads;
+  readonly #sweepTurns: SweepTurns;
   readonly #sweepers = new Map<number, { readonly era: string; readonly sweeper: RegionSweeper }>();
   #isClosed = false;
 
@@ -26,6 +28,7 @@ export class EntryStore {
     this.#writer = writer;
     this.#reads = reads;
     this.#changes = new ChangeReads(steps);
+    this.#sweepTurns = new SweepTurns(steps.runtime.timers);
     steps.onExpiry = (regionId, name, atMs) => this.#sweepers.get(regionId)?.sweeper.add(name, atMs);
   }
 
@@ -83,7 +86,8 @@ export class EntryStore {
       if (known?.era === era) continue;
       known?.sweeper.close();
       const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
-      this.#sweepers.set(regionId, { era, sweeper: new RegionSweeper(context, this.#steps, this.#writer, lookAgain) });
+      const sweeper = new RegionSweeper(context, this.#steps, this.#writer, this.#sweepTurns, lookAgain);
+      this.#sweepers.set(regionId, { era, sweeper });
     }
     for (const [regionId, { sweeper }] of this.#sweepers) {
       if (led.has(regionId)) continue;

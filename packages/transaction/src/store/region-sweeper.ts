@@ -9,8 +9,8 @@ import { decodeMark, isMarkKey } from './expiry-mark.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
 import { rangeWithin } from './live-walk.ts';
 import type { RegionSteps } from './region-steps.ts';
+import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
 
-const keysPerStep = 256;
 const marksPerPage = 2_048;
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
@@ -24,6 +24,7 @@ export class RegionSweeper {
   readonly #context: kvrpcpb.Context;
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
+  readonly #turns: SweepTurns;
   readonly #onRefusal: () => void;
   readonly #schedule = new ExpirySchedule();
   #timer: TimerHandle | undefined;
@@ -31,10 +32,17 @@ export class RegionSweeper {
   #isBusy = false;
   #isClosed = false;
 
-  constructor(context: kvrpcpb.Context, steps: RegionSteps, writer: EntryWriter, onRefusal: () => void) {
+  constructor(
+    context: kvrpcpb.Context,
+    steps: RegionSteps,
+    writer: EntryWriter,
+    turns: SweepTurns,
+    onRefusal: () => void,
+  ) {
     this.#context = context;
     this.#steps = steps;
     this.#writer = writer;
+    this.#turns = turns;
     this.#onRefusal = onRefusal;
     this.#arm(0);
   }
@@ -133,6 +141,14 @@ export class RegionSweeper {
   }
 
   async #expire(keys: readonly Uint8Array[]): Promise<boolean> {
+    for (let from = 0; from < keys.length; from += keysPerStep) {
+      const some = keys.slice(from, from + keysPerStep);
+      if (!(await this.#turns.run(some.length, () => this.#step(some)))) return false;
+    }
+    return true;
+  }
+
+  async #step(keys: readonly Uint8Array[]): Promise<boolean> {
     if (this.#isClosed) return false;
     const responses = await this.#writer.removeBy(expiryRule, this.#context, keys);
     for (const { error } of responses) {
