@@ -154,3 +154,18 @@ test('a failed condition of a batch names its key, also an absent one', async ()
   const writes = ['a', 'b'].map((key) => ({ type: 'delete' as const, key, ifVersion }));
   await expect(berths.batch(writes)).rejects.toThrow("key 'b' of collection 'berths' has the version");
 });
+
+test("a watch lets the program's other work run between the transactions of a long history", async () => {
+  const bulk = db.collection('bulk');
+  const after = await bulk.put('first', 0);
+  await bulk.batch(Array.from({ length: 1_500 }, (_, at) => ({ type: 'put', key: `k${at}`, value: at })));
+  await bulk.put('last', -1);
+  const values = new Set();
+  let givenAtTurn = 0;
+  for await (const change of bulk.watch({}, { after })) {
+    if (change.type !== 'put') break;
+    if (values.size === 0) setImmediate(() => (givenAtTurn = values.size));
+    values.add(change.value);
+  }
+  expect([givenAtTurn, values.size]).toEqual([1_500, 1_501]);
+});

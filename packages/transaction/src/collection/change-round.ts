@@ -3,20 +3,17 @@ import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from '../client/client-parts.ts';
 import { sideBySide } from '../client/side-by-side.ts';
 import type { SnapshotReader } from '../client/snapshot-reader.ts';
-import { contentOf } from '../entry-value.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { CallTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';
-import { formatVersion } from './version.ts';
 
-/** A change, with what all its watchers can share. */
+/** A change, with what all its watchers can share. The first watcher that needs a part computes it. */
 export interface FetchedChange {
   readonly change: kvrpcpb.EntryChange;
-  readonly version: string;
+  version: string | undefined;
   /** The user's part of the value. */
-  readonly content: Uint8Array;
-  /** The key as text, once a watcher has needed that. */
+  content: Uint8Array | undefined;
   textKey: string | undefined;
 }
 
@@ -78,10 +75,7 @@ export class ChangeRound {
     return {
       after: this.#after,
       upTo: this.#upTo,
-      changes: changes.map((change) => {
-        const version = formatVersion(change.commitTs, change.startTs);
-        return { change, version, content: contentOf(change.value), textKey: undefined };
-      }),
+      changes: changes.map((change) => ({ change, version: undefined, content: undefined, textKey: undefined })),
       bytes: this.#bytes,
       isWhole: this.#upTo === this.#reader.version,
     };

@@ -4,6 +4,7 @@ import { onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
+import { contentOf } from '../entry-value.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { invalid, shown } from './call-options.ts';
 import { CallTime } from './call-time.ts';
@@ -12,9 +13,11 @@ import type { FetchedChange } from './change-round.ts';
 import type { Change, WatchOptions } from './collection-calls.ts';
 import type { CollectionShape, StoredRange } from './collection-shape.ts';
 import { FlattenedPages } from './flattened-pages.ts';
-import { parseVersion, type Timestamps, versionBehind } from './version.ts';
+import { formatVersion, parseVersion, type Timestamps, versionBehind } from './version.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
+/** A reader that waits for nothing else would keep the event loop from turning for a whole batch. */
+const changesPerTurn = 1_024;
 
 type Pages<Value, Key> = AsyncGenerator<Iterable<Change<Value, Key>>>;
 
@@ -117,7 +120,12 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
       const first = batch.changes.findIndex(({ change }) => {
         return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       });
-      if (first >= 0) yield this.#changesOf(batch.changes, first);
+      for (let from = first; from >= 0 && from < batch.changes.length; ) {
+        if (from > first) await new Promise<void>((resolve) => this.#parts.runtime.timers.defer(resolve));
+        const end = endOfTurn(batch.changes, from);
+        yield this.#changesOf(batch.changes, from, end);
+        from = end;
+      }
       position = batch.upTo;
       if (isCurrent || !batch.isWhole) continue;
       isCurrent = true;
@@ -145,17 +153,20 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     }
   }
 
-  *#changesOf(changes: readonly FetchedChange[], first: number): Generator<Change<Value, Key>> {
-    for (let at = first; at < changes.length; at += 1) yield this.#changeOf(changes[at] as FetchedChange);
+  *#changesOf(changes: readonly FetchedChange[], first: number, end: number): Generator<Change<Value, Key>> {
+    for (let at = first; at < end; at += 1) yield this.#changeOf(changes[at] as FetchedChange);
   }
 
   #changeOf(fetched: FetchedChange): Change<Value, Key> {
     const shape = this.#shape;
-    const { change, version } = fetched;
+    const { change } = fetched;
+    fetched.version ??= formatVersion(change.commitTs, change.startTs);
+    const { version } = fetched;
     try {
       if (shape.hasTextKeys) fetched.textKey ??= shape.keyOf(change.key) as string;
       const key = shape.hasTextKeys ? (fetched.textKey as Key) : shape.keyOf(change.key);
       if (change.kind !== Kind.PUT) return { type: change.kind === Kind.EXPIRE ? 'expire' : 'delete', key, version };
+      fetched.content ??= contentOf(change.value);
       return { type: 'put', key, value: shape.decodeContent(change.key, fetched.content), version };
     } catch (error) {
       // The change stays in the history, so a resumed watch meets it again even after the key has been rewritten.
@@ -181,4 +192,11 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
       }
     }
   }
+}
+
+/** Where the changes end that one turn of the event loop gives. Those of one commit stay together. */
+function endOfTurn(changes: readonly FetchedChange[], first: number): number {
+  let end = Math.min(changes.length, first + changesPerTurn);
+  while (end < changes.length && changes[end]?.change.commitTs === changes[end - 1]?.change.commitTs) end += 1;
+  return end;
 }
