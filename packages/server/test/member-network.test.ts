@@ -1,6 +1,9 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { flotillapb } from '@flotilla/protocol';
+import { serveClientStream, serveUnary, undecoded } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { defaultServerConfig, startGrpcServer } from '../src/index.ts';
 import { GrpcMemberNetwork } from '../src/scheduler/member-network.ts';
 
 test('a connection to a member that stays silent is given up for a new one', async () => {
@@ -24,4 +27,37 @@ test('a connection to a member that stays silent is given up for a new one', asy
     },
     { timeout: 10_000 },
   );
+});
+
+test.each([
+  ['this version', true, ['stream', 'whole', 'whole']],
+  ['an earlier version', false, ['stream', 'stream', 'stream']],
+])('each delivery reaches a member of %s once, by the cheapest call that it has', async (_, hasWhole, expected) => {
+  const runtime = createSystemRuntime({ logger: silentLogger });
+  const context = { logger: silentLogger, maxRequestBytes: 1_024, nowMs: () => 0, observe() {} };
+  const { deliver, deliverWhole } = flotillapb.Members;
+  const ways: string[] = [];
+  const service = {
+    definition: { deliver: undecoded(deliver), ...(hasWhole && { deliverWhole: undecoded(deliverWhole) }) },
+    implementation: {
+      deliver: serveClientStream(deliver, context, async (pieces) => {
+        for await (const _piece of pieces) ways.push('stream');
+        return {};
+      }),
+      deliverWhole: serveUnary(deliverWhole, context, async () => {
+        ways.push('whole');
+        return {};
+      }),
+    },
+  };
+  const config = defaultServerConfig;
+  const server = await startGrpcServer({ services: [service], listen: '127.0.0.1:0', config, runtime });
+  onTestFinished(() => server.close());
+  const network = new GrpcMemberNetwork(runtime);
+  onTestFinished(() => network.close());
+  const send = () => network.send(`127.0.0.1:${server.address.port}`, 7, []);
+  expect([await send(), await send(), await send()]).toEqual([true, true, true]);
+  expect(ways).toEqual(expected);
+  await server.close();
+  expect(await send()).toBe(false);
 });

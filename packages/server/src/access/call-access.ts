@@ -116,6 +116,7 @@ const tables: readonly (readonly [service: object, access: Readonly<Record<strin
   accessTo(flotillapb.Members, {
     introduce: 'node',
     deliver: 'node',
+    deliverWhole: 'node',
     addMember: 'node',
     listMembers: monitor,
     removeMember: order,

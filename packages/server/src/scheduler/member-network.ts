@@ -4,6 +4,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { MemberNetwork } from '@flotilla/scheduler';
 import { openClient } from '@flotilla/security/grpc';
 import { type Client, Metadata, status } from '@grpc/grpc-js';
+import { MemberFrames } from './member-frames.ts';
 
 /** Bytes of a delivery in one message of its stream. */
 const pieceBytes = 1024 * 1024;
@@ -11,20 +12,33 @@ const pieceBytes = 1024 * 1024;
 const deliveryTimeoutMs = 2000;
 const pieceTimeoutMs = 500;
 
-/** Carries messages between members of a scheduler over gRPC, with one connection to each. */
+/** Carries messages between members of a scheduler over gRPC, and small ones over frames once a member has answered. */
 export class GrpcMemberNetwork implements MemberNetwork {
   readonly #runtime: Pick<Runtime, 'certificates' | 'clock'>;
   readonly #clients = new Map<string, Client>();
+  readonly #frames: MemberFrames | undefined;
   #isClosed = false;
 
-  constructor(runtime: Pick<Runtime, 'certificates' | 'clock'>) {
+  /** Without timers all deliveries go over gRPC. */
+  constructor(runtime: Pick<Runtime, 'certificates' | 'clock'> & Partial<Pick<Runtime, 'timers'>>) {
+    const { timers } = runtime;
     this.#runtime = runtime;
+    this.#frames = timers && new MemberFrames({ ...runtime, timers }, deliveryTimeoutMs + pieceTimeoutMs);
   }
 
-  send(address: string, clusterId: number, messages: readonly Message[]): Promise<boolean> {
-    if (this.#isClosed) return Promise.resolve(false);
+  async send(address: string, clusterId: number, messages: readonly Message[]): Promise<boolean> {
     const wire = messages.map(toWireMessage).filter((message) => message !== undefined);
     const bytes = flotillapb.MemberDelivery.encode({ clusterId, messages: wire });
+    const framed = bytes.length <= pieceBytes ? await this.#frames?.send(address, bytes) : undefined;
+    if (framed === 'answered') return true;
+    if (framed === 'broken') this.#drop(address, this.#clients.get(address));
+    if (framed === 'broken' || this.#isClosed) return false;
+    const hasArrived = await this.#stream(address, bytes);
+    if (hasArrived && !this.#isClosed) this.#frames?.noteReached(address);
+    return hasArrived;
+  }
+
+  #stream(address: string, bytes: Uint8Array): Promise<boolean> {
     const pieces = Math.ceil(bytes.length / pieceBytes);
     const deadline = this.#runtime.clock.wallMs() + deliveryTimeoutMs + pieces * pieceTimeoutMs;
     const { path, requestSerialize, responseDeserialize } = flotillapb.Members.deliver;
@@ -52,15 +66,16 @@ export class GrpcMemberNetwork implements MemberNetwork {
 
   close(): void {
     this.#isClosed = true;
+    this.#frames?.close();
     for (const client of this.#clients.values()) client.close();
     this.#clients.clear();
   }
 
   /** Gives up a silent connection, so that the next one looks the name up again: the member may be back elsewhere behind it. */
-  #drop(address: string, client: Client): void {
+  #drop(address: string, client: Client | undefined): void {
     if (this.#clients.get(address) !== client) return;
     this.#clients.delete(address);
-    client.close();
+    client?.close();
   }
 
   #clientOf(address: string): Client {

@@ -1,4 +1,4 @@
-import { flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
+import { asBuffer, flotillapb, type MethodDefinition, type raft_serverpb, schedulerpb } from '@flotilla/protocol';
 import { fromWireMessage, type Message } from '@flotilla/raft';
 import { RequestError } from '@flotilla/rpc';
 import {
@@ -88,7 +88,12 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
       Members,
       { cores, known, create: (core) => createMembersService(core, member, context) },
       {
-        deliver: serveClientStream(Members.deliver, context, (requests) => takeDelivery(requests, options)),
+        deliver: serveClientStream(Members.deliver, context, async (requests) =>
+          takeDelivery(await joinPieces(requests), options),
+        ),
+        deliverWhole: serveUnary(Members.deliverWhole, context, async ({ data }) =>
+          takeDelivery(asBuffer(data), options),
+        ),
         introduce: serveUnary(Members.introduce, context, async (card) => {
           const own = options.introduce?.(card);
           if (own === undefined) throw new RequestError('unavailable', 'this process is starting');
@@ -237,10 +242,7 @@ function createMembersService(
   };
 }
 
-async function takeDelivery(
-  requests: RequestStream,
-  { member, onStranger }: MemberServicesOptions,
-): Promise<raft_serverpb.Done> {
+async function joinPieces(requests: RequestStream): Promise<Buffer> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
   for await (const request of requests) {
@@ -249,7 +251,11 @@ async function takeDelivery(
     if (bytes > maxDeliveryBytes) throw new RequestError('resourceExhausted', `more than ${maxDeliveryBytes} bytes`);
     pieces.push(data);
   }
-  const { clusterId, messages } = decodeRequest(flotillapb.MemberDelivery.decode, Buffer.concat(pieces));
+  return Buffer.concat(pieces);
+}
+
+function takeDelivery(delivery: Buffer, { member, onStranger }: MemberServicesOptions): raft_serverpb.Done {
+  const { clusterId, messages } = decodeRequest(flotillapb.MemberDelivery.decode, delivery);
   const receiver = member();
   if (receiver === undefined) throw new RequestError('unavailable', 'this member of the scheduler is not open');
   if (clusterId !== receiver.clusterId) onStranger?.(clusterId);
