@@ -5,6 +5,7 @@ import { runCoordinationSuite } from './coordination/suite.ts';
 import { runDiscoverySuite } from './discovery/suite.ts';
 import { runEmbeddedSuite } from './embedded/suite.ts';
 import { runEtcdSuite } from './etcd/suite.ts';
+import { runFreshSuite } from './fresh/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
@@ -24,6 +25,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['embedded', runEmbeddedSuite],
   ['etcd', runEtcdSuite],
   ['discovery', runDiscoverySuite],
+  ['fresh', runFreshSuite],
   ['idle-regions', runIdleRegionsSuite],
   ['large', runLargeSuite],
   ['pauses', runPausesSuite],

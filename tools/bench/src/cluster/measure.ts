@@ -110,7 +110,12 @@ async function measureFailovers(
 }
 
 /** Every system gets the same keys in the same round. */
-function planOf(options: ClusterBenchOptions, operation: OperationName, clients: number, round: number): LoadPlan {
+export function planOf(
+  options: ClusterBenchOptions,
+  operation: OperationName,
+  clients: number,
+  round: number,
+): LoadPlan {
   const { connections, keys, valueBytes, seconds, warmUpSeconds } = options;
   const times = { warmUpMs: warmUpSeconds * 1_000, measureMs: seconds * 1_000, operations: 0 };
   return { operation, clients, connections, keys, valueBytes, seed: round, ...times };

@@ -73,11 +73,12 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
   --connections N     connections that the load generator's clients share (4)
   --value-bytes N     size of a value (256)
   --keys N            different keys (10000)
-  --regions N         regions for the keys that transactions write; 0 lets regions split by size (1 for transactions, else 0)
+  --regions N         regions for the keys that transactions write; 0 lets regions split by size (4 and then 1 for transactions, else 0)
   --profile DIR       have each storage node write a CPU profile there
   --json              print everything that was measured as JSON
 
-npm run bench -- etcd takes the same, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
+npm run bench -- fresh takes --rounds, --only etcd, grpc, tls, and the options from --value-bytes on;
+npm run bench -- etcd takes all of them, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
 npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
 
 /**
@@ -94,10 +95,17 @@ export function parseEtcdOptions(args: readonly string[]): ClusterBenchOptions {
   return parseOptions(args, { systems: ['etcd', 'etcdClient'], measures: etcdOperations });
 }
 
+/** The same for the first puts on new clusters. */
+export function parseFreshOptions(args: readonly string[]): ClusterBenchOptions {
+  const fixed = args.find((arg) => /^--(seconds|warm-up|clients|connections)\b/.test(arg));
+  if (fixed !== undefined) throw new UsageError(`${fixed}: this suite always measures the first puts of one client`);
+  return parseOptions(['--clients', '1', ...args], { systems: ['etcd', 'grpc', 'tls'], measures: ['put'] });
+}
+
 /** The same for transactions. */
 export function parseTransactionOptions(args: readonly string[]): ClusterBenchOptions {
   // Of an option that is given twice, the last counts.
-  return parseOptions(['--clients', '1,64,512', '--regions', '1', ...args], {
+  return parseOptions(['--clients', '1,64,512', '--regions', '4', ...args], {
     systems,
     measures: ['put', ...transactionOperations],
   });

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { namesIfThere } from '@flotilla/runtime';
 import { Child, type ChildPlan } from './child.ts';
 
 /** Everything that a run of the benchmark leaves outside of this process: its child processes and its directory. */
@@ -34,12 +35,19 @@ export class Workshop {
     return child;
   }
 
+  /** Ends what runs, at once, and removes its files, so that the next processes begin anew. */
+  async empty(): Promise<void> {
+    for (const child of this.#children) child.kill();
+    await Promise.all(this.#children.splice(0).map((child) => child.ended));
+    for (const name of await namesIfThere(this.directory))
+      rmSync(join(this.directory, name), { recursive: true, force: true });
+  }
+
   /** Ends what runs, at once, and removes the directory. May be called twice. */
   async clear(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const child of this.#children) child.kill();
-    await Promise.all(this.#children.map((child) => child.ended));
+    await this.empty();
     rmSync(this.directory, { recursive: true, force: true });
   }
 }

@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 import { collectionPrefix } from '@flotilla/region';
 import { type Collection, connect, type Database } from 'flotilla';
 import { ownProcess } from '../cluster/child.ts';
+import { versionOfEtcd } from '../cluster/etcd-cluster.ts';
 import { type FlotillaCluster, startFlotilla } from '../cluster/flotilla-cluster.ts';
 import { measure } from '../cluster/measure.ts';
 import { UsageError } from '../cluster/options.ts';
@@ -70,6 +71,7 @@ async function compareRates({ db, items, print, rounds, seconds }: Stage, parts:
     operation: 'put',
     clients: 1,
   });
+  if (parts.etcdCommand !== undefined) print(`etcd ${versionOfEtcd(parts.etcdCommand)} (${parts.etcdCommand})`);
   for (const clients of [100, 1_000]) {
     const etcdRate = (operation: 'put' | 'get') => async () => {
       const result = etcd && (await measure(etcd, { ...plan, operation, clients })).result;
