@@ -52,7 +52,7 @@ test.each([
   };
   const config = defaultServerConfig;
   const server = await startGrpcServer({ services: [service], listen: '127.0.0.1:0', config, runtime });
-  onTestFinished(() => server.close());
+  onTestFinished(async () => void (await server.close()));
   const network = new GrpcMemberNetwork(runtime);
   onTestFinished(() => network.close());
   const send = () => network.send(`127.0.0.1:${server.address.port}`, 7, []);
