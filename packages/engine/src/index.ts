@@ -55,6 +55,7 @@ export {
   isColumnFamily,
   logEntryKey,
   logEntryRange,
+  machineCacheKey,
   ownRecordsRange,
   parseRegionKey,
   prepareBootstrapKey,

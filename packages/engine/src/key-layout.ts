@@ -7,6 +7,7 @@
 //   log entry         01 02 region 01 index                     raft
 //   raft state        01 02 region 02                           raft
 //   apply state       01 02 region 03                           kv
+//   machine's cache   01 02 region 04                           kv
 //   region state      01 03 region 01                           kv
 //   data              column family, '_', key                   kv
 import { prefixEnd, successorOf } from '@flotilla/region';
@@ -19,6 +20,7 @@ const regionMetaPrefix = 0x03;
 const entrySuffix = 0x01;
 const raftStateSuffix = 0x02;
 const applyStateSuffix = 0x03;
+const machineCacheSuffix = 0x04;
 const regionStateSuffix = 0x01;
 const regionKeyLength = 11;
 const entryKeyLength = 19;
@@ -62,6 +64,11 @@ export function raftStateKey(regionId: number): Uint8Array {
 /** `01 02 region 03`. */
 export function applyStateKey(regionId: number): Uint8Array {
   return regionKey(regionRaftPrefix, regionId, applyStateSuffix);
+}
+
+/** `01 02 region 04`: the digest of the file in which the region's machine caches its state. */
+export function machineCacheKey(regionId: number): Uint8Array {
+  return regionKey(regionRaftPrefix, regionId, machineCacheSuffix);
 }
 
 /** `01 03 region 01`. */

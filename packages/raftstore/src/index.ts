@@ -18,6 +18,7 @@ export type { LeaderView, LeaderViewOutcome } from './leader-view.ts';
 export type { ReplicaSubscription } from './machine/machine-replica.ts';
 export type {
   MachineBatch,
+  MachineCache,
   MachineLeadership,
   MachineReader,
   MachineSubscription,

@@ -10,6 +10,7 @@ import type {
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
 import { freesSpace } from './frees-space.ts';
+import { ImageKeeper } from './image-keeper.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
@@ -41,13 +42,16 @@ export function createCoordinationMachine(config: Partial<CoordinationMachineCon
 
 class CoordinationMachine implements RegionMachine {
   readonly #host: RegionMachineHost;
-  readonly #config: CoordinationMachineConfig;
+  readonly #config: Required<CoordinationMachineConfig>;
   readonly #lessor: Lessor;
   readonly #watches: WatchHub;
   readonly #upkeep: Upkeep;
   readonly #turns: Turns;
   readonly #accountsFollowers = new AccountsFollowers(() => this.#store.accounts);
   #store: MvccStore;
+  #images: ImageKeeper | undefined;
+  /** Those who wait until the database has what was applied; `undefined` while it has. */
+  #awaitingWrite: (() => void)[] | undefined;
   /** The entry whose calls are being applied, and how many of them were. */
   #entry = { index: -1, calls: 0 };
 
@@ -80,7 +84,11 @@ class CoordinationMachine implements RegionMachine {
 
   async load(): Promise<void> {
     this.#watches.beginReset();
-    const store = await loadStore(this.#host.reader, this.#host.runtime.timers, this.#config.recentBytes);
+    const { imageAfterBytes, recentBytes } = this.#config;
+    const { cache } = this.#host;
+    const { store, reach } = await loadStore(this.#host, this.#turns, recentBytes);
+    const whenWritten = (): Promise<void> => this.#whenWritten();
+    this.#images = cache && new ImageKeeper({ store, cache, turns: this.#turns, imageAfterBytes, whenWritten }, reach);
     store.leases.observer = this.#lessor;
     this.#lessor.follow(undefined);
     this.#store = store;
@@ -92,6 +100,7 @@ class CoordinationMachine implements RegionMachine {
     if (this.#entry.index !== index) this.#entry = { index, calls: 0 };
     const position = this.#entry.calls;
     this.#entry.calls += 1;
+    this.#awaitingWrite ??= [];
     return answering(() => {
       if (this.isReplaced) throw new MachineError('Restoring');
       checkDepth(payload, 'command');
@@ -116,6 +125,8 @@ class CoordinationMachine implements RegionMachine {
 
   written(): void {
     this.#store.recent.written();
+    for (const resume of this.#awaitingWrite ?? []) resume();
+    this.#awaitingWrite = undefined;
   }
 
   read(payload: Uint8Array, leadership: MachineLeadership | undefined): Uint8Array {
@@ -128,6 +139,7 @@ class CoordinationMachine implements RegionMachine {
     this.#lessor.tick(leadership);
     this.#upkeep.tick(leadership !== undefined);
     this.#watches.tick();
+    this.#images?.tick(this.#host.runtime.clock.monotonicMs());
   }
 
   subscribe(payload: Uint8Array): MachineSubscription {
@@ -142,6 +154,12 @@ class CoordinationMachine implements RegionMachine {
     this.#lessor.follow(undefined);
     this.#watches.close();
     this.#accountsFollowers.close();
+    this.#images?.close();
+  }
+
+  async #whenWritten(): Promise<void> {
+    const waiting = this.#awaitingWrite;
+    if (waiting !== undefined) await new Promise<void>((resolve) => waiting.push(resolve));
   }
 
   #answerHere(payload: Uint8Array): MachineSubscription {

@@ -3,6 +3,7 @@ import { asBuffer } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
 import type { default as SortedBTree } from 'sorted-btree';
 import type { RecordPlace } from './record-key.ts';
+import type { Steps } from './steps.ts';
 
 // A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
 const BTree = (createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree).default;
@@ -160,6 +161,9 @@ const versionHeapBytes = 150;
 /** What the deletion of a key needs until it is written. One command may delete all keys. */
 const deletionHeapBytes = 750;
 
+/** Keys that one step of a walk visits. */
+const stepKeys = 8_192;
+
 /** Every key that has a change which is not purged, in byte order. */
 export class KeyIndex {
   readonly #tree: KeyTree = createTree();
@@ -167,6 +171,8 @@ export class KeyIndex {
   readonly #deleted: KeyTree = createTree();
   #heapBytes = 0;
   #recordBytes = 0;
+  #addedBytes = 0;
+  #versions = 0;
 
   /** An estimate of the memory that the index needs, with room for deleting its keys. */
   get heapBytes(): number {
@@ -176,6 +182,16 @@ export class KeyIndex {
   /** The length of the records of all changes. */
   get recordBytes(): number {
     return this.#recordBytes;
+  }
+
+  /** The length of all records that the index has taken in, purged ones too. */
+  get addedBytes(): number {
+    return this.#addedBytes;
+  }
+
+  /** The number of changes held. */
+  get versions(): number {
+    return this.#versions;
   }
 
   /** Keys held, deleted ones too. */
@@ -226,6 +242,8 @@ export class KeyIndex {
   #count(version: Version, sign: 1 | -1): void {
     this.#heapBytes += sign * versionHeapBytes;
     this.#recordBytes += sign * version.bytes;
+    this.#versions += sign;
+    if (sign > 0) this.#addedBytes += version.bytes;
   }
 
   /** Keys of the range that are there now, without looking at each. */
@@ -236,15 +254,25 @@ export class KeyIndex {
     return countIn(this.#tree) - countIn(this.#deleted);
   }
 
-  /** Calls `visit` for each key of the range, in order, until it returns false; the index must not change meanwhile. */
-  forEach(range: TextRange, visit: (history: KeyHistory) => boolean | undefined): void {
-    if (range.end === undefined) {
-      const found = this.#tree.get(range.start);
+  /** Calls `visit` for each key of the range, in order, until it returns false. The index may change between two steps, but not within one. */
+  *walk({ start, end }: TextRange, visit: (history: KeyHistory) => boolean | undefined): Steps<void> {
+    if (end === undefined) {
+      const found = this.#tree.get(start);
       if (found !== undefined) visit(found);
-    } else if (range.start < range.end) {
-      this.#tree.forRange(range.start, range.end, false, (_key, history) =>
-        visit(history) === false ? { break: true } : undefined,
-      );
+    } else if (start < end) {
+      for (let next = this.#step(start, end, visit); next !== undefined; next = this.#step(next, end, visit)) yield;
     }
+  }
+
+  /** Returns the key to go on with, unless the range or `visit` has ended the walk. */
+  #step(start: KeyText, end: KeyText, visit: (history: KeyHistory) => boolean | undefined): KeyText | undefined {
+    let visited = 0;
+    let next: KeyText | undefined;
+    this.#tree.forRange(start, end, false, (key, history) => {
+      visited += 1;
+      if (visited > stepKeys) next = key;
+      return next !== undefined || visit(history) === false ? { break: true } : undefined;
+    });
+    return next;
   }
 }

@@ -1,17 +1,19 @@
 import { authpb, coordinationpb, mvccpb } from '@flotilla/protocol';
-import type { MachineReader } from '@flotilla/raftstore';
-import { assert, type Runtime } from '@flotilla/runtime';
+import type { MachineReader, RegionMachineHost } from '@flotilla/raftstore';
+import { assert } from '@flotilla/runtime';
 import { Accounts, textOfName } from './accounts.ts';
+import type { ImageReach } from './image-keeper.ts';
+import { readImage, revisionOfImage } from './index-image.ts';
 import { KeyHistory, KeyIndex, type KeyText, textOf, type Version } from './key-index.ts';
 import { LeaseTable } from './lease-table.ts';
 import { initialRevision, MvccStore } from './mvcc-store.ts';
 import { PurgeQueue } from './purge-queue.ts';
-import { machineRange, parseRecordKey, type RecordPlace } from './record-key.ts';
+import { historyRange, machineRange, parseRecordKey, type RecordPlace, revisionKey } from './record-key.ts';
 import { sortInSteps } from './sort-in-steps.ts';
-import { Turns } from './steps.ts';
+import type { Steps, Turns } from './steps.ts';
 
-/** Keys that are put into the index before others have their turn. */
-const indexTurnLength = 4_096;
+/** The keys or changes that one step takes in. */
+const stepLength = 4_096;
 
 /** The state that a scan of the machine's records builds up. */
 class LoadedRecords {
@@ -27,14 +29,32 @@ class LoadedRecords {
   readonly users = new Map<string, { readonly user: authpb.User; readonly loginRevision: number }>();
   readonly roles = new Map<string, authpb.Role>();
 
-  add(key: Uint8Array, value: Uint8Array): void {
+  async read(reader: MachineReader, start: Uint8Array, end: Uint8Array): Promise<void> {
+    for await (const pairs of reader.iterate({ start, end })) {
+      for (const { key, value } of pairs) this.#add(key, value);
+    }
+  }
+
+  /** Returns the bytes of the records that the image stands for. */
+  *addImage(image: Uint8Array): Steps<number> {
+    let bytes = 0;
+    let count = 0;
+    for (const { key, version } of yield* readImage(image)) {
+      this.#addVersion(key, version);
+      bytes += version.bytes;
+      if (++count % stepLength === 0) yield;
+    }
+    return bytes;
+  }
+
+  #add(key: Uint8Array, value: Uint8Array): void {
     const parsed = parseRecordKey(key);
     assert(parsed !== undefined, 'the region of the coordination machine has a key that is not its own', {
       length: key.length,
     });
     switch (parsed.type) {
       case 'revision':
-        this.#addVersion(parsed, value);
+        this.#addRecord(parsed, value);
         break;
       case 'lease': {
         const lease = coordinationpb.LeaseRecord.decode(value);
@@ -63,15 +83,9 @@ class LoadedRecords {
     }
   }
 
-  /** In the order of the history, as the records are. */
-  #addVersion(place: RecordPlace, record: Uint8Array): void {
+  #addRecord(place: RecordPlace, record: Uint8Array): void {
     const kv = mvccpb.KeyValue.decode(record);
-    const key = textOf(kv.key);
-    const known = this.histories.get(key);
-    const history = known ?? new KeyHistory(key);
-    if (known === undefined) this.histories.set(key, history);
-    const previous = known?.last;
-    const version: Version = {
+    this.#addVersion(textOf(kv.key), {
       revision: place.revision,
       sub: place.sub,
       createRevision: Number(kv.createRevision),
@@ -79,35 +93,53 @@ class LoadedRecords {
       lease: kv.lease,
       bytes: record.length,
       record: undefined,
-    };
+    });
+  }
+
+  /** In the order of the history, as the records are. */
+  #addVersion(key: KeyText, version: Version): void {
+    const known = this.histories.get(key);
+    const history = known ?? new KeyHistory(key);
+    if (known === undefined) this.histories.set(key, history);
+    const previous = known?.last;
     if (previous !== undefined) this.leases.detach(previous.lease, history.key);
     this.leases.attach(version.lease, history.key);
     history.add(version);
     this.purgeQueue.add(history, version, previous);
-    this.revision = place.revision;
+    this.revision = version.revision;
   }
 }
 
 /**
- * Builds the state from the machine's records: one pass, in key order, which is leases, then the history, then the rest.
+ * Builds the state from the machine's records. An image in the replica's cache stands for the history up to its revision, unless a
+ * compaction has gone beyond that: then a key of the image may have been deleted without a trace.
  *
  * @throws {InvariantError} for records that the machine cannot have written.
  */
 export async function loadStore(
-  reader: MachineReader,
-  timers: Runtime['timers'],
+  { cache, reader }: Pick<RegionMachineHost, 'cache' | 'reader'>,
+  turns: Turns,
   recentBytes: number,
-): Promise<MvccStore> {
+): Promise<{ readonly store: MvccStore; readonly reach: ImageReach }> {
   const loaded = new LoadedRecords();
-  for await (const pairs of reader.iterate(machineRange)) {
-    for (const { key, value } of pairs) loaded.add(key, value);
-  }
+  await loaded.read(reader, machineRange.start, historyRange.start);
+  await loaded.read(reader, historyRange.end, machineRange.end);
   const { backupId, compactRevision, isRestoring, minLeaseTtl } = loaded.state;
+  let reach: ImageReach = { revision: 0, addedBytes: 0 };
   if (isRestoring) {
     const state = { compactRevision: Number(compactRevision), minLeaseTtlSeconds: Number(minLeaseTtl) };
-    return new MvccStore({ reader, recentBytes, ...state, backupId, isRestoring });
+    return { store: new MvccStore({ reader, recentBytes, ...state, backupId, isRestoring }), reach };
   }
-  return new MvccStore({
+  const image = await cache?.read();
+  const revision = image && revisionOfImage(image);
+  const hasImage = image !== undefined && revision !== undefined && revision >= compactRevision;
+  if (hasImage) reach = { revision, addedBytes: await turns.run(loaded.addImage(image)) };
+  await loaded.read(
+    reader,
+    hasImage ? revisionKey({ revision: revision + 1, sub: 0 }) : historyRange.start,
+    historyRange.end,
+  );
+  const store = new MvccStore({
     reader,
     recentBytes,
     backupId,
@@ -115,22 +147,31 @@ export async function loadStore(
     revision: Math.max(loaded.revision, Number(compactRevision)),
     compactRevision: Number(compactRevision),
     ...(loaded.hasState ? { minLeaseTtlSeconds: Number(minLeaseTtl) } : {}),
-    index: await indexOf(loaded.histories, timers),
+    index: await turns.run(indexOf(loaded.histories)),
     purgeQueue: loaded.purgeQueue,
     leases: loaded.leases,
     accounts: new Accounts({ state: loaded.accounts, users: loaded.users, roles: loaded.roles }),
     server: loaded.server,
   });
+  if (hasImage) await turns.run(repeatPurges(store, reader));
+  return { store, reach };
 }
 
 /** An index of the histories, none of which is empty. */
-async function indexOf(histories: ReadonlyMap<KeyText, KeyHistory>, timers: Runtime['timers']): Promise<KeyIndex> {
+function* indexOf(histories: ReadonlyMap<KeyText, KeyHistory>): Steps<KeyIndex> {
   const index = new KeyIndex();
-  const turns = new Turns(timers);
-  const keys = await turns.run(sortInSteps([...histories.keys()], (left, right) => (left < right ? -1 : 1)));
-  for (const [position, key] of keys.entries()) {
+  for (const key of yield* sortInSteps([...histories.keys()], (left, right) => (left < right ? -1 : 1))) {
     index.insert(histories.get(key) as KeyHistory);
-    if (position % indexTurnLength === indexTurnLength - 1) await turns.next();
+    if (index.size % stepLength === 0) yield;
   }
   return index;
+}
+
+/** Forgets the changes whose records were purged after the image was written. */
+function* repeatPurges(store: MvccStore, reader: MachineReader): Steps<void> {
+  const isGone = (version: Version): boolean => reader.getSync(revisionKey(version)) === undefined;
+  for (let left = store.purgeQueue.countGone(store.compactRevision, isGone); left > 0; left -= stepLength) {
+    store.purge(Math.min(left, stepLength), undefined);
+    if (left > stepLength) yield;
+  }
 }

@@ -16,6 +16,8 @@ export interface CoordinationMachineConfig {
   readonly retainedHeapBytes?: number;
   /** Bytes of the latest changes that are kept in memory for watches and reads, about. */
   readonly recentBytes: number;
+  /** A replica writes a new image of its index once a load would have to read more bytes of records than these. */
+  readonly imageAfterBytes?: number;
   /** Bytes of a watch's piece, about; a revision that is larger is a piece by itself unless it may be cut. */
   readonly pieceBytes: number;
   /** The interval of progress notifications on an idle watch. */
@@ -32,6 +34,7 @@ export const defaultCoordinationMachineConfig: Required<CoordinationMachineConfi
   retainedMs: 600_000,
   retainedHeapBytes: 512 * 1024 * 1024,
   recentBytes: 16 * 1024 * 1024,
+  imageAfterBytes: 32 * 1024 * 1024,
   pieceBytes: 1024 * 1024,
   progressIntervalMs: 5_000,
 };

@@ -174,14 +174,14 @@ export class MvccStore {
     this.#writeState(batch);
   }
 
-  /** Deletes up to `limit` records that no readable revision needs; returns how many. */
-  purge(limit: number, batch: MachineBatch): number {
+  /** Deletes up to `limit` records that no readable revision needs; returns how many. Records that are gone already need no batch. */
+  purge(limit: number, batch: MachineBatch | undefined): number {
     for (let purged = 0; purged < limit; purged += 1) {
       const obsolete = this.purgeQueue.take(this.#compactRevision);
       if (obsolete === undefined) return purged;
       const { history, version } = obsolete;
       this.index.purge(history, version);
-      batch.delete(revisionKey(version));
+      batch?.delete(revisionKey(version));
     }
     return limit;
   }

@@ -42,6 +42,19 @@ export class PurgeQueue {
     return head !== undefined && head.obsoleteAt <= compactRevision;
   }
 
+  /** Counts the first changes that are obsolete and gone. Purges keep the queue's order, so `isGone` is asked about few of them. */
+  countGone(compactRevision: number, isGone: (version: Version) => boolean): number {
+    this.#endRevisionsBefore(compactRevision);
+    let [low, high] = [this.#first, this.#items.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const { obsoleteAt, version } = this.#items[middle] as ObsoleteVersion;
+      if (obsoleteAt <= compactRevision && isGone(version)) low = middle + 1;
+      else high = middle;
+    }
+    return low - this.#first;
+  }
+
   /** Takes the oldest change that is obsolete at `compactRevision`. */
   take(compactRevision: number): ObsoleteVersion | undefined {
     if (!this.has(compactRevision)) return undefined;

@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import { type KeyHistory, type KeyText, textRangeOf, type Version } from './key-index.ts';
+import { type KeyHistory, textRangeOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { sortInSteps } from './sort-in-steps.ts';
 import type { Steps } from './steps.ts';
@@ -33,8 +33,6 @@ export const stepWeight = 256 * 1024;
 const lookUpWeight = 2_048;
 /** The same for encoding a key without its value. */
 const bareKeyWeight = 256;
-/** Keys of the index that one step visits. */
-const stepKeys = 8_192;
 
 const { RangeRequestSortOrder: SortOrder, RangeRequestSortTarget: SortTarget } = etcdserverpb;
 
@@ -77,32 +75,10 @@ export function* selectRange(
     weight += weightOf(key, request.keysOnly);
     return true;
   };
-  let next = visitStep(store, start, end, visit);
-  while (next !== undefined) {
-    yield;
-    next = visitStep(store, next, end, visit);
-  }
+  yield* store.index.walk({ start, end }, visit);
   if (isInKeyOrder) return { found, more, count: known ?? count };
   const sorted = yield* sortFound(store, found, request);
   return { found: sorted.slice(0, limit), more: sorted.length > limit, count };
-}
-
-/** Visits a step's keys; returns the key to go on with, unless the range or `visit` has ended the walk. */
-function visitStep(
-  store: MvccStore,
-  start: KeyText,
-  end: KeyText | undefined,
-  visit: (history: KeyHistory) => boolean,
-): KeyText | undefined {
-  let visited = 0;
-  let next: KeyText | undefined;
-  store.index.forEach({ start, end }, (history) => {
-    visited += 1;
-    if (visited <= stepKeys) return visit(history);
-    next = history.key;
-    return false;
-  });
-  return next;
 }
 
 function limitOf(request: etcdserverpb.RangeRequest): number {

@@ -11,6 +11,12 @@ const serverLetter = 0x6e;
 /** The kinds of account records: the state shared by all accounts, a user, and a role. */
 const accountKinds = { accounts: 0x73, user: 0x75, role: 0x72 } as const;
 
+/** The keys of all changes. */
+export const historyRange = {
+  start: Uint8Array.of(0x6d, revisionLetter),
+  end: Uint8Array.of(0x6d, revisionLetter + 1),
+};
+
 /** The key of the state that cannot be derived from other records. */
 export const stateKey: Uint8Array = Uint8Array.of(0x6d, stateLetter);
 

@@ -4,6 +4,7 @@ import { textOf, textRangeOf, type Version } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkReadRevision, headerOf, type ReadAllowance, readRange } from './range-read.ts';
+import { runAtOnce } from './steps.ts';
 import type { WriteTransaction } from './write-transaction.ts';
 
 const { CompareCompareResult: Result, CompareCompareTarget: Target } = etcdserverpb;
@@ -139,11 +140,13 @@ export function runDelete(
 function holds(store: MvccStore, compare: etcdserverpb.Compare): boolean {
   let isAnyThere = false;
   let isTrue = true;
-  store.index.forEach(textRangeOf(compare.key, compare.rangeEnd), ({ live }) => {
-    if (live === undefined) return;
-    isAnyThere = true;
-    isTrue &&= fits(compare.result, order(store, compare, live));
-  });
+  runAtOnce(
+    store.index.walk(textRangeOf(compare.key, compare.rangeEnd), ({ live }) => {
+      if (live === undefined) return;
+      isAnyThere = true;
+      isTrue &&= fits(compare.result, order(store, compare, live));
+    }),
+  );
   if (isAnyThere) return isTrue;
   // No bytes stand for a value that is not there: it neither equals nor differs.
   return compare.target !== Target.VALUE && fits(compare.result, order(store, compare, undefined));

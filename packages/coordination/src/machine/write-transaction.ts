@@ -4,6 +4,7 @@ import { type KeyHistory, type KeyText, keyOf, type TextRange, type Version } fr
 import type { MvccStore } from './mvcc-store.ts';
 import type { HistoryEvent } from './recent-history.ts';
 import { revisionKey } from './record-key.ts';
+import { runAtOnce } from './steps.ts';
 
 type Change = Pick<Version, 'createRevision' | 'version' | 'lease'> & { readonly record: Uint8Array };
 
@@ -49,10 +50,12 @@ export class WriteTransaction {
   /** Deletes the keys of the range and returns them as they were. */
   deleteRange(range: TextRange): { readonly history: KeyHistory; readonly version: Version }[] {
     const found: { history: KeyHistory; version: Version }[] = [];
-    this.#store.index.forEach(range, (history) => {
-      const version = history.live;
-      if (version !== undefined) found.push({ history, version });
-    });
+    runAtOnce(
+      this.#store.index.walk(range, (history) => {
+        const version = history.live;
+        if (version !== undefined) found.push({ history, version });
+      }),
+    );
     for (const { history } of found) this.#delete(history);
     return found;
   }

@@ -10,6 +10,8 @@ export class MachineReplica {
   readonly world = new SimulatedWorld(1);
   readonly proposed: coordinationpb.Command[] = [];
   machine: RegionMachine;
+  /** The content of the replica's cache. */
+  cached: Uint8Array | undefined;
   readonly #config: Partial<CoordinationMachineConfig>;
   #batch = this.engine.batch();
   #index = 0;
@@ -62,6 +64,12 @@ export class MachineReplica {
     return createCoordinationMachine(this.#config).create({
       regionId: 1,
       reader: this.engine,
+      cache: {
+        read: async () => this.cached,
+        write: async (pieces) => {
+          this.cached = Buffer.concat(pieces);
+        },
+      },
       runtime: this.world.createRuntime('replica'),
       propose: async (payload) => {
         this.proposed.push(coordinationpb.Command.decode(payload));

@@ -98,7 +98,8 @@ async function copyFiles(from: string, to: string, leftOut: string): Promise<voi
   await mkdir(to, { recursive: true });
   for (const entry of await readdir(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
-    if (source === leftOut || /(^LOCK|\.lock)$/.test(entry.name)) continue;
+    // A cache would not know of what a repair of the copy gives up.
+    if (source === leftOut || /(^LOCK|\.lock|\.cache)$/.test(entry.name)) continue;
     const copy = () => copyFile(source, target, constants.COPYFILE_FICLONE);
     if (entry.isDirectory()) await copyFiles(source, target, leftOut);
     else await (entry.name.endsWith('.ldb') ? link(source, target).catch(copy) : copy());

@@ -1,5 +1,12 @@
 import type { ActorHandler } from '@flotilla/actor';
-import { applyStateKey, type Engine, putRegionState, readRegionState, type WriteBatch } from '@flotilla/engine';
+import {
+  applyStateKey,
+  type Engine,
+  machineCacheKey,
+  putRegionState,
+  readRegionState,
+  type WriteBatch,
+} from '@flotilla/engine';
 import { type metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeerOnStore, withLaterEpoch } from '@flotilla/region';
 import { assert, type Clock, type Timers, unreachable } from '@flotilla/runtime';
@@ -316,6 +323,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     for (const source of message.merged) this.#bury(source, region);
     this.#options.consistency.dropData(region);
     this.#forget(regionId);
+    this.#dropCache(region);
     const applier = new RegionApplier(peerId, region, state, this.#options.machines.kinds);
     this.#appliers.set(regionId, applier);
     this.#touched.add(applier);
@@ -345,12 +353,17 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     });
     this.#forget(regionId);
     const region = withLaterEpoch(applier?.region ?? message.region, finalEpoch);
+    this.#dropCache(region);
     putRegionState(this.#batch, regionId, { state: raft_serverpb.PeerState.Tombstone, region });
     this.#regionsInBatch.add(regionId);
     this.#batch.delete(applyStateKey(regionId));
     this.#mustWait = true;
     this.#mustSync = true;
     this.#results.push({ type: 'tombstoned', regionId, peerId });
+  }
+
+  #dropCache(region: metapb.Region): void {
+    if (this.#options.machines.kinds.ofRegion(region) !== undefined) this.#batch.delete(machineCacheKey(region.id));
   }
 
   #forget(regionId: number): void {

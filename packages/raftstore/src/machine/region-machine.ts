@@ -36,10 +36,23 @@ export interface MachineBatch {
   delete(key: Uint8Array): void;
 }
 
+/**
+ * Bytes that one replica keeps for itself, so that its next load is quicker. They are not replicated, and may be lost at any time.
+ *
+ * Invariant: when they are read, the records are those that the database had at the call of `write`, changed by later calls alone.
+ */
+export interface MachineCache {
+  read(): Promise<Uint8Array | undefined>;
+  /** Replaces the bytes, one call at a time. Never rejects. */
+  write(pieces: readonly Uint8Array[]): Promise<void>;
+}
+
 /** The services of the store that a replica's machine may use. */
 export interface RegionMachineHost {
   readonly regionId: number;
   readonly reader: MachineReader;
+  /** Absent where the database is in memory. */
+  readonly cache?: MachineCache | undefined;
   /** For what a leader does on its own, such as ending leases; what is applied never depends on it. */
   readonly runtime: Runtime;
   /**

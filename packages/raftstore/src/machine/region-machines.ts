@@ -1,8 +1,10 @@
+import { join } from 'node:path';
 import type { Engine } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import { invalidRequest, machineNotHere, serverIsBusy } from '../region-error.ts';
+import { CacheFile } from './cache-file.ts';
 import { MachineKinds } from './machine-kinds.ts';
 import { createMachineReader, MachineReplica, type ReplicaSubscription } from './machine-replica.ts';
 import type { RegionMachineKind } from './region-machine.ts';
@@ -46,9 +48,10 @@ export class RegionMachines {
     if (kind === undefined) return undefined;
     this.detach(region.id);
     const { kvEngine, runtime } = this.#options;
-    const replica = new MachineReplica(kind, {
+    const replica: MachineReplica = new MachineReplica(kind, {
       regionId: region.id,
       reader: createMachineReader(kvEngine, kind),
+      cache: this.#cacheOf(region.id, () => this.get(region.id) === replica),
       runtime,
       propose: (payload) => this.#propose(region, kind, payload),
     });
@@ -79,6 +82,13 @@ export class RegionMachines {
 
   close(): void {
     for (const regionId of [...this.#replicas.keys()]) this.detach(regionId);
+  }
+
+  #cacheOf(regionId: number, isCurrent: () => boolean): CacheFile | undefined {
+    const { kvEngine, runtime } = this.#options;
+    if (kvEngine.path === undefined) return undefined;
+    const path = join(kvEngine.path, `machine-${regionId}.cache`);
+    return new CacheFile({ path, regionId, kvEngine, logger: runtime.logger, isCurrent });
   }
 
   /** A machine's region is never split, so the epoch version that the machine was created with stays valid. */

@@ -1,3 +1,4 @@
+import { machineCacheKey } from '@flotilla/engine';
 import type { ReplicaSubscription } from '@flotilla/raftstore';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
@@ -78,7 +79,7 @@ describe('a subscription', () => {
 });
 
 describe('a snapshot', () => {
-  it('brings a lagging replica the state of its machine, and cuts off who followed the old one', async () => {
+  it('brings a lagging replica the state of its machine, drops its cache, and cuts off who followed the old one', async () => {
     const trace: CounterTrace = { machines: [] };
     await using cluster = await startMachineCluster(3, { trace, config: smallLog });
     await callCounter(cluster, '1');
@@ -89,6 +90,9 @@ describe('a snapshot', () => {
     const gathered = gather(subscription);
     const { region } = counterLeader(cluster);
     const behind = cluster.statusOf(laggard, region.id)?.lastIndex ?? 0;
+    const batch = laggard.kvEngine.batch();
+    batch.put(machineCacheKey(region.id), Buffer.from('a digest'));
+    await cluster.run(laggard.kvEngine.write(batch, { sync: true }));
     // Held back, not cut off: a replica that hears no leader ends its subscriptions by itself.
     cluster.network.filter = ({ regionId, toPeer, message }) =>
       regionId !== region.id || toPeer?.storeId !== laggard.storeId || (message?.entries.length ?? 0) === 0;
@@ -102,6 +106,7 @@ describe('a snapshot', () => {
     cluster.network.filter = () => true;
     await cluster.until('the laggard has a machine with all of it', () => counterOn(trace, laggard)?.sum === 61);
     expect(before.isClosed).toBe(true);
+    expect(laggard.kvEngine.getSync(machineCacheKey(region.id))).toBeUndefined();
     await cluster.until('the old subscription is over', () => gathered.isOver);
     expect(subscription.isCutOff).toBe(true);
     const again = gather(subscribe(laggard));
