@@ -54,6 +54,8 @@ export interface EngineSnapshot extends EngineReader {
 export interface WriteBatch {
   put(key: Uint8Array, value: Uint8Array): void;
   delete(key: Uint8Array): void;
+  /** For whoever fills a large batch over many turns: indexes what was added so far, which the first read after the write would do all at once. */
+  prepare?(): void;
   /** Operations added so far. */
   readonly count: number;
   /** Bytes of keys and values added so far. */

@@ -6,6 +6,7 @@
 // whose sync has not ended yet, so the earlier writes are made durable before the synced write begins, not together with it.
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
+import { createSystemTimers } from '@flotilla/runtime';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import type { Level, LevelBatch, LevelFiles } from './level.ts';
@@ -18,6 +19,8 @@ const groupBytes = 4 * 1024 * 1024;
  * Bytes at which a group waits no longer. LevelDB inserts a large group faster for each key, but handing the group over holds up the thread.
  */
 const gatheredBytes = 1024 * 1024;
+/** The operations that are handed to LevelDB in one turn of the event loop, where a group has a prepared batch. */
+const turnOperations = 2_048;
 /** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
 
@@ -148,7 +151,8 @@ export class LevelWriteQueue {
   }
 
   async #writeBatches(batches: readonly OperationBatch[], sync: boolean): Promise<void> {
-    const joined = this.#join(batches);
+    const isLarge = this.#level.location !== undefined && batches.some((batch) => batch.table() !== undefined);
+    const joined = isLarge ? await this.#joinInTurns(batches) : this.#join(batches);
     if (sync && joined.length === 0) joined.del(noKey);
     await this.#surroundings?.before(batches);
     let isWritten = false;
@@ -167,6 +171,20 @@ export class LevelWriteQueue {
       delete: (key: Uint8Array) => joined.del(key),
     };
     for (const batch of batches) batch.replay(target);
+    return joined;
+  }
+
+  /** For a real database alone: a simulation has no turns of the real event loop. */
+  async #joinInTurns(batches: readonly OperationBatch[]): Promise<LevelBatch> {
+    const timers = createSystemTimers();
+    const joined = this.#level.batch();
+    for (const batch of batches) {
+      for (const { key, value } of batch) {
+        if (value === undefined) joined.del(key);
+        else joined.put(key, value);
+        if (joined.length % turnOperations === 0) await new Promise<void>((resolve) => timers.defer(resolve));
+      }
+    }
     return joined;
   }
 

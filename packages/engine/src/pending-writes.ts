@@ -1,17 +1,13 @@
 import { keyText } from '@flotilla/region';
 import { hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
-import type { OperationBatch } from './write-batch.ts';
+import type { OperationBatch, PendingOperation } from './write-batch.ts';
 
-/** The last operation on a key; a value of `undefined` deletes it. */
-export interface PendingOperation {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array | undefined;
-}
+export type { PendingOperation };
 
 interface NumberedOperation extends PendingOperation {
-  /** The number of its batch; batches are counted from 1. */
-  readonly batch: number;
+  /** The number of its batch; batches are counted from 1. Absent in the table of a prepared batch, which has no others. */
+  readonly batch?: number;
 }
 
 /** The last operation on each key of some batches in a row. */
@@ -39,8 +35,14 @@ export class PendingWrites {
   #written = 0;
 
   add(batch: OperationBatch): void {
+    const last = batch.table();
+    if (last === undefined) this.#unread.push(batch);
+    else {
+      this.#enter();
+      this.#open = undefined;
+      this.#tables.unshift({ last, lastBatch: this.#added + 1 });
+    }
     this.#added += 1;
-    this.#unread.push(batch);
   }
 
   /** Notes that the oldest `count` batches are in LevelDB. */
@@ -55,9 +57,9 @@ export class PendingWrites {
     this.#enter();
     if (this.#tables.length === 0) return undefined;
     const text = keyText(key);
-    for (const { last } of this.#tables) {
+    for (const { last, lastBatch } of this.#tables) {
       const operation = last.get(text);
-      if (operation !== undefined) return operation.batch > this.#written ? operation : undefined;
+      if (operation !== undefined) return (operation.batch ?? lastBatch) > this.#written ? operation : undefined;
     }
     return undefined;
   }
@@ -68,9 +70,9 @@ export class PendingWrites {
     if (this.#tables.length === 0) return [];
     const bounds = ranges.map(({ start, end }) => [keyText(start), hasEnd(end) ? keyText(end) : undefined] as const);
     const found = new Map<string, PendingOperation>();
-    for (const { last } of this.#tables.toReversed()) {
+    for (const { last, lastBatch } of this.#tables.toReversed()) {
       for (const [text, operation] of last) {
-        if (operation.batch <= this.#written) continue;
+        if ((operation.batch ?? lastBatch) <= this.#written) continue;
         if (bounds.some(([start, end]) => text >= start && (end === undefined || text < end)))
           found.set(text, operation);
       }

@@ -1,6 +1,13 @@
+import { keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import type { WriteBatch } from './engine.ts';
 import { checkKey } from './engine-error.ts';
+
+/** The last operation on a key; a value of `undefined` deletes it. */
+export interface PendingOperation {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | undefined;
+}
 
 /**
  * The batch of every engine here: operations as they were added. Keys and values are kept, not copied.
@@ -13,6 +20,8 @@ export class OperationBatch implements WriteBatch {
   readonly operations: (Uint8Array | undefined)[] = [];
   #byteLength = 0;
   #isUsed = false;
+  #table: Map<string, PendingOperation> | undefined;
+  #prepared = 0;
 
   put(key: Uint8Array, value: Uint8Array): void {
     checkKey(key);
@@ -24,6 +33,20 @@ export class OperationBatch implements WriteBatch {
     checkKey(key);
     this.operations.push(key, undefined);
     this.#byteLength += key.length;
+  }
+
+  prepare(): void {
+    this.#table ??= new Map();
+    for (; this.#prepared < this.operations.length; this.#prepared += 2) {
+      const key = this.operations[this.#prepared] as Uint8Array;
+      this.#table.set(keyText(key), { key, value: this.operations[this.#prepared + 1] });
+    }
+  }
+
+  /** The last operation on each key; `undefined` for a batch that was never prepared. */
+  table(): Map<string, PendingOperation> | undefined {
+    if (this.#table !== undefined) this.prepare();
+    return this.#table;
   }
 
   get count(): number {

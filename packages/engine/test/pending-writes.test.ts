@@ -28,6 +28,7 @@ function add(pending: PendingWrites, key: Uint8Array, value: number | undefined)
   const batch = new OperationBatch();
   if (value === undefined) batch.delete(key);
   else batch.put(key, Uint8Array.of(value));
+  if ((value ?? 0) % 3 === 1) batch.prepare();
   pending.add(batch);
   return value;
 }

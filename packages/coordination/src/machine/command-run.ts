@@ -1,5 +1,4 @@
 import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
-import type { MachineBatch } from '@flotilla/raftstore';
 import { changeAlarms, checkAlarms } from './alarms.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
@@ -7,13 +6,13 @@ import { checkCommandPermission } from './permission-check.ts';
 import { headerOf } from './range-read.ts';
 import { restoreRecords } from './record-restore.ts';
 import { checkDelete, checkPut, checkTransaction } from './request-check.ts';
+import { field, joinPieces, nest } from './response-pieces.ts';
+import type { Steps } from './steps.ts';
 import { checkPutAgainst, planTransaction, runDelete, runPut, runTransaction } from './transaction-run.ts';
-import { WriteTransaction } from './write-transaction.ts';
+import { type WriteTarget, WriteTransaction } from './write-transaction.ts';
 
 /** The state that a command is applied to. */
-export interface CommandTarget {
-  readonly store: MvccStore;
-  readonly batch: MachineBatch;
+export interface CommandTarget extends WriteTarget {
   /** The index of the log entry. */
   readonly index: number;
   /** The command's place among those of its entry. */
@@ -23,31 +22,37 @@ export interface CommandTarget {
 /** Seconds of the longest lease. Source: etcd. */
 export const maxLeaseTtlSeconds = 9_000_000_000n;
 
-const { create } = coordinationpb.Answer;
+const { create, encode } = coordinationpb.Answer;
 
 /**
- * Applies a decoded command.
+ * Applies a decoded command, and returns its encoded answer.
  *
  * @throws {MachineError} when it is refused; nothing has changed then.
  */
-export function runCommand(target: CommandTarget, command: coordinationpb.Command): coordinationpb.Answer {
-  const { put, deleteRange, txn, compact, leaseGrant, leaseRevoke, purge, expire, configure, account, alarm, plan } =
-    command;
+export function* runCommand(target: CommandTarget, command: coordinationpb.Command): Steps<Uint8Array> {
+  const { put, deleteRange, txn, leaseGrant, leaseRevoke, compact, purge, expire } = command;
   if (command.restore !== undefined) {
     target.store.accounts.checkAdministrator(command.caller);
-    return create({ restore: restoreRecords(target, command.restore) });
+    return encode(create({ restore: restoreRecords(target, command.restore) }));
   }
   if (target.store.isRestoring) throw new MachineError('Restoring');
   checkCommandPermission(target.store, command);
   checkAlarms(target.store.server.alarms, command);
-  if (put !== undefined) return applyPut(target, put);
-  if (deleteRange !== undefined) return applyDelete(target, deleteRange);
-  if (txn !== undefined) return applyTransaction(target, txn);
-  if (leaseGrant !== undefined) return applyGrant(target, leaseGrant);
-  if (leaseRevoke !== undefined) return applyRevoke(target, leaseRevoke);
-  if (compact !== undefined) return applyCompaction(target, compact);
-  if (purge !== undefined) return applyPurge(target, purge);
-  if (expire !== undefined) return applyExpire(target, expire);
+  if (put !== undefined) return encode(yield* applyPut(target, put));
+  if (deleteRange !== undefined) return yield* applyDelete(target, deleteRange);
+  if (txn !== undefined) return yield* applyTransaction(target, txn);
+  if (leaseGrant !== undefined) return encode(applyGrant(target, leaseGrant));
+  if (leaseRevoke !== undefined) return encode(yield* applyRevoke(target, leaseRevoke));
+  if (compact !== undefined) return encode(applyCompaction(target, compact));
+  if (purge !== undefined) return encode(applyPurge(target, purge));
+  if (expire !== undefined) return encode(yield* applyExpire(target, expire));
+  return encode(applyAdministration(target, command));
+}
+
+function applyAdministration(
+  target: CommandTarget,
+  { configure, account, alarm, plan }: coordinationpb.Command,
+): coordinationpb.Answer {
   if (configure !== undefined) return applyConfigure(target, configure);
   if (account !== undefined) {
     target.store.accounts.change(account, target.batch);
@@ -69,30 +74,31 @@ function applyPlan({ store, batch }: CommandTarget, { put, remove }: coordinatio
   return create({ plan: { header: headerOf(store.revision), members: store.server.plannedMembers } });
 }
 
-function applyPut({ store, batch }: CommandTarget, request: etcdserverpb.PutRequest): coordinationpb.Answer {
+function* applyPut(target: CommandTarget, request: etcdserverpb.PutRequest): Steps<coordinationpb.Answer> {
   checkPut(request);
-  checkPutAgainst(store, request, true);
-  const write = new WriteTransaction(store, batch);
-  const put = runPut(store, write, request);
-  write.commit();
+  checkPutAgainst(target.store, request, true);
+  const write = new WriteTransaction(target);
+  const put = runPut(target.store, write, request);
+  yield* write.commit();
   return create({ put });
 }
 
-function applyDelete({ store, batch }: CommandTarget, request: etcdserverpb.DeleteRangeRequest): coordinationpb.Answer {
+function* applyDelete(target: CommandTarget, request: etcdserverpb.DeleteRangeRequest): Steps<Uint8Array> {
   checkDelete(request);
-  const write = new WriteTransaction(store, batch);
-  const deleteRange = runDelete(store, write, request);
-  write.commit();
-  return create({ deleteRange });
+  const write = new WriteTransaction(target);
+  const response = yield* runDelete(target.store, write, request);
+  yield* write.commit();
+  return yield* joinPieces(nest(field.answer.deleteRange, response), target.meter);
 }
 
-function applyTransaction({ store, batch }: CommandTarget, request: etcdserverpb.TxnRequest): coordinationpb.Answer {
+function* applyTransaction(target: CommandTarget, request: etcdserverpb.TxnRequest): Steps<Uint8Array> {
+  const { meter, store } = target;
   checkTransaction(request);
-  const plan = planTransaction(store, request);
-  const write = new WriteTransaction(store, batch);
-  const txn = runTransaction(store, write, plan);
-  write.commit();
-  return create({ txn });
+  const plan = yield* planTransaction({ store, revision: store.revision, meter }, request);
+  const write = new WriteTransaction(target);
+  const response = yield* runTransaction(store, write, plan);
+  yield* write.commit();
+  return yield* joinPieces(nest(field.answer.txn, response), meter);
 }
 
 function applyGrant(
@@ -116,21 +122,17 @@ function unusedLeaseId(store: MvccStore, index: number): bigint {
   return id !== 0n && store.leases.get(id) === undefined ? id : unusedLeaseId(store, index + 1);
 }
 
-function applyRevoke({ store, batch }: CommandTarget, request: etcdserverpb.LeaseRevokeRequest): coordinationpb.Answer {
+function* applyRevoke(target: CommandTarget, request: etcdserverpb.LeaseRevokeRequest): Steps<coordinationpb.Answer> {
+  const { store } = target;
   if (store.leases.get(request.ID) === undefined) throw new MachineError('LeaseNotFound');
-  const write = new WriteTransaction(store, batch);
-  write.revoke(request.ID);
-  write.commit();
+  yield* new WriteTransaction(target).revoke(request.ID);
   return create({ leaseRevoke: { header: headerOf(store.revision) } });
 }
 
-function applyExpire({ store, batch }: CommandTarget, request: coordinationpb.ExpireRequest): coordinationpb.Answer {
+function* applyExpire(target: CommandTarget, request: coordinationpb.ExpireRequest): Steps<coordinationpb.Answer> {
+  const { store } = target;
   const expired = request.leases.filter(({ id, grantIndex }) => store.leases.get(id)?.grantIndex === grantIndex);
-  for (const { id } of expired) {
-    const write = new WriteTransaction(store, batch);
-    write.revoke(id);
-    write.commit();
-  }
+  for (const { id } of expired) yield* new WriteTransaction(target).revoke(id);
   const leases = expired.map(({ id }) => id);
   return create({ expire: { header: headerOf(store.revision), leases } });
 }

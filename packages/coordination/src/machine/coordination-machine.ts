@@ -22,7 +22,7 @@ import { MvccStore } from './mvcc-store.ts';
 import { runQuery } from './query-run.ts';
 import { machineRange } from './record-key.ts';
 import { checkDepth, maxRequestBytes } from './request-check.ts';
-import { Turns } from './steps.ts';
+import { runAtOnce, StepMeter, type Steps, Turns } from './steps.ts';
 import { Upkeep } from './upkeep.ts';
 import { WatchHub } from './watch-hub.ts';
 
@@ -54,6 +54,10 @@ class CoordinationMachine implements RegionMachine {
   #awaitingWrite: (() => void)[] | undefined;
   /** The entry whose calls are being applied, and how many of them were. */
   #entry = { index: -1, calls: 0 };
+  /** Counts the work of all calls of one batch. */
+  #meter = new StepMeter();
+  /** The ticks that have come between the steps of the call that is being applied; `undefined` between calls. */
+  #ticksInCall: number | undefined;
 
   constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>) {
     this.#host = host;
@@ -72,6 +76,7 @@ class CoordinationMachine implements RegionMachine {
       store: () => this.#store,
       reader: host.reader,
       clock,
+      turns: this.#turns,
       pieceBytes: config.pieceBytes,
       progressIntervalMs: config.progressIntervalMs,
     });
@@ -97,26 +102,35 @@ class CoordinationMachine implements RegionMachine {
   }
 
   apply(payload: Uint8Array, index: number, batch: MachineBatch): Uint8Array {
+    return runAtOnce(this.applyInSteps(payload, index, batch));
+  }
+
+  *applyInSteps(payload: Uint8Array, index: number, batch: MachineBatch): Steps<Uint8Array> {
     if (this.#entry.index !== index) this.#entry = { index, calls: 0 };
     const position = this.#entry.calls;
     this.#entry.calls += 1;
     this.#awaitingWrite ??= [];
-    return answering(() => {
+    this.#ticksInCall = 0;
+    try {
       if (this.isReplaced) throw new MachineError('Restoring');
       checkDepth(payload, 'command');
       const command = coordinationpb.Command.decode(payload);
       // A record is larger than the request that made it.
       if (command.restore === undefined) checkSize(payload);
       const store = this.#store;
-      const { revision: before, compactRevision } = store;
-      const answer = runCommand({ store, batch, index, position }, command);
-      for (let revision = before + 1; revision <= store.revision; revision += 1) {
-        this.#watches.publish(store.recent.get(revision));
-      }
+      const { compactRevision } = store;
+      const answer = yield* runCommand(
+        { store, batch, index, position, watches: this.#watches, meter: this.#meter },
+        command,
+      );
       if (store.compactRevision !== compactRevision) this.#watches.forgetPieces();
       if (command.account !== undefined) this.#accountsFollowers.wake();
       return answer;
-    });
+    } catch (error) {
+      return coordinationpb.Answer.encode(refusalOf(error));
+    } finally {
+      this.#ticksInCall = undefined;
+    }
   }
 
   get isReplaced(): boolean {
@@ -125,6 +139,7 @@ class CoordinationMachine implements RegionMachine {
 
   written(): void {
     this.#store.recent.written();
+    this.#meter = new StepMeter();
     for (const resume of this.#awaitingWrite ?? []) resume();
     this.#awaitingWrite = undefined;
   }
@@ -136,7 +151,11 @@ class CoordinationMachine implements RegionMachine {
   }
 
   tick(leadership: MachineLeadership | undefined): void {
-    this.#lessor.tick(leadership);
+    if (this.#ticksInCall !== undefined) this.#ticksInCall += 1;
+    // Renewals wait behind a long call, so its time must not count against the leases.
+    if ((this.#ticksInCall ?? 0) > 1) this.#lessor.standStill(leadership);
+    else this.#lessor.tick(leadership);
+    this.#store.recent.tick();
     this.#upkeep.tick(leadership !== undefined);
     this.#watches.tick();
     this.#images?.tick(this.#host.runtime.clock.monotonicMs());
@@ -145,7 +164,12 @@ class CoordinationMachine implements RegionMachine {
   subscribe(payload: Uint8Array): MachineSubscription {
     const { accounts, dump, query } = decodeSubscription(payload);
     if (accounts !== undefined) return this.#accountsFollowers.subscribe();
-    if (dump !== undefined) return new MachineDump(this.#host.reader, this.#store.compactRevision);
+    if (dump !== undefined)
+      return new MachineDump(
+        this.#host.reader,
+        this.#store.compactRevision,
+        this.#ticksInCall === undefined ? undefined : this.#whenWritten(),
+      );
     if (query.length > 0) return this.#answerHere(query);
     return this.#watches.subscribe(payload);
   }

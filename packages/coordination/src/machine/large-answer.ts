@@ -1,22 +1,19 @@
-import { coordinationpb, etcdserverpb, mvccpb, Writer } from '@flotilla/protocol';
+import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkQuery } from './query-run.ts';
 import { checkReadRevision, headerOf } from './range-read.ts';
-import { selectRange, stepWeight, weightOf } from './range-selection.ts';
-import type { Steps, Turns } from './steps.ts';
+import { field, nest, rangePieces, type StoreReading } from './response-pieces.ts';
+import { StepMeter, type Steps, type Turns } from './steps.ts';
 import { planTransaction, type TransactionPlan } from './transaction-run.ts';
 
-const { RangeResponse, TxnResponse } = etcdserverpb;
+const { TxnResponse } = etcdserverpb;
 /** Clients of etcd take no larger message. */
 const maxAnswerBytes = 2 ** 31;
-/** The numbers of the fields that are encoded here. */
-const field = { kvs: 2, responses: 3, responseRange: 1, responseTxn: 4 } as const;
 
 /**
- * The answer to a range or a read-only transaction, read at one revision in steps between which the replica goes on. A stored record is
- * an encoded `KeyValue`, and is copied once, into its piece.
+ * The answer to a range or a read-only transaction, read at one revision in steps between which the replica goes on.
  *
  * All pieces are made before the first is given out: gRPC sends a message's length first, and a slow reader must not hold history back.
  */
@@ -69,82 +66,39 @@ export class LargeAnswer implements MachineSubscription {
     const store = this.#store;
     const { range, txn } = this.#query;
     checkQuery(store, this.#query);
-    if (range !== undefined) return yield* this.#range(range, store.revision);
-    if (txn !== undefined) return yield* this.#transaction(planTransaction(store, txn), store.revision);
+    const reading = {
+      store,
+      revision: store.revision,
+      meter: new StepMeter(),
+      onPiece: (bytes: number) => this.#count(bytes),
+    };
+    this.#pinned = BigInt(store.revision);
+    if (range !== undefined) return yield* this.#range(reading, range);
+    if (txn !== undefined) return yield* this.#transaction(reading, yield* planTransaction(reading, txn));
     throw new MachineError('InvalidArgument', { detail: 'only ranges and transactions are answered in pieces' });
   }
 
-  *#transaction({ succeeded, operations }: TransactionPlan, revision: number): Steps<Uint8Array[]> {
-    let pieces = [TxnResponse.encode(TxnResponse.create({ header: headerOf(revision), succeeded }))];
+  *#transaction(reading: StoreReading, { succeeded, operations }: TransactionPlan): Steps<Uint8Array[]> {
+    let pieces = [TxnResponse.encode(TxnResponse.create({ header: headerOf(reading.revision), succeeded }))];
     for (const operation of operations) {
-      yield;
-      if (operation.type === 'range') {
-        const response = yield* this.#range(operation.request, revision);
-        pieces = pieces.concat(nest(field.responses, nest(field.responseRange, response)));
-      } else if (operation.type === 'transaction') {
-        const response = yield* this.#transaction(operation.plan, revision);
-        pieces = pieces.concat(nest(field.responses, nest(field.responseTxn, response)));
-      }
+      if (operation.type !== 'range' && operation.type !== 'transaction') continue;
+      const response = yield* operation.type === 'range'
+        ? this.#range(reading, operation.request)
+        : this.#transaction(reading, operation.plan);
+      pieces = pieces.concat(nest(field.responses, nest(field.operation[operation.type], response)));
     }
     return pieces;
   }
 
-  *#range(request: etcdserverpb.RangeRequest, revision: number): Steps<Uint8Array[]> {
-    const store = this.#store;
-    this.#pinned = request.revision > 0n ? request.revision : BigInt(revision);
-    checkReadRevision(store, this.#pinned);
-    const { found, more, count } = yield* selectRange(store, request, revision);
-    const pieces = [RangeResponse.encode(RangeResponse.create({ header: headerOf(revision) }))];
-    let records: Uint8Array[] = [];
-    let weight = 0;
-    for (const key of found) {
-      const { history, version } = key;
-      records.push(
-        request.keysOnly ? mvccpb.KeyValue.encode(store.bareKeyValueOf(history, version)) : store.recordOf(version),
-      );
-      weight += weightOf(key, request.keysOnly);
-      if (weight < stepWeight) continue;
-      pieces.push(this.#pieceOf(records));
-      records = [];
-      weight = 0;
-      yield;
-    }
-    pieces.push(this.#pieceOf(records), RangeResponse.encode(RangeResponse.create({ more, count: BigInt(count) })));
-    return pieces.filter(({ length }) => length > 0);
+  #range(reading: StoreReading, request: etcdserverpb.RangeRequest): Steps<Uint8Array[]> {
+    this.#pinned = request.revision > 0n ? request.revision : BigInt(reading.revision);
+    checkReadRevision(this.#store, this.#pinned);
+    return rangePieces(reading, request);
   }
 
-  #pieceOf(records: readonly Uint8Array[]): Uint8Array {
-    const piece = encodeRecords(records);
-    this.#bytes += piece.length;
-    if (this.#bytes <= maxAnswerBytes) return piece;
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes <= maxAnswerBytes) return;
     throw new MachineError('InvalidArgument', { detail: 'the answer is larger than 2 GiB; read it in pages' });
   }
-}
-
-const writer = Writer.create();
-
-function tagOf(number: number): number {
-  return (number << 3) | 2;
-}
-
-/** The pieces of a message, as a field of another. */
-function nest(number: number, pieces: readonly Uint8Array[]): Uint8Array[] {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  return [writer.reset().uint32(tagOf(number)).uint64(length).finish(), ...pieces];
-}
-
-/** The records as the keys of a `RangeResponse`. */
-function encodeRecords(records: readonly Uint8Array[]): Uint8Array {
-  // Beside each record: the tag, and a length of at most 5 bytes.
-  const piece = Buffer.allocUnsafe(records.reduce((sum, { length }) => sum + 6 + length, 0));
-  let end = 0;
-  for (const record of records) {
-    piece[end++] = tagOf(field.kvs);
-    let rest = record.length;
-    for (; rest >= 0x80; rest >>>= 7) piece[end++] = rest | 0x80;
-    piece[end++] = rest;
-    piece.set(record, end);
-    end += record.length;
-  }
-  return piece.subarray(0, end);
 }

@@ -85,6 +85,12 @@ export class Lessor implements LeaseObserver {
     this.#propose();
   }
 
+  /** Some time has passed in which no lease could be renewed. */
+  standStill(leadership: MachineLeadership | undefined): void {
+    this.follow(leadership);
+    this.#clockMs = this.#options.clock.monotonicMs();
+  }
+
   granted(lease: Lease): void {
     if (this.#term === undefined) return;
     const timed = { lease, deadlineMs: this.#advance() + lease.ttlSeconds * 1_000 };

@@ -8,12 +8,16 @@ const pieceBytes = 512 * 1024;
 /** Everything that the machine keeps, as it is in the database when the first piece is asked for. */
 export class MachineDump implements MachineSubscription {
   readonly #pieces: AsyncGenerator<Uint8Array>;
+  readonly #written: Promise<void> | undefined;
 
-  constructor(reader: MachineReader, compactRevision: number) {
+  /** `written` is given while readers see revisions that the database lacks, and resolves when it has them. */
+  constructor(reader: MachineReader, compactRevision: number, written?: Promise<void>) {
+    this.#written = written;
     this.#pieces = piecesOf(reader, BigInt(compactRevision));
   }
 
   async next(): Promise<Uint8Array | undefined> {
+    if (this.#written !== undefined) await this.#written;
     const { done, value } = await this.#pieces.next();
     return done === true ? undefined : value;
   }

@@ -2,7 +2,7 @@ import { coordinationpb, mvccpb } from '@flotilla/protocol';
 import type { MachineBatch, MachineReader } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
 import { Accounts } from './accounts.ts';
-import { type KeyHistory, KeyIndex, keyOf, type Version } from './key-index.ts';
+import { type KeyHistory, KeyIndex, type KeyText, keyOf, type Version } from './key-index.ts';
 import { LeaseTable } from './lease-table.ts';
 import { PurgeQueue } from './purge-queue.ts';
 import { type HistoryEvent, RecentHistory } from './recent-history.ts';
@@ -51,6 +51,7 @@ export class MvccStore {
   #backupId: Uint8Array;
   #isRestoring: boolean;
   #isReplaced = false;
+  #uncommitted: HistoryEvent[] = [];
 
   constructor(options: MvccStoreOptions) {
     this.#reader = options.reader;
@@ -70,6 +71,16 @@ export class MvccStore {
   /** The revision of the last write. */
   get revision(): number {
     return this.#revision;
+  }
+
+  /** The changes of the write that is under way. The index and the leases have them already, but readers must not see them. */
+  get uncommitted(): HistoryEvent[] {
+    return this.#uncommitted;
+  }
+
+  /** The revision of the last change in the index, committed or not. */
+  get indexedRevision(): number {
+    return this.#uncommitted.length === 0 ? this.#revision : this.#revision + 1;
   }
 
   /** The oldest revision that can be read; 0 before the first compaction. */
@@ -141,10 +152,23 @@ export class MvccStore {
     };
   }
 
-  /** Takes in what a write has changed. */
-  commit(revision: number, events: readonly HistoryEvent[]): void {
-    this.#revision = revision;
-    this.recent.push({ revision, events });
+  /** The keys that are attached to a lease at the store's revision, in no order. */
+  keysOfLease(id: bigint): KeyText[] {
+    const attached = this.leases.get(id)?.keys;
+    if (attached === undefined || this.#uncommitted.length === 0) return [...(attached ?? [])];
+    const keys = new Set(attached);
+    for (const { key, version, previous } of this.#uncommitted.toReversed()) {
+      if (previous?.lease === id) keys.add(key);
+      else if (version.lease === id) keys.delete(key);
+    }
+    return [...keys];
+  }
+
+  /** Makes the uncommitted changes the next revision. */
+  commit(): void {
+    this.#revision += 1;
+    this.recent.push({ revision: this.#revision, events: this.#uncommitted });
+    this.#uncommitted = [];
   }
 
   compact(revision: number, batch: MachineBatch): void {

@@ -1,6 +1,6 @@
 import type { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { Accounts } from './accounts.ts';
-import { textRangeOf } from './key-index.ts';
+import { type KeyText, textRangeOf } from './key-index.ts';
 import type { LeaseTable } from './lease-table.ts';
 
 /** The state that permissions depend on. */
@@ -27,9 +27,12 @@ export function checkCommandPermission(store: GuardedStore, command: coordinatio
 }
 
 /** @throws {MachineError} when the query's caller may not know the answer. Source: etcd. */
-export function checkQueryPermission(store: GuardedStore, query: coordinationpb.Query): void {
+export function checkQueryPermission(
+  store: GuardedStore & { keysOfLease(id: bigint): KeyText[] },
+  query: coordinationpb.Query,
+): void {
   const { caller, range, txn, account, watchStart, leaseTimeToLive, administration } = query;
-  const { accounts, leases } = store;
+  const { accounts } = store;
   if (!accounts.binds(caller)) return;
   if (account === undefined) accounts.checkMember(caller);
   const read = range ?? watchStart;
@@ -38,7 +41,7 @@ export function checkQueryPermission(store: GuardedStore, query: coordinationpb.
   else if (account !== undefined) accounts.checkQuery(caller, account);
   else if (administration !== undefined) accounts.checkAdministrator(caller);
   else if (leaseTimeToLive?.keys === true) {
-    const keys = leases.get(leaseTimeToLive.ID)?.keys ?? [];
+    const keys = store.keysOfLease(leaseTimeToLive.ID);
     for (const key of keys) accounts.checkRange(caller, 'read', { start: key, end: undefined });
   }
 }

@@ -4,8 +4,9 @@ import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkQueryPermission } from './permission-check.ts';
 import { headerOf, ReadAllowance, readRange } from './range-read.ts';
-import { type RangePage, stepWeight } from './range-selection.ts';
+import type { RangePage } from './range-selection.ts';
 import { checkRange, checkTransaction, isReadOnly } from './request-check.ts';
+import { runAtOnce, StepMeter, stepWeight } from './steps.ts';
 import { planTransaction, readTransaction } from './transaction-run.ts';
 import type { WatchHub } from './watch-hub.ts';
 
@@ -25,8 +26,11 @@ export function runQuery(source: QuerySource, query: coordinationpb.Query): coor
   const { store } = source;
   checkQuery(store, query);
   const allowance = query.largeAnswer === coordinationpb.LargeAnswer.Refused ? new ReadAllowance() : undefined;
-  if (range !== undefined) return create({ range: readRange(store, range, store.revision, allowance, pageOf(query)) });
-  if (txn !== undefined) return create({ txn: readTransaction(store, planTransaction(store, txn), allowance) });
+  if (range !== undefined) return create({ range: readRange(store, range, allowance, pageOf(query)) });
+  if (txn !== undefined) {
+    const planning = planTransaction({ store, revision: store.revision, meter: new StepMeter() }, txn);
+    return create({ txn: readTransaction(store, allowance?.run(store, planning) ?? runAtOnce(planning), allowance) });
+  }
   if (leaseKeepAlive !== undefined) return keepAlive(source, leaseKeepAlive);
   if (leaseTimeToLive !== undefined) return timeToLive(source, leaseTimeToLive);
   if (leaseLeases !== undefined) return leases(source);
@@ -90,7 +94,12 @@ function timeToLive(
     return create({ leaseTimeToLive: { header, ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [] } });
   }
   const remainingMs = Math.floor(lessor.remainingMs(lease));
-  const keys = request.keys ? [...lease.keys].sort().map((key) => Buffer.from(key, 'latin1')) : [];
+  const keys = request.keys
+    ? store
+        .keysOfLease(lease.id)
+        .sort()
+        .map((key) => Buffer.from(key, 'latin1'))
+    : [];
   const TTL = BigInt(Math.floor(remainingMs / 1_000));
   const leaseTimeToLive = { header, ID: request.ID, TTL, grantedTTL: BigInt(lease.ttlSeconds), keys };
   return create({ leaseTimeToLive, remainingMs });

@@ -1,8 +1,8 @@
 import type { etcdserverpb } from '@flotilla/protocol';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import { type RangePage, type RangeSelection, selectRange, stepWeight, weightOf } from './range-selection.ts';
-import { runAtOnce } from './steps.ts';
+import { type RangePage, type RangeSelection, selectRange, weightOf } from './range-selection.ts';
+import { runAtOnce, type Steps, stepWeight } from './steps.ts';
 
 /** A response header with the revision. The server of etcd's API fills in the other fields. */
 export function headerOf(revision: number): etcdserverpb.ResponseHeader {
@@ -10,9 +10,9 @@ export function headerOf(revision: number): etcdserverpb.ResponseHeader {
 }
 
 /** @throws {MachineError} when the store cannot be read at the revision; 0 and below are the latest. */
-export function checkReadRevision(store: MvccStore, asked: bigint): void {
+export function checkReadRevision(store: MvccStore, asked: bigint, latest = store.revision): void {
   if (asked <= 0n) return;
-  if (asked > BigInt(store.revision)) throw new MachineError('FutureRevision');
+  if (asked > BigInt(latest)) throw new MachineError('FutureRevision');
   if (asked < BigInt(store.compactRevision)) throw new MachineError('Compacted', { revision: store.compactRevision });
 }
 
@@ -22,27 +22,32 @@ export class ReadAllowance {
 
   /** @throws {MachineError} `AnswerIsLarge` when the allowance is used up. */
   select(store: MvccStore, request: etcdserverpb.RangeRequest, page?: RangePage): RangeSelection {
-    const { done, value } = selectRange(store, request, store.revision, page).next();
-    if (done === true) {
-      for (const key of value.found) this.#weight -= weightOf(key, request.keysOnly);
-      if (this.#weight >= 0) return value;
-    }
+    const selection = this.run(store, selectRange(store, request, store.revision, page));
+    for (const key of selection.found) this.#weight -= weightOf(key, request.keysOnly);
+    if (this.#weight >= 0) return selection;
+    throw new MachineError('AnswerIsLarge', { revision: store.revision });
+  }
+
+  /** @throws {MachineError} `AnswerIsLarge` for work of more than one step. */
+  run<Result>(store: MvccStore, steps: Steps<Result>): Result {
+    const step = steps.next();
+    if (step.done === true) return step.value;
     throw new MachineError('AnswerIsLarge', { revision: store.revision });
   }
 }
 
 /**
- * Answers a checked range request at once. `revision` is the store's, for the header.
+ * Answers a checked range request at once.
  *
  * @throws {MachineError} as `checkReadRevision` and the allowance do.
  */
 export function readRange(
   store: MvccStore,
   request: etcdserverpb.RangeRequest,
-  revision: number,
   allowance?: ReadAllowance,
   page?: RangePage,
 ): etcdserverpb.RangeResponse {
+  const { revision } = store;
   checkReadRevision(store, request.revision);
   const { found, more, count } =
     allowance?.select(store, request, page) ?? runAtOnce(selectRange(store, request, revision, page));

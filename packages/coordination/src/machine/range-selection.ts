@@ -2,7 +2,7 @@ import { etcdserverpb } from '@flotilla/protocol';
 import { type KeyHistory, textRangeOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { sortInSteps } from './sort-in-steps.ts';
-import type { Steps } from './steps.ts';
+import { StepMeter, type Steps, weights } from './steps.ts';
 
 /** One key of a range, at the revision that is read. */
 export interface FoundKey {
@@ -27,18 +27,11 @@ export interface RangePage {
 
 const wholeRange: RangePage = { maxBytes: Number.POSITIVE_INFINITY, withoutCount: false };
 
-/** The weight of the records that one step reads. A put takes several turns of the event loop, and waits for a step in each. */
-export const stepWeight = 256 * 1024;
-/** Looking a record up takes as long as copying so many bytes. */
-const lookUpWeight = 2_048;
-/** The same for encoding a key without its value. */
-const bareKeyWeight = 256;
-
 const { RangeRequestSortOrder: SortOrder, RangeRequestSortTarget: SortTarget } = etcdserverpb;
 
 /** The work of putting a key into an answer, in bytes; never less than the key takes there. */
 export function weightOf({ history, version }: FoundKey, keysOnly: boolean): number {
-  return keysOnly ? history.key.length + bareKeyWeight : version.bytes + lookUpWeight;
+  return keysOnly ? history.key.length + weights.encoding : version.bytes + weights.lookUp;
 }
 
 /**
@@ -54,7 +47,7 @@ export function* selectRange(
   const { start, end } = textRangeOf(request.key, request.rangeEnd);
   const at = request.revision <= 0n ? latest : Number(request.revision);
   // The index can count only the keys that are there now.
-  const known = at === latest && latest >= store.revision ? store.index.countLive({ start, end }) : undefined;
+  const known = at === latest && latest >= store.indexedRevision ? store.index.countLive({ start, end }) : undefined;
   if (request.countOnly && known !== undefined) return { found: [], more: false, count: known };
   const isInKeyOrder = !isSorted(request);
   const hasFilter = isFiltered(request);
@@ -118,13 +111,10 @@ function* sortFound(store: MvccStore, found: FoundKey[], request: etcdserverpb.R
     return yield* sortInSteps(found, (left, right) => sign * (numberOf(left.version) - numberOf(right.version)));
   }
   const valued: (FoundKey & { readonly value: Uint8Array })[] = [];
-  let weight = 0;
+  const meter = new StepMeter();
   for (const key of found) {
     valued.push({ ...key, value: store.keyValueOf(key.version).value });
-    weight += weightOf(key, false);
-    if (weight < stepWeight) continue;
-    weight = 0;
-    yield;
+    if (meter.spend(weightOf(key, false))) yield;
   }
   return yield* sortInSteps(valued, (left, right) => sign * Buffer.compare(left.value, right.value));
 }

@@ -16,6 +16,9 @@ export interface RevisionEvents {
 
 /** Bytes of an event beside its record, roughly. */
 const eventOverheadBytes = 200;
+/** A revision of more events stays for some ticks, unless later ones fill the memory, so that its watches need not read it back. */
+const manyEvents = 4_096;
+const graceTicks = 50;
 
 /**
  * The latest revisions, without a gap, bounded by bytes; older ones are read from the database.
@@ -29,6 +32,7 @@ export class RecentHistory {
   #firstRevision: number;
   #bytes = 0;
   #writtenRevision: number;
+  #large = { revision: 0, bytes: 0, ticks: 0 };
 
   /** `revision` is the store's own; what follows it is kept, up to about `maxBytes`. */
   constructor(revision: number, maxBytes: number) {
@@ -54,8 +58,15 @@ export class RecentHistory {
   /** Adds the revision after the last one. */
   push(entry: RevisionEvents): void {
     this.#revisions.push(entry);
-    this.#bytes += sizeOf(entry);
+    const bytes = sizeOf(entry);
+    this.#bytes += bytes;
+    if (entry.events.length > manyEvents) this.#large = { revision: entry.revision, bytes, ticks: 0 };
     this.#evict();
+  }
+
+  tick(): void {
+    this.#large.ticks += 1;
+    if (this.#large.ticks === graceTicks) this.#evict();
   }
 
   /** Everything up to the last revision is in the database. */
@@ -66,6 +77,8 @@ export class RecentHistory {
 
   #evict(): void {
     while (this.#bytes > this.#maxBytes && this.#firstRevision <= this.#writtenRevision) {
+      const { bytes, revision, ticks } = this.#large;
+      if (revision === this.#firstRevision && ticks < graceTicks && this.#bytes - bytes <= this.#maxBytes) break;
       const oldest = this.#revisions[this.#first] as RevisionEvents;
       this.#bytes -= sizeOf(oldest);
       for (const { version } of oldest.events) version.record = undefined;
@@ -80,5 +93,5 @@ export class RecentHistory {
 }
 
 function sizeOf(entry: RevisionEvents): number {
-  return entry.events.reduce((sum, { version }) => sum + eventOverheadBytes + (version.record?.length ?? 0), 0);
+  return entry.events.reduce((sum, { version }) => sum + eventOverheadBytes + version.bytes, 0);
 }

@@ -4,10 +4,17 @@ import { textOf, textRangeOf, type Version } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkReadRevision, headerOf, type ReadAllowance, readRange } from './range-read.ts';
-import { runAtOnce } from './steps.ts';
+import { field, nest, rangePieces, recordPieces, type StoreReading } from './response-pieces.ts';
+import { type Steps, weights } from './steps.ts';
 import type { WriteTransaction } from './write-transaction.ts';
 
-const { CompareCompareResult: Result, CompareCompareTarget: Target } = etcdserverpb;
+const {
+  CompareCompareResult: Result,
+  CompareCompareTarget: Target,
+  DeleteRangeResponse,
+  PutResponse,
+  TxnResponse,
+} = etcdserverpb;
 
 /** Which branch of a transaction is taken, and of those within it. */
 export interface TransactionPlan {
@@ -28,16 +35,20 @@ export type PlannedOperation =
  *
  * @throws {MachineError} when an operation would be refused.
  */
-export function planTransaction(store: MvccStore, request: etcdserverpb.TxnRequest): TransactionPlan {
-  const succeeded = request.compare.every((compare) => holds(store, compare));
-  const operations = succeeded ? request.success : request.failure;
-  return { succeeded, operations: operations.map((operation) => planOperation(store, operation)) };
+export function* planTransaction(reading: StoreReading, request: etcdserverpb.TxnRequest): Steps<TransactionPlan> {
+  let succeeded = true;
+  for (const compare of request.compare) succeeded &&= yield* holds(reading, compare);
+  const operations: PlannedOperation[] = [];
+  for (const operation of succeeded ? request.success : request.failure)
+    operations.push(yield* planOperation(reading, operation));
+  return { succeeded, operations };
 }
 
-function planOperation(store: MvccStore, operation: etcdserverpb.RequestOp): PlannedOperation {
+function* planOperation(reading: StoreReading, operation: etcdserverpb.RequestOp): Steps<PlannedOperation> {
+  const { revision, store } = reading;
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
   if (requestRange !== undefined) {
-    checkReadRevision(store, requestRange.revision);
+    checkReadRevision(store, requestRange.revision, revision);
     return { type: 'range', request: requestRange };
   }
   if (requestPut !== undefined) {
@@ -45,7 +56,7 @@ function planOperation(store: MvccStore, operation: etcdserverpb.RequestOp): Pla
     return { type: 'put', request: requestPut };
   }
   if (requestDeleteRange !== undefined) return { type: 'delete', request: requestDeleteRange };
-  if (requestTxn !== undefined) return { type: 'transaction', plan: planTransaction(store, requestTxn) };
+  if (requestTxn !== undefined) return { type: 'transaction', plan: yield* planTransaction(reading, requestTxn) };
   throw new MachineError('InvalidArgument');
 }
 
@@ -73,33 +84,40 @@ export function readTransaction(
   const responses = plan.operations.map((operation) => {
     assert(operation.type === 'range' || operation.type === 'transaction', 'a plan that only reads writes');
     return operation.type === 'range'
-      ? create({ responseRange: readRange(store, operation.request, store.revision, allowance) })
+      ? create({ responseRange: readRange(store, operation.request, allowance) })
       : create({ responseTxn: readTransaction(store, operation.plan, allowance) });
   });
   return { header: headerOf(store.revision), succeeded: plan.succeeded, responses };
 }
 
-/** Carries a plan out. */
-export function runTransaction(
+/** Carries a plan out, and returns the pieces of its response. */
+export function* runTransaction(
   store: MvccStore,
   write: WriteTransaction,
-  plan: TransactionPlan,
-): etcdserverpb.TxnResponse {
-  const responses = plan.operations.map((operation) => runOperation(store, write, operation));
-  return { header: headerOf(write.revision), succeeded: plan.succeeded, responses };
+  { operations, succeeded }: TransactionPlan,
+): Steps<Uint8Array[]> {
+  const responses: Uint8Array[] = [];
+  for (const operation of operations) {
+    const response = yield* runOperation(store, write, operation);
+    for (const piece of nest(field.responses, nest(field.operation[operation.type], response))) responses.push(piece);
+  }
+  return [TxnResponse.encode({ header: headerOf(write.revision), succeeded, responses: [] }), ...responses];
 }
 
-function runOperation(store: MvccStore, write: WriteTransaction, operation: PlannedOperation): etcdserverpb.ResponseOp {
-  const { create } = etcdserverpb.ResponseOp;
+function* runOperation(store: MvccStore, write: WriteTransaction, operation: PlannedOperation): Steps<Uint8Array[]> {
+  const { meter, revision } = write;
   switch (operation.type) {
     case 'range':
-      return create({ responseRange: readRange(store, operation.request, write.revision) });
-    case 'put':
-      return create({ responsePut: runPut(store, write, operation.request) });
+      return yield* rangePieces({ store, revision, meter }, operation.request);
+    case 'put': {
+      const response = PutResponse.encode(runPut(store, write, operation.request));
+      if (meter.spend(weights.encoding + response.length)) yield;
+      return [response];
+    }
     case 'delete':
-      return create({ responseDeleteRange: runDelete(store, write, operation.request) });
+      return yield* runDelete(store, write, operation.request);
     case 'transaction':
-      return create({ responseTxn: runTransaction(store, write, operation.plan) });
+      return yield* runTransaction(store, write, operation.plan);
   }
 }
 
@@ -119,35 +137,34 @@ export function runPut(
   return { header: headerOf(write.revision), prevKv: request.prevKv ? previous : undefined };
 }
 
-/** Carries out a delete. */
-export function runDelete(
+/** Carries out a delete, and returns the pieces of its response. */
+export function* runDelete(
   store: MvccStore,
   write: WriteTransaction,
   request: etcdserverpb.DeleteRangeRequest,
-): etcdserverpb.DeleteRangeResponse {
-  const deleted = write.deleteRange(textRangeOf(request.key, request.rangeEnd));
-  return {
-    header: headerOf(write.revision),
-    deleted: BigInt(deleted.length),
-    prevKvs: request.prevKv ? deleted.map(({ version }) => store.keyValueOf(version)) : [],
-  };
+): Steps<Uint8Array[]> {
+  const deleted = yield* write.deleteRange(textRangeOf(request.key, request.rangeEnd));
+  return [
+    DeleteRangeResponse.encode({ header: headerOf(write.revision), deleted: BigInt(deleted.length), prevKvs: [] }),
+    ...(request.prevKv ? yield* recordPieces({ store, meter: write.meter }, field.prevKvs, deleted, false) : []),
+  ];
 }
 
 /**
  * A comparison holds for a range when it holds for each existing key. An empty range is compared as one key whose
  * numbers are zero; a comparison of its value fails.
  */
-function holds(store: MvccStore, compare: etcdserverpb.Compare): boolean {
-  let isAnyThere = false;
-  let isTrue = true;
-  runAtOnce(
-    store.index.walk(textRangeOf(compare.key, compare.rangeEnd), ({ live }) => {
-      if (live === undefined) return;
-      isAnyThere = true;
-      isTrue &&= fits(compare.result, order(store, compare, live));
-    }),
-  );
-  if (isAnyThere) return isTrue;
+function* holds({ meter, revision, store }: StoreReading, compare: etcdserverpb.Compare): Steps<boolean> {
+  const versions: Version[] = [];
+  yield* store.index.walk(textRangeOf(compare.key, compare.rangeEnd), (history) => {
+    const version = history.at(revision);
+    if (version !== undefined && version.version > 0) versions.push(version);
+  });
+  for (const version of versions) {
+    if (!fits(compare.result, order(store, compare, version))) return false;
+    if (meter.spend(compare.target === Target.VALUE ? version.bytes + weights.lookUp : weights.visit)) yield;
+  }
+  if (versions.length > 0) return true;
   // No bytes stand for a value that is not there: it neither equals nor differs.
   return compare.target !== Target.VALUE && fits(compare.result, order(store, compare, undefined));
 }

@@ -1,11 +1,13 @@
 import { etcdserverpb, mvccpb, Writer } from '@flotilla/protocol';
 import type { MachineReader } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
-import { isInTextRange, type TextRange, textOf, textRangeOf } from './key-index.ts';
+import { isInTextRange, type TextRange, textOf, textRangeOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { headerOf } from './range-read.ts';
 import type { HistoryEvent } from './recent-history.ts';
 import { parseRecordKey, type RecordPlace, revisionKey } from './record-key.ts';
+import { field, joinPieces, nest } from './response-pieces.ts';
+import { StepMeter, type Steps, type Turns, weights } from './steps.ts';
 
 /** Changes of interest, up to `next`; without `bytes` there were none. */
 export interface WatchPiece {
@@ -17,15 +19,19 @@ export interface WatchPiece {
 export interface WatchSource {
   readonly store: () => MvccStore;
   readonly reader: MachineReader;
+  readonly turns: Turns;
   readonly pieceBytes: number;
 }
 
 const { WatchCreateRequestFilterType: FilterType } = etcdserverpb;
 /** Pieces that are kept for other subscriptions of the group. */
 const keptPieces = 8;
+const noBytes = new Uint8Array(0);
 /** Changes of others that one read of old history passes over, at the most. */
 const maxScannedRecords = 10_000;
-const eventsTag = (11 << 3) | 2;
+/** The fields of an `Event`. */
+const eventField = { kv: 2, prevKv: 3 } as const;
+const deletionType = Writer.create().uint32(8).int32(mvccpb.EventEventType.DELETE).finish();
 
 /** The name of a request's group. Subscriptions with different names cannot share pieces. */
 export function groupNameOf(request: etcdserverpb.WatchCreateRequest): string {
@@ -50,6 +56,8 @@ export class WatchGroup {
   readonly #source: WatchSource;
   readonly #request: etcdserverpb.WatchCreateRequest;
   readonly #pieces = new Map<string, WatchPiece>();
+  /** The pieces that take several turns, while they are being made. */
+  readonly #underWay = new Map<string, Promise<WatchPiece>>();
   readonly waiting = new Set<WaitingWatch>();
   /** Subscriptions that are open. */
   size = 0;
@@ -76,15 +84,35 @@ export class WatchGroup {
     this.#pieces.clear();
   }
 
-  /** The next piece from a place that is not compacted; a promise only when it has to be read from the database. */
+  /** The next piece from a place that is not compacted; a promise only when it is large, or has to be read from the database. */
   pieceFrom(place: RecordPlace): WatchPiece | Promise<WatchPiece> {
     const name = `${place.revision},${place.sub}`;
-    const kept = this.#pieces.get(name);
+    const kept = this.#pieces.get(name) ?? this.#underWay.get(name);
     if (kept !== undefined) return kept;
     if (place.revision < this.#source.store().recent.firstRevision) {
-      return this.#oldPiece(place).then((piece) => this.#keep(name, piece));
+      return this.#oldPiece(place).then((steps) => this.#make(name, place, steps));
     }
-    return this.#keep(name, this.#recentPiece(place));
+    return this.#make(name, place, this.#recentPiece(place));
+  }
+
+  #make(name: string, place: RecordPlace, steps: Steps<WatchPiece>): WatchPiece | Promise<WatchPiece> {
+    const first = steps.next();
+    if (first.done === true) return this.#keep(name, first.value);
+    const piece = this.#finish(name, place, steps).finally(() => this.#underWay.delete(name));
+    this.#underWay.set(name, piece);
+    return piece;
+  }
+
+  /** Gives an empty piece once the records that the steps need may be gone. Its readers then find out why. */
+  async #finish(name: string, place: RecordPlace, steps: Steps<WatchPiece>): Promise<WatchPiece> {
+    const store = this.#source.store();
+    for (;;) {
+      await this.#source.turns.next();
+      const isOvertaken = store !== this.#source.store() || place.revision < store.compactRevision;
+      if (this.size === 0 || isOvertaken) return { bytes: undefined, next: place };
+      const step = steps.next();
+      if (step.done === true) return this.#keep(name, step.value);
+    }
   }
 
   #keep(name: string, piece: WatchPiece): WatchPiece {
@@ -95,21 +123,28 @@ export class WatchGroup {
     return piece;
   }
 
-  #recentPiece(place: RecordPlace): WatchPiece {
+  *#recentPiece(place: RecordPlace): Steps<WatchPiece> {
     const { recent } = this.#source.store();
+    const { lastRevision } = recent;
     const draft = new PieceDraft(place, this.#source.pieceBytes, this.#request.fragment);
-    for (let revision = place.revision; revision <= recent.lastRevision; revision += 1) {
-      for (const event of recent.get(revision).events) {
-        if (revision === place.revision && event.version.sub < place.sub) continue;
+    let { revision, sub } = place;
+    for (; revision <= lastRevision && revision >= recent.firstRevision; revision += 1, sub = 0) {
+      for (const { events } = recent.get(revision); sub < events.length; sub += 1) {
+        const event = events[sub] as HistoryEvent;
         const isWanted = isInTextRange(event.key, this.range) && this.wants(event);
-        if (isWanted && !draft.add(event.version, this.#encode(event))) return draft.finish(undefined);
+        if (isWanted && !draft.add(event.version, this.#encode(event))) return yield* draft.finish(undefined);
+        if (draft.meter.spend(isWanted ? this.#weightOf(event) : weights.visit)) yield;
       }
     }
-    return draft.finish(recent.lastRevision + 1);
+    return yield* draft.finish(revision);
   }
 
-  /** Reads records up to the revisions that are in memory, or until the piece is full. */
-  async #oldPiece(place: RecordPlace): Promise<WatchPiece> {
+  #weightOf({ version, previous }: HistoryEvent): number {
+    return weights.encoding + readWeightOf(version) + (this.#request.prevKv ? readWeightOf(previous) : 0);
+  }
+
+  /** Reads records up to the revisions that are in memory, or until the piece is full. Resolves with the steps that put it together. */
+  async #oldPiece(place: RecordPlace): Promise<Steps<WatchPiece>> {
     const draft = new PieceDraft(place, this.#source.pieceBytes, this.#request.fragment);
     const end = this.#source.store().recent.firstRevision;
     let scanned = 0;
@@ -162,27 +197,34 @@ export class WatchGroup {
     return this.wants(event) ? event : undefined;
   }
 
-  #encode(event: HistoryEvent): Uint8Array {
+  /** The event in parts, so that its records are copied only once. */
+  #encode(event: HistoryEvent): Uint8Array[] {
     const store = this.#source.store();
     const { version, previous } = event;
-    const writer = Writer.create();
-    if (version.version === 0) writer.uint32(8).int32(mvccpb.EventEventType.DELETE);
-    writer.uint32(18).bytes(store.recordOf(version));
+    const parts = nest(eventField.kv, [store.recordOf(version)]);
+    if (version.version === 0) parts.unshift(deletionType);
     // Before a compacted revision nobody can tell what was there, purged or not.
     const isKnown = version.revision > store.compactRevision;
     if (this.#request.prevKv && isKnown && previous !== undefined && previous.version > 0) {
-      writer.uint32(26).bytes(store.recordOf(previous));
+      parts.push(...nest(eventField.prevKv, [store.recordOf(previous)]));
     }
-    return writer.finish();
+    return parts;
   }
+}
+
+function readWeightOf(version: Version | undefined): number {
+  return version === undefined || version.record !== undefined ? 0 : weights.lookUp + version.bytes;
 }
 
 /** A piece that is being filled: whole revisions, or a part of one if that may be. */
 class PieceDraft {
+  readonly meter = new StepMeter();
   readonly #start: RecordPlace;
   readonly #maxBytes: number;
   readonly #mayCut: boolean;
-  readonly #events: { readonly place: RecordPlace; readonly bytes: Uint8Array }[] = [];
+  readonly #events: { readonly place: RecordPlace; readonly partsEnd: number }[] = [];
+  /** The first one is left for the head of the response. */
+  readonly #parts: Uint8Array[] = [noBytes];
   #bytes = 0;
   /** Where the last revision begins among the events, and before it how many events there are. */
   #wholeEvents = 0;
@@ -195,22 +237,23 @@ class PieceDraft {
   }
 
   /** Adds an event; false when it is not in the piece, and the piece is full. */
-  add(place: RecordPlace, bytes: Uint8Array): boolean {
+  add(place: RecordPlace, parts: readonly Uint8Array[]): boolean {
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
     const previous = this.#events.at(-1);
     const isNewRevision = previous !== undefined && previous.place.revision !== place.revision;
     if (isNewRevision) this.#wholeEvents = this.#events.length;
-    const isFull = previous !== undefined && this.#bytes + bytes.length > this.#maxBytes;
+    const isFull = previous !== undefined && this.#bytes + bytes > this.#maxBytes;
     if (isFull && (isNewRevision || this.#wholeEvents > 0 || this.#mayCut)) {
       this.#overflow = place;
       return false;
     }
-    this.#events.push({ place, bytes });
-    this.#bytes += bytes.length;
+    this.#events.push({ place, partsEnd: this.#parts.push(...nest(field.events, parts)) });
+    this.#bytes += bytes;
     return true;
   }
 
   /** The piece, which has everything before the revision `end`, or, when it is full, what could be taken in. */
-  finish(end: number | undefined): WatchPiece {
+  finish(end: number | undefined): Steps<WatchPiece> {
     const overflow = this.#overflow;
     if (overflow === undefined) {
       return this.#render(this.#events.length, { revision: end ?? this.#start.revision, sub: 0 }, false);
@@ -222,11 +265,12 @@ class PieceDraft {
     return this.#render(count, { revision: overflow.revision, sub: 0 }, false);
   }
 
-  #render(count: number, next: RecordPlace, isFragment: boolean): WatchPiece {
-    if (count === 0) return { bytes: undefined, next };
+  *#render(count: number, next: RecordPlace, isFragment: boolean): Steps<WatchPiece> {
+    const last = this.#events[count - 1];
+    if (last === undefined) return { bytes: undefined, next };
     const head = etcdserverpb.WatchResponse.create({ header: headerOf(next.revision - 1), fragment: isFragment });
-    const writer = etcdserverpb.WatchResponse.encodeTo(head, Writer.create());
-    for (const { bytes } of this.#events.slice(0, count)) writer.uint32(eventsTag).bytes(bytes);
-    return { bytes: writer.finish(), next };
+    this.#parts[0] = etcdserverpb.WatchResponse.encode(head);
+    this.#parts.length = last.partsEnd;
+    return { bytes: yield* joinPieces(this.#parts, this.meter), next };
   }
 }

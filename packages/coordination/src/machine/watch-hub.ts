@@ -2,8 +2,9 @@ import { etcdserverpb, WireError } from '@flotilla/protocol';
 import type { MachineReader, MachineSubscription } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import type { MvccStore } from './mvcc-store.ts';
-import type { HistoryEvent, RevisionEvents } from './recent-history.ts';
+import type { HistoryEvent } from './recent-history.ts';
 import { RefusedWatch } from './refused-watch.ts';
+import { type StepMeter, type Steps, type Turns, weights } from './steps.ts';
 import { groupNameOf, WatchGroup } from './watch-group.ts';
 import { WatchRangeIndex } from './watch-range-index.ts';
 import { WatchSubscription } from './watch-subscription.ts';
@@ -13,6 +14,7 @@ export interface WatchHubOptions {
   readonly store: () => MvccStore;
   readonly reader: MachineReader;
   readonly clock: Runtime['clock'];
+  readonly turns: Turns;
   readonly pieceBytes: number;
   readonly progressIntervalMs: number;
 }
@@ -24,6 +26,8 @@ export class WatchHub {
   readonly #ranges = new WatchRangeIndex();
   readonly #subscriptions = new Set<WatchSubscription>();
   readonly #byId = new Map<bigint, WatchSubscription>();
+  /** The groups that the revision which is being committed will wake. */
+  #concerned: Set<WatchGroup> | undefined;
   #generation = 0;
   #remindedMs: number;
 
@@ -56,16 +60,19 @@ export class WatchHub {
     return subscription;
   }
 
-  /** Wakes whoever waits for one of the revision's events. */
-  publish({ revision, events }: RevisionEvents): void {
-    if (this.#groups.size === 0) return;
-    const woken = new Set<WatchGroup>();
-    const wake = (event: HistoryEvent, group: WatchGroup): void => {
-      if (group.waiting.size === 0 || woken.has(group) || !group.wants(event)) return;
-      woken.add(group);
-      group.wake(revision);
-    };
-    for (const event of events) this.#ranges.forEach(event.key, (group) => wake(event, group));
+  /** Finds the groups that want one of the events. A group that is made between the steps is counted among them, and looks for itself. */
+  *concernedBy(events: readonly HistoryEvent[], meter: StepMeter): Steps<Iterable<WatchGroup>> {
+    if (this.#groups.size === 0) return [];
+    const concerned = new Set<WatchGroup>();
+    this.#concerned = concerned;
+    for (const event of events) {
+      this.#ranges.forEach(event.key, (group) => {
+        if (group.wants(event)) concerned.add(group);
+      });
+      if (meter.spend(weights.encoding)) yield;
+    }
+    this.#concerned = undefined;
+    return concerned;
   }
 
   /** Has a watch send a piece at once; false when it is not one of this replica's. */
@@ -113,6 +120,7 @@ export class WatchHub {
     const group = new WatchGroup(request, this.#options);
     this.#groups.set(group.name, group);
     this.#ranges.add(group);
+    this.#concerned?.add(group);
     return group;
   }
 

@@ -2,31 +2,44 @@ import { mvccpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
 import { type KeyHistory, type KeyText, keyOf, type TextRange, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
-import type { HistoryEvent } from './recent-history.ts';
+import type { FoundKey } from './range-selection.ts';
 import { revisionKey } from './record-key.ts';
-import { runAtOnce } from './steps.ts';
+import { sortInSteps } from './sort-in-steps.ts';
+import { type StepMeter, type Steps, weights } from './steps.ts';
+import type { WatchHub } from './watch-hub.ts';
 
 type Change = Pick<Version, 'createRevision' | 'version' | 'lease'> & { readonly record: Uint8Array };
 
+/** The parts of the machine that a write uses. */
+export interface WriteTarget {
+  readonly store: MvccStore;
+  readonly batch: MachineBatch;
+  readonly watches: Pick<WatchHub, 'concernedBy'>;
+  readonly meter: StepMeter;
+}
+
 /**
- * The changes of one revision. They show in the store as they are made, so whatever may refuse a command comes before the
- * first of them; nothing is taken back.
+ * The changes of one revision. They show in the index as they are made, so whatever may refuse a command comes before the
+ * first of them; nothing is taken back. Readers between two steps stay at the revision before.
  */
 export class WriteTransaction {
+  readonly meter: StepMeter;
   readonly #store: MvccStore;
   readonly #batch: MachineBatch;
-  readonly #events: HistoryEvent[] = [];
+  readonly #watches: WriteTarget['watches'];
   readonly #writeRevision: number;
 
-  constructor(store: MvccStore, batch: MachineBatch) {
+  constructor({ store, batch, watches, meter }: WriteTarget) {
+    this.meter = meter;
     this.#store = store;
     this.#batch = batch;
+    this.#watches = watches;
     this.#writeRevision = store.revision + 1;
   }
 
   /** The store's revision as of now: the transaction's own once it has changed anything. */
   get revision(): number {
-    return this.#events.length === 0 ? this.#store.revision : this.#writeRevision;
+    return this.#store.indexedRevision;
   }
 
   /** Writes a key and returns the change before, unless the key was not there. */
@@ -48,28 +61,36 @@ export class WriteTransaction {
   }
 
   /** Deletes the keys of the range and returns them as they were. */
-  deleteRange(range: TextRange): { readonly history: KeyHistory; readonly version: Version }[] {
-    const found: { history: KeyHistory; version: Version }[] = [];
-    runAtOnce(
-      this.#store.index.walk(range, (history) => {
-        const version = history.live;
-        if (version !== undefined) found.push({ history, version });
-      }),
-    );
-    for (const { history } of found) this.#delete(history);
+  *deleteRange(range: TextRange): Steps<FoundKey[]> {
+    const found: FoundKey[] = [];
+    yield* this.#store.index.walk(range, (history) => {
+      const version = history.live;
+      if (version !== undefined) found.push({ history, version });
+    });
+    for (const { history } of found) {
+      this.#delete(history);
+      if (this.meter.spend(weights.deletion + history.key.length)) yield;
+    }
     return found;
   }
 
-  /** Ends a lease: deletes its keys, in byte order, and forgets it. */
-  revoke(id: bigint): void {
-    const keys = [...(this.#store.leases.get(id)?.keys ?? [])].sort();
-    for (const key of keys) this.#delete(this.#store.index.getOrMake(key));
+  /** Ends a lease: deletes its keys, in byte order, and commits. The lease goes in the same step as its keys do for readers. */
+  *revoke(id: bigint): Steps<void> {
+    for (const key of yield* sortInSteps(this.#store.keysOfLease(id), (left, right) => (left < right ? -1 : 1))) {
+      this.#delete(this.#store.index.getOrMake(key));
+      if (this.meter.spend(weights.deletion + key.length)) yield;
+    }
+    yield* this.commit();
     this.#store.removeLease(id, this.#batch);
   }
 
-  /** Ends the transaction: the store has its revision from now on, unless nothing has changed. */
-  commit(): void {
-    if (this.#events.length > 0) this.#store.commit(this.#writeRevision, this.#events);
+  /** Ends the transaction. In the last step the store gets its revision and the watches hear of it, unless nothing has changed. */
+  *commit(): Steps<void> {
+    const events = this.#store.uncommitted;
+    if (events.length === 0) return;
+    const groups = yield* this.#watches.concernedBy(events, this.meter);
+    this.#store.commit();
+    for (const group of groups) group.wake(this.#writeRevision);
   }
 
   #delete(history: KeyHistory): void {
@@ -82,7 +103,7 @@ export class WriteTransaction {
   #add(history: KeyHistory, change: Change): void {
     const version: Version = {
       revision: this.#writeRevision,
-      sub: this.#events.length,
+      sub: this.#store.uncommitted.length,
       createRevision: change.createRevision,
       version: change.version,
       lease: change.lease,
@@ -95,6 +116,6 @@ export class WriteTransaction {
     this.#store.index.addVersion(history, version);
     this.#store.purgeQueue.add(history, version, previous);
     this.#batch.put(revisionKey(version), change.record);
-    this.#events.push({ key: history.key, version, previous });
+    this.#store.uncommitted.push({ key: history.key, version, previous });
   }
 }

@@ -32,6 +32,20 @@ export class MachineReplica {
     return this.machine.apply(payload, this.#index, this.#batch);
   }
 
+  /** Applies a command as a store does. `between` runs after each step but the last, with the number of records written so far. */
+  async applyInSteps(
+    command: Partial<coordinationpb.Command>,
+    between: (records: number) => unknown,
+  ): Promise<coordinationpb.Answer> {
+    const payload = coordinationpb.Command.encode(coordinationpb.Command.create(command));
+    this.#index += 1;
+    const steps = this.machine.applyInSteps!(payload, this.#index, this.#batch);
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return coordinationpb.Answer.decode(step.value);
+      await between(this.#batch.count);
+    }
+  }
+
   read(query: Partial<coordinationpb.Query>, isLeader = true): coordinationpb.Answer {
     const payload = coordinationpb.Query.encode(coordinationpb.Query.create(query));
     return coordinationpb.Answer.decode(this.machine.read(payload, isLeader ? { term: 1 } : undefined));

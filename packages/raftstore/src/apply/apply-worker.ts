@@ -23,7 +23,7 @@ import type { SlowWriteWatch } from '../slow-write-watch.ts';
 import { writeParts } from '../split/new-region-states.ts';
 import { RaftStoreError } from '../store-error.ts';
 import type { ApplyChange, ApplyMessage, ApplyResult } from './message.ts';
-import { type AppliedEntry, type ConsistencyStep, RegionApplier } from './region-applier.ts';
+import { type AppliedEntry, type ConsistencyStep, finishEntry, RegionApplier } from './region-applier.ts';
 import { TrailingWrites } from './trailing-writes.ts';
 
 /** The dependencies of the apply worker. */
@@ -151,6 +151,8 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
         this.#register(message);
         return;
       case 'apply':
+        // A machine's call may take many turns, for which no split or snapshot of another region may stay half done.
+        if (this.#mustWait && this.#appliers.get(message.regionId)?.machine !== undefined) await this.#flush();
         return this.#apply(message);
       case 'beginSnapshot':
         this.#beginSnapshot(message);
@@ -201,7 +203,8 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
         if (proposal !== undefined) this.#answers.push([proposal, failed(outcomeUnknown('the peer was removed'))]);
         continue;
       }
-      const applied = applier.apply(entry, this.#batch, proposal?.request);
+      const begun = applier.apply(entry, this.#batch, proposal?.request);
+      const applied = 'steps' in begun ? await finishEntry(begun, this.#batch, this.#options.timers) : begun;
       if (applied.change !== undefined) {
         changes = [...changes, this.#followChange(applied.change)];
         this.#mustSync ||= applied.change.type !== 'confChangeRefused';

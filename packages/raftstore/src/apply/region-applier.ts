@@ -2,12 +2,12 @@ import { putApplyState, putRegionState, type WriteBatch } from '@flotilla/engine
 import { type errorpb, type metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { type ConfChange, decodeConfChange, type Entry } from '@flotilla/raft';
 import { epochOf, findPeer, isKeyInRegion, isSameEpoch } from '@flotilla/region';
-import { assert } from '@flotilla/runtime';
+import { assert, type Timers } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import { callResponse } from '../machine/call-answer.ts';
 import { machineNotSplitOff } from '../machine/machine-check.ts';
 import type { MachineKinds } from '../machine/machine-kinds.ts';
-import type { MachineReplica } from '../machine/machine-replica.ts';
+import type { AppliedCall, MachineReplica } from '../machine/machine-replica.ts';
 import { changeMembers, leaveJoint, type MemberChangeOutcome, memberChangesOf } from '../membership/member-change.ts';
 import { isMergeCommand, mergeUnderWay, planMergeStep } from '../merge/merge-plan.ts';
 import { epochNotMatch, failed, invalidRequest, keyNotInRegion, staleCommand } from '../region-error.ts';
@@ -34,6 +34,25 @@ export interface AppliedEntry {
   readonly isCallWritten?: boolean | undefined;
   /** Whether the machine has to be made anew from what it has written. */
   readonly isMachineReplaced?: boolean | undefined;
+}
+
+/** An entry of which only the first step is done. Nothing else may be applied, and the batch may not be written, before the last one. */
+export interface UnfinishedEntry {
+  readonly steps: Generator<void, AppliedEntry, void>;
+}
+
+/** Takes the remaining steps, one in each turn of the event loop. */
+export async function finishEntry(
+  { steps }: UnfinishedEntry,
+  batch: WriteBatch,
+  timers: Pick<Timers, 'defer'>,
+): Promise<AppliedEntry> {
+  for (;;) {
+    batch.prepare?.();
+    await new Promise<void>((resolve) => timers.defer(resolve));
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 /**
@@ -90,7 +109,11 @@ export class RegionApplier {
    *
    * @throws {WireError} when the entry holds no command: replicas would differ if it were skipped.
    */
-  apply(entry: Entry, batch: WriteBatch, request: raft_cmdpb.RaftCmdRequest | undefined): AppliedEntry {
+  apply(
+    entry: Entry,
+    batch: WriteBatch,
+    request: raft_cmdpb.RaftCmdRequest | undefined,
+  ): AppliedEntry | UnfinishedEntry {
     assert(entry.index === this.#state.appliedIndex + 1, 'entries are applied in log order', {
       regionId: this.regionId,
       index: entry.index,
@@ -111,7 +134,7 @@ export class RegionApplier {
     putApplyState(batch, this.regionId, this.#state);
   }
 
-  #applyCommand(entry: Entry, request: raft_cmdpb.RaftCmdRequest, batch: WriteBatch): AppliedEntry {
+  #applyCommand(entry: Entry, request: raft_cmdpb.RaftCmdRequest, batch: WriteBatch): AppliedEntry | UnfinishedEntry {
     if (request.adminRequest !== undefined) return this.#applyAdmin(entry, request, request.adminRequest, batch);
     if (epochOfRequest(request).version !== epochOf(this.#region).version) {
       return this.#refuse(entry, this.#epochNotMatch());
@@ -125,7 +148,11 @@ export class RegionApplier {
   }
 
   /** Applies calls of one machine, one behind the other: each has an answer of its own, and none depends on another's success. */
-  #applyCalls(entry: Entry, requests: readonly raft_cmdpb.Request[], batch: WriteBatch): AppliedEntry {
+  #applyCalls(
+    entry: Entry,
+    requests: readonly raft_cmdpb.Request[],
+    batch: WriteBatch,
+  ): AppliedEntry | UnfinishedEntry {
     const calls: Call[] = [];
     for (const [position, request] of requests.entries()) {
       const operation = operationOf(request);
@@ -137,11 +164,13 @@ export class RegionApplier {
       }
       calls.push(operation);
     }
-    return this.#callMachine(entry, calls, batch);
+    const steps = this.#callMachine(entry, calls, batch);
+    const first = steps.next();
+    return first.done === true ? first.value : { steps };
   }
 
   /** @throws {RaftStoreError} with code `internalError` for calls of a machine that other stores run and this one does not. */
-  #callMachine(entry: Entry, calls: readonly Call[], batch: WriteBatch): AppliedEntry {
+  *#callMachine(entry: Entry, calls: readonly Call[], batch: WriteBatch): UnfinishedEntry['steps'] {
     const kind = this.#kinds.ofKey((calls[0] as Call).key);
     if (kind === undefined) {
       throw new RaftStoreError(
@@ -152,7 +181,8 @@ export class RegionApplier {
     if (this.#kinds.ofRegion(this.#region) !== kind) return this.#refuse(entry, machineNotSplitOff(kind.name));
     const { machine } = this;
     assert(machine !== undefined, 'a region with the range of a machine has it', { regionId: this.regionId });
-    const applied = calls.map(({ payload }) => machine.apply(payload, entry.index, batch));
+    const applied: AppliedCall[] = [];
+    for (const { payload } of calls) applied.push(yield* machine.apply(payload, entry.index, batch));
     return {
       result: succeeded(entry.term, { responses: applied.map(({ answer }) => callResponse(answer)) }),
       isCallWritten: applied.some(({ hasWritten }) => hasWritten),

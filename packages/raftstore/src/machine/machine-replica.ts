@@ -67,10 +67,11 @@ export class MachineReplica {
   }
 
   /** Applies a logged call, with its changes added to the store's batch. */
-  apply(payload: Uint8Array, index: number, batch: WriteBatch): AppliedCall {
+  *apply(payload: Uint8Array, index: number, batch: WriteBatch): Generator<void, AppliedCall, void> {
     assert(this.isReady, 'a machine is loaded before it is called', { machine: this.kind.name });
     const changes = new RangeBatch(this.kind, batch);
-    const answer = this.#machine.apply(payload, index, changes);
+    const steps = this.#machine.applyInSteps?.(payload, index, changes);
+    const answer = steps === undefined ? this.#machine.apply(payload, index, changes) : yield* steps;
     return { answer, hasWritten: changes.count > 0, isReplaced: this.#machine.isReplaced === true };
   }
 

@@ -87,6 +87,11 @@ export interface RegionMachine {
    */
   apply(payload: Uint8Array, index: number, batch: MachineBatch): Uint8Array;
   /**
+   * Does what `apply` does, and is called in its place. It yields after every few milliseconds of work, and the store's thread serves others
+   * then. No call is applied between two steps, but reads, ticks and subscriptions come, and must see no half of a change.
+   */
+  applyInSteps?(payload: Uint8Array, index: number, batch: MachineBatch): Generator<void, Uint8Array, void>;
+  /**
    * Whether a call has written records that the in-memory state does not reflect. A new machine then loads them before
    * the next entry. Later calls of the same entry still reach this machine, which must refuse them.
    */

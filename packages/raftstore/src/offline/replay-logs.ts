@@ -4,7 +4,7 @@ import { type Entry, fromWireEntry } from '@flotilla/raft';
 import { epochOf } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { applyWrites } from '../apply/command.ts';
-import { epochOfRequest, RegionApplier } from '../apply/region-applier.ts';
+import { epochOfRequest, finishEntry, RegionApplier } from '../apply/region-applier.ts';
 import { initialApplyState } from '../initial-state.ts';
 import type { RegionMachineKind } from '../machine/region-machine.ts';
 import { RegionMachines } from '../machine/region-machines.ts';
@@ -157,7 +157,9 @@ class RegionReplay {
       applier.machine = this.#machines.attach(applier.region);
       await applier.machine?.whenLoaded();
     }
-    const { change, isMachineReplaced } = applier.apply(entry, this.#batch, request);
+    const begun = applier.apply(entry, this.#batch, request);
+    const { change, isMachineReplaced } =
+      'steps' in begun ? await finishEntry(begun, this.#batch, this.#options.runtime.timers) : begun;
     if (change?.type === 'split') this.newRegions.push(...change.regions.slice(1));
     if (!isCall) return undefined;
     await this.flush();
