@@ -54,6 +54,28 @@ test.each(Object.entries(servers))(
   },
 );
 
+test.each(Object.entries(servers))(
+  'a client that answers pings may stay idle until %s server takes over',
+  async (_name, serve) => {
+    const { fire, port } = await listen(serve);
+    const client = connect(`http://127.0.0.1:${port}`);
+    onTestFinished(() => client.destroy());
+    const exchange = async (): Promise<void> => {
+      for (let round = 0; round < 2; round += 1) await new Promise((resolve) => client.ping(resolve));
+    };
+    await once(client, 'remoteSettings');
+    await exchange();
+    fire(firstRequestMs / 2);
+    await exchange();
+    fire(firstRequestMs);
+    // The request crosses the next ping.
+    const answer = buffer(client.request({ ':path': '/first' }));
+    setImmediate(() => fire(firstRequestMs / 2));
+    expect(String(await answer)).toBe('ahoy');
+    expect(String(await buffer(client.request({ ':path': '/second' })))).toBe('ahoy');
+  },
+);
+
 test('a connection without a request is told to go away in the end', async () => {
   const { fire, port } = await listen(() => {});
   const socket = createConnection({ host: '127.0.0.1', port });

@@ -4,6 +4,7 @@
 //
 // Clients send no request before they have the server's settings. So an empty SETTINGS frame goes out at once, and its acknowledgement
 // is taken out again, as the server that takes over knows nothing of it. An idle client's pings and settings are answered here.
+// A client may connect long before it has a request, so it keeps its connection for as long as it answers pings.
 import type { Socket } from 'node:net';
 import type { TimerHandle, Timers } from '@flotilla/runtime';
 import { firstRequestMs } from '../limits.ts';
@@ -82,7 +83,9 @@ export class Http2Openings {
 class Opening {
   readonly #socket: Socket;
   readonly #serve: ServeHttp2;
-  readonly #timers: readonly TimerHandle[];
+  readonly #timers: Pick<Timers, 'after'>;
+  #armed: TimerHandle[] = [];
+  #ping: 'none' | 'sent' | 'answered' = 'none';
   /** What the server that takes over is to read, and its bytes. */
   readonly #kept: Uint8Array[] = [];
   #keptBytes = 0;
@@ -96,13 +99,14 @@ class Opening {
   constructor(socket: Socket, timers: Pick<Timers, 'after'>, serve: ServeHttp2) {
     this.#socket = socket;
     this.#serve = serve;
-    this.#timers = [
-      timers.after(firstRequestMs, () => this.#end(http2Error.none, 'no request has come')),
+    this.#timers = timers;
+    this.#awaitRequest();
+    this.#armed.push(
       timers.after(acknowledgeAfterMs, () => {
         this.#isIdle = true;
         this.#acknowledge();
       }),
-    ];
+    );
     socket.on('error', ignore).on('end', this.#destroy).on('close', this.#leave).on('readable', this.read);
     socket.write(frameOf(frameType.settings, 0, 0, noBytes));
   }
@@ -119,14 +123,34 @@ class Opening {
       this.#end(error.code, error.message);
       return;
     }
-    if (this.#isAcknowledged && this.#request !== undefined) this.#handOver(this.#request.path);
+    if (this.#isComplete) this.#handOver(this.#request?.path);
     else if (Math.max(this.#keptBytes, socket.writableLength) > mostOpeningBytes) socket.destroy();
     else if (this.#isIdle) this.#acknowledge();
   };
 
+  /** The server that takes over must not get the answer to anything that was sent from here. */
+  get #isComplete(): boolean {
+    return this.#isAcknowledged && this.#ping !== 'sent' && this.#request !== undefined;
+  }
+
+  #awaitRequest(): void {
+    this.#ping = 'none';
+    this.#armed = [
+      this.#timers.after(firstRequestMs / 2, () => {
+        if (!this.#isAcknowledged) return;
+        this.#ping = 'sent';
+        this.#socket.write(frameOf(frameType.ping, 0, 0, Buffer.alloc(8)));
+      }),
+      this.#timers.after(firstRequestMs, () => {
+        if (this.#ping === 'answered') this.#awaitRequest();
+        else this.#end(http2Error.none, 'no request has come');
+      }),
+    ];
+  }
+
   #takeFrames(): void {
     if (this.#kept.length === 0) this.#keep(this.#cut(http2Preface.length));
-    while (!(this.#isAcknowledged && this.#request !== undefined) && this.#unread.length >= frameHeadBytes) {
+    while (!this.#isComplete && this.#unread.length >= frameHeadBytes) {
       const head = readFrameHead(this.#unread, 0);
       checkFrameHead(head);
       if (this.#unread.length < frameHeadBytes + head.length) return;
@@ -148,6 +172,9 @@ class Opening {
       return;
     } else if (type === frameType.ping && !isAck) {
       this.#socket.write(frameOf(frameType.ping, frameFlag.ack, 0, payload));
+      return;
+    } else if (type === frameType.ping && this.#ping === 'sent') {
+      this.#ping = 'answered';
       return;
     } else if (type === frameType.headers) {
       this.#request ??= { path: readHeaders(headerBlockOf(head, payload)) };
@@ -189,7 +216,7 @@ class Opening {
   }
 
   readonly #leave = (): void => {
-    for (const timer of this.#timers) timer.cancel();
+    for (const timer of this.#armed) timer.cancel();
     this.#socket.off('readable', this.read).off('end', this.#destroy).off('close', this.#leave);
   };
 
