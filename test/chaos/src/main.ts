@@ -8,6 +8,11 @@ import { pairEvents, parseHistory } from '@flotilla/test-harness';
 import { ChaosRun } from './chaos-run.ts';
 import { reportRun } from './judge/report.ts';
 import { writeSummary } from './judge/summary-file.ts';
+import {
+  largeRequestsUsage,
+  parseLargeRequestsOptions,
+  runLargeRequests,
+} from './large-requests/large-requests-run.ts';
 import { lifeUsage, parseLifeOptions, runLife } from './life/life-run.ts';
 import { type ChaosOptions, parseOptions, usage } from './options.ts';
 import { parseSlowStoreOptions, slowStoreUsage } from './slow-store/slow-store-options.ts';
@@ -29,6 +34,8 @@ const say = (line: string): void => {
 const [first, ...others] = process.argv.slice(2);
 if (first === 'slow-store') await subcommand(parseSlowStoreOptions(others), slowStoreUsage, runSlowStore);
 else if (first === 'life') await subcommand(parseLifeOptions(others), lifeUsage, runLife);
+else if (first === 'large-requests')
+  await subcommand(parseLargeRequestsOptions(others), largeRequestsUsage, runLargeRequests);
 else await chaos(process.argv.slice(2));
 
 async function chaos(args: readonly string[]): Promise<void> {
