@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { type ClientHttp2Session, connect } from 'node:http2';
+import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { type CodedMethod, etcdserverpb, v3lockpb } from '@flotilla/protocol';
 import { frameOf } from '@flotilla/rpc/server';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
 const { KV, Lease } = etcdserverpb;
@@ -142,4 +142,26 @@ test('a large range is whole and of one revision, though it is overwritten and c
       await send(KV.compact.path, encoded(KV.compact, { revision: await put(9) }));
   };
   await Promise.all([reading, overwrite()]);
+});
+
+test('a large range whose replica goes away ends as a refused stream, and never as a short answer', async () => {
+  const leaving = await startMemoryNode();
+  const client = connect(`http://${leaving.endpoint}`);
+  onTestFinished(() => {
+    client.destroy();
+    return leaving.close();
+  });
+  const request = (path: string, body: Uint8Array) =>
+    client.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }).end(body);
+  for (const letter of 'abcd') {
+    await once(
+      request(KV.put.path, encoded(KV.put, { key: Buffer.from(letter), value: Buffer.alloc(500_000) })).resume(),
+      'close',
+    );
+  }
+  const list = request(KV.range.path, encoded(KV.range, { key: Buffer.from('a'), rangeEnd: Buffer.from('z') }));
+  await once(list, 'response');
+  await leaving.store.close();
+  await new Promise((resolve) => list.on('error', resolve).on('close', resolve).resume());
+  expect(list.rstCode).toBe(constants.NGHTTP2_REFUSED_STREAM);
 });

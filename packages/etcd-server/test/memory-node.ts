@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createCoordinationMachine, recordsOfDump } from '@flotilla/coordination/machine';
 import { MemoryEngine } from '@flotilla/engine';
 import type { coordinationpb } from '@flotilla/protocol';
-import { MemorySnapshotDirectory, openRaftStore } from '@flotilla/raftstore';
+import { MemorySnapshotDirectory, openRaftStore, type RaftStore } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
 import { formatListenAddress } from '@flotilla/server';
@@ -15,6 +15,7 @@ import { serveEtcd } from './readme-example.ts';
 export interface MemoryNode {
   /** `host:port`. */
   readonly endpoint: string;
+  readonly store: RaftStore;
   close(): Promise<void>;
 }
 
@@ -44,6 +45,7 @@ export async function startMemoryNode(
   while (!(await fetch(`http://${endpoint}/health`)).ok) await runtime.timers.sleep(20);
   return {
     endpoint,
+    store,
     async close() {
       await server.close();
       await store.close();

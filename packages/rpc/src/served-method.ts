@@ -19,10 +19,19 @@ export interface CallStream<Request, Response> extends Call {
   readonly requests: AsyncIterable<Request>;
   /** Resolves once there is room for another response. A caller who has gone gets nothing. */
   send(response: Response): Promise<void>;
-  /** The same for a response that is encoded already. */
-  sendBytes(response: Uint8Array): Promise<void>;
+  /** The same for a response that is encoded already. `rest` continues it, and is not copied. */
+  sendBytes(response: Uint8Array, rest?: Uint8Array): Promise<void>;
   /** Has `requests` throw, which ends the stream with the error. */
   fail(error: Error): void;
+}
+
+/** A response whose pieces are made only as the caller takes them. For a call that has no effect. */
+export interface PulledResponse {
+  /** The bytes of all pieces together. */
+  readonly length: number;
+  /** The next piece, while bytes are missing; `undefined` if the rest cannot be given. */
+  next(): Promise<Uint8Array | undefined>;
+  close(): void;
 }
 
 /** A method with one request and one response, both as bytes. */
@@ -33,7 +42,7 @@ export interface UnaryMethod {
   /** Whether an answer may be so large that the call has to wait for room in the connection's budget. */
   readonly isPaced?: boolean;
   /** A large response may come in pieces, which are sent without being joined. Rejects with what the caller is told. */
-  answer(request: Uint8Array, call: Call): Promise<Uint8Array | readonly Uint8Array[]>;
+  answer(request: Uint8Array, call: Call): Promise<Uint8Array | readonly Uint8Array[] | PulledResponse>;
 }
 
 /** A method with a stream of requests, of responses, or both. */

@@ -34,6 +34,7 @@ export { RecentCallers, recentCallersOf } from './recent-callers.ts';
 export {
   type Call,
   type CallStream,
+  type PulledResponse,
   type ServedMethod,
   type StreamMethod,
   streamed,

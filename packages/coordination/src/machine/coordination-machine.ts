@@ -47,6 +47,7 @@ class CoordinationMachine implements RegionMachine {
   readonly #watches: WatchHub;
   readonly #upkeep: Upkeep;
   readonly #turns: Turns;
+  readonly #largeAnswers = new Set<LargeAnswer>();
   readonly #accountsFollowers = new AccountsFollowers(() => this.#store.accounts);
   #store: MvccStore;
   #images: ImageKeeper | undefined;
@@ -117,6 +118,7 @@ class CoordinationMachine implements RegionMachine {
       const command = coordinationpb.Command.decode(payload);
       // A record is larger than the request that made it.
       if (command.restore === undefined) checkSize(payload);
+      if (command.purge !== undefined) for (const answer of this.#largeAnswers) yield* answer.beforePurge();
       const store = this.#store;
       const { compactRevision } = store;
       const answer = yield* runCommand(
@@ -190,7 +192,7 @@ class CoordinationMachine implements RegionMachine {
     try {
       const query = decodeQuery(payload);
       if (query.largeAnswer === coordinationpb.LargeAnswer.InPieces)
-        return new LargeAnswer(this.#store, query, this.#turns);
+        return new LargeAnswer(this.#store, query, this.#turns, this.#largeAnswers);
       const answer = runQuery({ store: this.#store, lessor: undefined, watches: this.#watches }, query);
       return new SingleAnswer(answer);
     } catch (error) {

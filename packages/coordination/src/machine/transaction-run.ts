@@ -4,7 +4,7 @@ import { textOf, textRangeOf, type Version } from './key-index.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkReadRevision, headerOf, type ReadAllowance, readRange } from './range-read.ts';
-import { field, nest, rangePieces, recordPieces, type StoreReading } from './response-pieces.ts';
+import { field, nest, type Piece, rangePieces, recordPieces, type StoreReading } from './response-pieces.ts';
 import { type Steps, weights } from './steps.ts';
 import type { WriteTransaction } from './write-transaction.ts';
 
@@ -95,8 +95,8 @@ export function* runTransaction(
   store: MvccStore,
   write: WriteTransaction,
   { operations, succeeded }: TransactionPlan,
-): Steps<Uint8Array[]> {
-  const responses: Uint8Array[] = [];
+): Steps<Piece[]> {
+  const responses: Piece[] = [];
   for (const operation of operations) {
     const response = yield* runOperation(store, write, operation);
     for (const piece of nest(field.responses, nest(field.operation[operation.type], response))) responses.push(piece);
@@ -104,7 +104,7 @@ export function* runTransaction(
   return [TxnResponse.encode({ header: headerOf(write.revision), succeeded, responses: [] }), ...responses];
 }
 
-function* runOperation(store: MvccStore, write: WriteTransaction, operation: PlannedOperation): Steps<Uint8Array[]> {
+function* runOperation(store: MvccStore, write: WriteTransaction, operation: PlannedOperation): Steps<Piece[]> {
   const { meter, revision } = write;
   switch (operation.type) {
     case 'range':
@@ -142,7 +142,7 @@ export function* runDelete(
   store: MvccStore,
   write: WriteTransaction,
   request: etcdserverpb.DeleteRangeRequest,
-): Steps<Uint8Array[]> {
+): Steps<Piece[]> {
   const deleted = yield* write.deleteRange(textRangeOf(request.key, request.rangeEnd));
   return [
     DeleteRangeResponse.encode({ header: headerOf(write.revision), deleted: BigInt(deleted.length), prevKvs: [] }),

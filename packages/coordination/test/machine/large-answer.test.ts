@@ -1,5 +1,5 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MachineReplica } from './machine-replica.ts';
 
 const { Answer, ErrorCode, LargeAnswer, Query, Subscription } = coordinationpb;
@@ -36,7 +36,12 @@ async function readLarge(
   const { timers } = replica.world.createRuntime('others');
   let steps = 0;
   let isOver = false;
-  const first = subscription.next().finally(() => {
+  const pieces: Uint8Array[] = [];
+  const readAll = async (): Promise<void> => {
+    for (let piece = await subscription.next(); piece !== undefined; piece = await subscription.next())
+      pieces.push(piece);
+  };
+  const reading = readAll().finally(() => {
     isOver = true;
   });
   const takeTurn = (): void => {
@@ -47,10 +52,9 @@ async function readLarge(
   };
   timers.defer(() => timers.defer(takeTurn));
   await replica.world.advance(1);
-  const answer = Answer.decode((await first) as Uint8Array);
-  const pieces: Uint8Array[] = [];
-  for (let piece = await subscription.next(); piece !== undefined; piece = await subscription.next())
-    pieces.push(piece);
+  await reading;
+  const answer = Answer.decode(pieces.shift() as Uint8Array);
+  expect(Buffer.concat(pieces).length).toBe(answer.pieces?.bytes ?? 0);
   expect(pieces).toHaveLength(answer.pieces?.count ?? 0);
   return { error: answer.error, bytes: Buffer.concat(pieces), pieces, steps };
 }
@@ -102,25 +106,32 @@ test('all ranges of a transaction see one revision, and no piece is much larger 
   expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(400_000);
 });
 
-test('a compaction beyond its revision ends a read, and an earlier one does not', async () => {
+/** Replaces a key after the first step, and purges all history but the last `kept` revisions. */
+const purging = (replica: MachineReplica, kept: bigint) => (step: number) => {
+  if (step > 0) return;
+  replica.apply({ compact: { revision: put(replica, 39, Buffer.from('changed')) - kept, physical: false } });
+  replica.apply({ purge: { limit: 100 } });
+  void replica.write();
+};
+
+test('a compaction beyond its revision ends the selection of keys, and an earlier one does not', async () => {
+  const replica = await filled(9_000);
+  const range = rangeOf({ keysOnly: true });
+  expect((await readLarge(replica, { range }, purging(replica, 1n))).error).toBeUndefined();
+  expect((await readLarge(replica, { range }, purging(replica, 0n))).error?.code).toBe(ErrorCode.Compacted);
+});
+
+test('values are read when their piece is asked for, or before a purge takes them', async () => {
   const replica = await filled(40, 100_000);
-  const compactAt = (revision: (latest: bigint) => bigint) => (step: number) => {
-    if (step > 0) return;
-    replica.apply({ compact: { revision: revision(put(replica, 39, Buffer.from('changed'))), physical: false } });
-    replica.apply({ purge: { limit: 100 } });
-  };
-  const spared = await readLarge(
-    replica,
-    { range: rangeOf() },
-    compactAt((latest) => latest - 1n),
-  );
-  expect(RangeResponse.decode(spared.bytes).kvs.map(({ value }) => value.length)).toEqual(Array(40).fill(100_000));
-  const overtaken = await readLarge(
-    replica,
-    { range: rangeOf() },
-    compactAt((latest) => latest),
-  );
-  expect(overtaken.error?.code).toBe(ErrorCode.Compacted);
+  const reads = vi.spyOn(replica.engine, 'getSync');
+  const query = Query.encode(Query.create({ range: rangeOf(), largeAnswer: LargeAnswer.InPieces }));
+  const idle = replica.machine.subscribe(Subscription.encode(Subscription.create({ query })));
+  await Promise.all([idle.next(), replica.world.advance(1)]);
+  idle.close();
+  expect(reads).toHaveBeenCalledTimes(0);
+  const { bytes } = await readLarge(replica, { range: rangeOf() }, purging(replica, 0n));
+  expect(RangeResponse.decode(bytes).kvs.map(({ value }) => value.length)).toEqual(Array(40).fill(100_000));
+  expect(reads).toHaveBeenCalledTimes(40);
 });
 
 test('a query that asks for it is refused when its ranges are large together', async () => {

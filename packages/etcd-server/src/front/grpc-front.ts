@@ -1,6 +1,13 @@
 import type { Socket } from 'node:net';
 import { asBuffer, decodeLimited, WireError } from '@flotilla/protocol';
-import type { CallStream, Http2Stream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
+import type {
+  CallStream,
+  Http2Stream,
+  PulledResponse,
+  ServedMethod,
+  StreamMethod,
+  UnaryMethod,
+} from '@flotilla/rpc/server';
 import {
   FrameError,
   FrameReader,
@@ -12,6 +19,7 @@ import {
 } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { EtcdError, etcdError, grpcCode } from '../etcd-error.ts';
+import { pullPieces } from '../pulled-response.ts';
 import type { CallMeter } from './call-meter.ts';
 import type { ConnectedClient } from './connected-client.ts';
 import { endWhenGone } from './end-when-gone.ts';
@@ -32,6 +40,8 @@ const countedBytes = 4 * 1024;
 interface Client extends ConnectedClient {
   readonly paced: PacedCalls;
   requestBytes: number;
+  /** Bytes of responses that have begun, and that have yet to be pulled. */
+  owedBytes: number;
 }
 
 /** Serves methods over gRPC, on connections that it is given. */
@@ -61,7 +71,12 @@ export class GrpcFront {
   /** Takes over a connection, from its first byte on. */
   accept(socket: Socket, connected: ConnectedClient): void {
     const { logger, timers } = this.#runtime;
-    const client: Client = { ...connected, paced: new PacedCalls(() => connection.unsentBytes), requestBytes: 0 };
+    const client: Client = {
+      ...connected,
+      paced: new PacedCalls(() => connection.unsentBytes + client.owedBytes),
+      requestBytes: 0,
+      owedBytes: 0,
+    };
     const connection = new Http2Connection(socket, {
       timers,
       onStream: (stream) => this.#serve(stream, client),
@@ -119,7 +134,11 @@ export class GrpcFront {
       refuse(stream, this.#errorOf(error, served));
       return 0;
     };
-    const respond = (response: Uint8Array | readonly Uint8Array[]): number => {
+    const respond = (response: Uint8Array | readonly Uint8Array[] | PulledResponse): number => {
+      if ('next' in response) {
+        this.#sendPulled(stream, response, client).catch(fail);
+        return response.length;
+      }
       const pieces = response instanceof Uint8Array ? [response] : response;
       const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
       stream.respond(pieces.map((piece, position) => (position === 0 ? frameOf(piece, length) : asBuffer(piece))));
@@ -154,6 +173,26 @@ export class GrpcFront {
     };
   }
 
+  /** A response that breaks off ends as a refused stream, after which clients repeat their call. */
+  async #sendPulled(stream: Http2Stream, response: PulledResponse, client: Client): Promise<void> {
+    let owed = response.length;
+    client.owedBytes += owed;
+    stream.whenClosed(() => response.close());
+    try {
+      const isWhole = await pullPieces(response, async (piece) => {
+        if (!stream.write(owed === response.length ? frameOf(piece, owed) : asBuffer(piece))) await stream.drained();
+        owed -= piece.length;
+        client.owedBytes -= piece.length;
+        this.#meter.sentBytes += piece.length;
+      });
+      if (isWhole) stream.finish();
+      else if (!stream.isOver) stream.reset(http2Error.refusedStream);
+    } finally {
+      client.owedBytes -= owed;
+      client.paced.resume();
+    }
+  }
+
   #serveStream(stream: Http2Stream, served: StreamMethod, client: Client): void {
     const frames = new FrameReader(maxMessageBytes);
     const { request, response } = served.method;
@@ -174,9 +213,11 @@ export class GrpcFront {
     }
     stream.whenClosed(() => requests.fail(callerGone));
     const call = new GrpcCall(stream, client, this.#runtime.timers);
-    const sendBytes = (bytes: Uint8Array): Promise<void> => {
-      this.#meter.sentBytes += bytes.length;
-      return stream.isOver || stream.write(frameOf(bytes)) ? done : stream.drained();
+    const sendBytes = (bytes: Uint8Array, rest?: Uint8Array): Promise<void> => {
+      const length = bytes.length + (rest?.length ?? 0);
+      this.#meter.sentBytes += length;
+      const hasRoom = stream.write(frameOf(bytes, length));
+      return (rest === undefined ? hasRoom : stream.write(asBuffer(rest))) ? done : stream.drained();
     };
     const callStream: CallStream<unknown, unknown> = {
       token: call.token,

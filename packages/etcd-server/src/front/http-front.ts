@@ -6,6 +6,7 @@ import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '
 import type { Runtime } from '@flotilla/runtime';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
+import { allPieces } from '../pulled-response.ts';
 import type { CallMeter } from './call-meter.ts';
 import type { ConnectedClient } from './connected-client.ts';
 import { methodPathOf } from './gateway-routes.ts';
@@ -118,8 +119,7 @@ export class HttpFront {
     const { request, response: codec } = served.method;
     const bytes = request.encode(message);
     this.#meter.receivedBytes += bytes.length;
-    const answer = await this.#counted(served, served.answer(bytes, call));
-    const pieces = answer instanceof Uint8Array ? [answer] : answer;
+    const pieces = await this.#counted(served, served.answer(bytes, call).then(allPieces));
     for (const piece of pieces) this.#meter.sentBytes += piece.length;
     if (pieces.length > 1 && served.method === etcdserverpb.KV.range) {
       response.writeHead(200, { 'Content-Type': 'application/json' });
@@ -191,7 +191,7 @@ export class HttpFront {
       ...call,
       requests: each(messages),
       send,
-      sendBytes: (bytes) => send(codec.decode(bytes)),
+      sendBytes: (bytes, rest) => send(codec.decode(rest === undefined ? bytes : Buffer.concat([bytes, rest]))),
       fail: (error) => fail(error),
     };
     const failure = new Promise<never>((_resolve, reject) => {

@@ -1,8 +1,8 @@
 import { ClientError } from '@flotilla/client';
 import { coordinationpb } from '@flotilla/protocol';
-import type { Call } from '@flotilla/rpc/server';
-import type { MachineAccess } from './machine-access.ts';
+import type { Call, PulledResponse } from '@flotilla/rpc/server';
 import { answerBody, MachineRefusal, refusalIn } from './machine-answer.ts';
+import type { ServiceContext } from './machine-calls.ts';
 import { revisionOf } from './response-header.ts';
 
 const { Answer, ErrorCode, LargeAnswer, Query, Subscription } = coordinationpb;
@@ -14,46 +14,60 @@ const inPieces = Query.encode(Query.create({ largeAnswer: LargeAnswer.InPieces }
 const mostAttempts = 3;
 
 /**
- * The encoded response to a range or a read-only transaction, in pieces of which the first begins with the header. `ask` decides how fresh
+ * The encoded response to a range or a read-only transaction, with its header completed. `ask` decides how fresh
  * the answer is, and gives a small one itself. A large one comes from a replica that has reached the revision which `ask` saw.
  *
  * @throws {EtcdError}
  */
 export async function readInPieces(
-  machine: MachineAccess,
+  context: ServiceContext,
   query: Uint8Array,
   ask: (query: Uint8Array, call: Call) => Promise<Uint8Array>,
   call: Call,
-): Promise<Uint8Array[]> {
+): Promise<Uint8Array[] | PulledResponse> {
+  const { headers } = context;
   for (let attempt = 0; attempt < mostAttempts; attempt += 1) {
     const answer = await ask(Buffer.concat([query, refusedIfLarge]), call);
     const refusal = refusalIn(answer);
-    if (refusal?.code !== ErrorCode.AnswerIsLarge) return [answerBody(answer)];
-    const pieces = await collect(machine, query, call.signal);
+    if (refusal?.code !== ErrorCode.AnswerIsLarge) return [headers.complete(answerBody(answer))];
+    const response = await readLarge(context, query, refusal.revision, call.signal);
+    if (response !== undefined) return response;
     call.signal.throwIfAborted();
-    if (pieces?.[0] !== undefined && revisionOf(pieces[0]) >= refusal.revision) return pieces;
   }
-  return [answerBody(await ask(query, call))];
+  return [headers.complete(answerBody(await ask(query, call)))];
 }
 
-/** `undefined` when the replica did not give all pieces, and another attempt may do better. */
-async function collect(
-  machine: MachineAccess,
+/**
+ * Pieces of this store's replica are pulled as the caller takes them. Those of another store, or of a replica without a leader, may well
+ * break off, and are collected first. Resolves with `undefined` when another attempt may do better.
+ */
+async function readLarge(
+  { headers, machine }: ServiceContext,
   query: Uint8Array,
+  leastRevision: bigint,
   signal: AbortSignal,
-): Promise<Uint8Array[] | undefined> {
+): Promise<Uint8Array[] | PulledResponse | undefined> {
   signal.throwIfAborted();
   const subscription = Subscription.create({ query: Buffer.concat([query, inPieces]) });
   const stream = machine.follow(Subscription.encode(subscription), 'leader');
-  const end = (): void => stream.close();
-  signal.addEventListener('abort', end, { once: true });
+  const close = (): void => {
+    signal.removeEventListener('abort', close);
+    stream.close();
+  };
+  signal.addEventListener('abort', close);
+  let isPulled = false;
   try {
     const first = await stream.next();
     const answer = first && Answer.decode(first);
     if (answer?.error?.code === ErrorCode.InvalidArgument) throw new MachineRefusal(answer.error);
-    const count = answer?.pieces?.count;
-    if (count === undefined) return undefined;
-    const pieces: Uint8Array[] = [];
+    const { count = 0, bytes = 0 } = answer?.pieces ?? {};
+    const head = count === 0 ? undefined : await stream.next();
+    if (head === undefined || revisionOf(head) < leastRevision) return undefined;
+    const completed = headers.complete(head);
+    const pieces = [completed];
+    isPulled = stream.isLocal && !machine.replica.isLeaderless;
+    if (isPulled)
+      return { length: bytes - head.length + completed.length, next: async () => pieces.pop() ?? stream.next(), close };
     while (pieces.length < count) {
       const piece = await stream.next();
       if (piece === undefined) return undefined;
@@ -64,7 +78,6 @@ async function collect(
     if (error instanceof ClientError) return undefined;
     throw error;
   } finally {
-    signal.removeEventListener('abort', end);
-    stream.close();
+    if (!isPulled) close();
   }
 }

@@ -9,6 +9,8 @@ export interface HeaderSource {
 
 const headerTag = 0x0a;
 const revisionTag = 0x18;
+/** A smaller message is copied more quickly than it is sent in two parts. */
+const uncopiedBytes = 4 * 1024;
 
 /** Completes the headers of answers: the coordination machine tells the revision alone. */
 export class ResponseHeaders {
@@ -57,6 +59,13 @@ export class ResponseHeaders {
       position += part.length;
     }
     return bytes;
+  }
+
+  /** Like {@link complete}, but what follows the header of a large message is a second part, and is not copied. */
+  completeInParts(message: Uint8Array, more?: Uint8Array): [Uint8Array] | [Uint8Array, Uint8Array] {
+    if (message.length < uncopiedBytes || message[0] !== headerTag) return [this.complete(message, more)];
+    const headerEnd = 2 + (message[1] as number);
+    return [this.complete(message.subarray(0, headerEnd), more), message.subarray(headerEnd)];
   }
 
   #termField(): Uint8Array {

@@ -26,16 +26,13 @@ export function createKvService(context: ServiceContext, space: SpaceGuard): Ser
     const isBehind = answer === undefined || refusalIn(answer)?.code === coordinationpb.ErrorCode.FutureRevision;
     return isBehind ? machine.read(payload, call) : answer;
   };
-  const write = async (field: number, request: Uint8Array, call: Call): Promise<Uint8Array> => {
+  const write = async (field: number, request: Uint8Array, call: Call): Promise<Uint8Array[]> => {
     const payload = wrap(field, request, await tokens.callerOf(call));
     if (space.isFull) await space.admit(payload);
-    return headers.complete(answerBody(await machine.write(payload, call)));
+    return headers.completeInParts(answerBody(await machine.write(payload, call)));
   };
-  const read = async (field: number, request: Uint8Array, call: Call, ask = linearizable): Promise<Uint8Array[]> => {
-    const pieces = await readInPieces(machine, wrap(field, request, await tokens.callerOf(call)), ask, call);
-    pieces[0] = headers.complete(pieces[0] as Uint8Array);
-    return pieces;
-  };
+  const read = async (field: number, request: Uint8Array, call: Call, ask = linearizable) =>
+    readInPieces(context, wrap(field, request, await tokens.callerOf(call)), ask, call);
   const served = (method: UnaryMethod['method'], answer: UnaryMethod['answer']): UnaryMethod => ({
     type: 'unary',
     method,

@@ -91,7 +91,10 @@ export class WatchStream {
       { ...request, startRevision },
       {
         ...this.#options,
-        send: (piece) => stream.sendBytes(this.#options.headers.complete(piece, idField(watchId))),
+        send: (piece) => {
+          const [head, rest] = this.#options.headers.completeInParts(piece, idField(watchId));
+          return stream.sendBytes(head, rest);
+        },
         // The id may be another watch's by then.
         ended: () => {
           if (this.#watches.get(watchId) === watch) this.#watches.delete(watchId);

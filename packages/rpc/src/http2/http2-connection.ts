@@ -55,6 +55,8 @@ const crowdedStreams = 1_024;
 const mostFramedBytes = 256 * 1024;
 /** Answers smaller than this are put together before they are written. */
 const joinedBytes = 64 * 1024;
+/** Data of at least this size go to the socket as they are. Copies of large answers would keep the garbage collector busy. */
+const uncopiedBytes = 4 * 1024;
 
 /**
  * The server's side of an HTTP/2 connection (RFC 9113) on which gRPC is spoken. Node's own costs more for each request than
@@ -175,7 +177,7 @@ export class Http2Connection implements StreamConnection {
       const isLast = length === bytes.length;
       if (isLast) pending.shift();
       else pending[0] = bytes.subarray(length);
-      this.#write(this.#dataFrames(stream, isLast ? bytes : bytes.subarray(0, length)));
+      this.#writeData(stream, isLast ? bytes : bytes.subarray(0, length));
     }
     if (stream.end === undefined) return;
     this.#writeEnd(stream, stream.end);
@@ -221,11 +223,12 @@ export class Http2Connection implements StreamConnection {
   }
 
   /** A piece of an answer, with the answer's headers before the first. */
-  #dataFrames(stream: Http2Stream, bytes: Buffer): Buffer {
+  #writeData(stream: Http2Stream, bytes: Buffer): void {
     const start = stream.hasStarted ? undefined : this.#answers.start();
     stream.hasStarted = true;
     const startBytes = start === undefined ? 0 : frameHeadBytes + start.length;
-    const frames = Buffer.allocUnsafe(startBytes + frameHeadBytes + bytes.length);
+    const isCopied = bytes.length < uncopiedBytes;
+    const frames = Buffer.allocUnsafe(startBytes + frameHeadBytes + (isCopied ? bytes.length : 0));
     let at = 0;
     if (start !== undefined) {
       const head = { length: start.length, type: frameType.headers, flags: frameFlag.endHeaders, stream: stream.id };
@@ -234,8 +237,9 @@ export class Http2Connection implements StreamConnection {
       at += start.length;
     }
     at = writeFrameHead(frames, at, { length: bytes.length, type: frameType.data, flags: 0, stream: stream.id });
-    frames.set(bytes, at);
-    return frames;
+    if (isCopied) frames.set(bytes, at);
+    this.#write(frames);
+    if (!isCopied) this.#write(bytes);
   }
 
   #writeEnd(stream: Http2Stream, { code, httpStatus, message }: AnswerEnd): void {
@@ -301,17 +305,21 @@ export class Http2Connection implements StreamConnection {
     const out = this.#out;
     if (out.length === 0 || this.#socket.destroyed || this.#socket.writableEnded) return;
     this.#out = [];
+    const isCorked = this.#outBytes >= uncopiedBytes;
+    if (isCorked) this.#socket.cork();
     this.#outBytes = 0;
     let start = 0;
     let bytes = 0;
     for (const [position, { length }] of out.entries()) {
       bytes += length;
-      if (bytes < joinedBytes && position < out.length - 1) continue;
+      const nextLength = out[position + 1]?.length ?? uncopiedBytes;
+      if (bytes < joinedBytes && Math.max(length, nextLength) < uncopiedBytes) continue;
       const part = position === start ? (out[start] as Buffer) : Buffer.concat(out.slice(start, position + 1), bytes);
       if (!this.#socket.write(part)) this.#isFull = true;
       start = position + 1;
       bytes = 0;
     }
+    if (isCorked) this.#socket.uncork();
     this.#options.onSent?.();
   }
 

@@ -26,7 +26,13 @@ export function withoutAcknowledgements(socket: Socket, count: number): Socket {
   const filtered = new Duplex({
     allowHalfOpen: false,
     read: () => socket.resume(),
-    write: (chunk: Buffer, _encoding, done) => socket.write(left > 0 ? filter(chunk) : chunk, done),
+    writev(chunks, done) {
+      socket.cork();
+      for (const [position, { chunk }] of chunks.entries()) {
+        socket.write(left > 0 ? filter(chunk) : chunk, position === chunks.length - 1 ? done : undefined);
+      }
+      socket.uncork();
+    },
     final: (done) => socket.end(done),
     destroy(error, done) {
       socket.destroy();
