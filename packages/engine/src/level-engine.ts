@@ -16,6 +16,9 @@ import { SnapshotEpochs } from './snapshot-epochs.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
 
+/** The values that are read for keepers at once, so that a large write does not hold up the thread. */
+const keptAtOnce = 2_048;
+
 /**
  * An engine over LevelDB or its simulated twin, in which no read is older than the last write.
  *
@@ -130,16 +133,23 @@ export class LevelEngine extends ViewEngine {
   async #keepValues(batches: readonly OperationBatch[]): Promise<void> {
     const keys: Uint8Array[] = [];
     const keepers: ValueKeeper[][] = [];
-    const open = [...this.#keepers];
+    let open = [...this.#keepers];
     for (const batch of batches) {
       for (const { key } of batch) {
         const needing = open.filter((keeper) => keeper.needs(key));
         if (needing.length === 0) continue;
         keys.push(Buffer.from(key));
         keepers.push(needing);
+        if (keys.length < keptAtOnce) continue;
+        await this.#keep(keys.splice(0), keepers.splice(0));
+        open = open.filter((keeper) => this.#keepers.has(keeper));
       }
     }
-    if (keys.length === 0) return;
+    if (keys.length > 0) await this.#keep(keys, keepers);
+  }
+
+  /** Gives the value of each key to the keepers at the same position. */
+  async #keep(keys: Uint8Array[], keepers: readonly (readonly ValueKeeper[])[]): Promise<void> {
     // Damage ends the snapshots that needed the damaged value. It must not end the write, which may be the repair.
     const values = await this.#reader.getMany(keys).catch(onlyDamage);
     for (const [position, key] of keys.entries()) {

@@ -19,7 +19,8 @@ const groupBytes = 4 * 1024 * 1024;
  * Bytes at which a group waits no longer. LevelDB inserts a large group faster for each key, but handing the group over holds up the thread.
  */
 const gatheredBytes = 1024 * 1024;
-/** The operations that are handed to LevelDB in one turn of the event loop, where a group has a prepared batch. */
+/** A group of more operations is handed to LevelDB in several turns of the event loop. */
+const manyOperations = 16_384;
 const turnOperations = 2_048;
 /** Deleted by a batch that is written only for its sync. No real key is empty, so this changes nothing. */
 const noKey = new Uint8Array(0);
@@ -151,7 +152,8 @@ export class LevelWriteQueue {
   }
 
   async #writeBatches(batches: readonly OperationBatch[], sync: boolean): Promise<void> {
-    const isLarge = this.#level.location !== undefined && batches.some((batch) => batch.table() !== undefined);
+    const isLarge =
+      this.#level.location !== undefined && batches.reduce((sum, { count }) => sum + count, 0) > manyOperations;
     const joined = isLarge ? await this.#joinInTurns(batches) : this.#join(batches);
     if (sync && joined.length === 0) joined.del(noKey);
     await this.#surroundings?.before(batches);

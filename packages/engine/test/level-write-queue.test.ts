@@ -194,16 +194,15 @@ describe('a write that nobody waits for', () => {
   });
 });
 
-test('a prepared batch is handed over in several turns, and written as one', async () => {
+test('a large batch is handed over in several turns, and written as one', async () => {
   const level = new ManualLevel();
   const batch = new OperationBatch();
-  for (let index = 0; index < 10_000; index += 1) batch.delete(Buffer.from(String(index)));
-  batch.prepare();
+  for (let index = 0; index < 20_000; index += 1) batch.delete(Buffer.from(String(index)));
   const written = new LevelWriteQueue(level, { syncOlderLogs: async () => {} }).write(batch, { sync: true });
   let turns = 0;
   for (; level.groups.length === 0; turns += 1) await settle();
   await level.end();
   await written;
   expect(turns).toBeGreaterThan(3);
-  expect(level.groups.map(({ operations }) => operations.length)).toEqual([10_000]);
+  expect(level.groups.map(({ operations }) => operations.length)).toEqual([20_000]);
 });
