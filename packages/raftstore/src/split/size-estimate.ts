@@ -83,13 +83,16 @@ export class SizeEstimate {
 
   /**
    * Whether a measurement can wait, because the region is written so fast that the result would be out of date at once, and cannot be too large
-   * yet. A measurement reads the whole region. A region that is never split waits until `regionMaxBytes` more were written.
+   * yet. A measurement reads the whole region. A region that is never split waits until `regionMaxBytes` more were written, and at any
+   * rate for half of its size.
    */
   canWait(
     { regionMaxBytes, regionSplitBytes }: Pick<RaftStoreConfig, 'regionMaxBytes' | 'regionSplitBytes'>,
     isNeverSplit: boolean,
   ): boolean {
-    if (this.#measured === undefined || this.#needsCheck || this.#recentBytes * 8 < regionSplitBytes) return false;
+    if (this.#measured === undefined || this.#needsCheck) return false;
+    if (isNeverSplit && this.#writtenBytes * 2 < this.#measured.bytes) return true;
+    if (this.#recentBytes * 8 < regionSplitBytes) return false;
     return (isNeverSplit ? 0 : this.#measured.bytes) + this.#writtenBytes < regionMaxBytes;
   }
 

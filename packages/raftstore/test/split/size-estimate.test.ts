@@ -55,6 +55,16 @@ describe('SizeEstimate', () => {
     expect(estimate.canWait(limits, true)).toBe(false);
   });
 
+  it('lets a region that is never split wait until half of its size is written, however slowly', () => {
+    const limits = { regionMaxBytes: 1200, regionSplitBytes: partBytes };
+    const estimate = measured();
+    estimate.noteWritten(149);
+    estimate.nextInterval();
+    expect([true, false].map((isNeverSplit) => estimate.canWait(limits, isNeverSplit))).toEqual([true, false]);
+    estimate.noteWritten(1);
+    expect(estimate.canWait(limits, true)).toBe(false);
+  });
+
   it('keeps an even share after a split, and has it measured at the next tick', () => {
     const estimate = measured();
     estimate.noteWritten(30);
