@@ -24,7 +24,9 @@ test('a replica that crashes between the steps of a large delete applies all of 
   for (let round = 0; round < 20; round += 1) {
     await cluster.run(
       Promise.all(
-        Array.from({ length: 100 }, (_, index) => backend.put({ key: Buffer.from(`key/${round}/${index}`) })),
+        Array.from({ length: 100 }, (_, index) =>
+          backend.put({ key: Buffer.from(`key/${round}/${index}`), value: key }),
+        ),
       ),
     );
   }
@@ -41,7 +43,7 @@ test('a replica that crashes between the steps of a large delete applies all of 
     };
     return batch;
   };
-  await cluster.run(backend.put({ key: Buffer.from('other') }));
+  await cluster.run(backend.put({ key: Buffer.from('other'), value: key }));
   await cluster.sleep(500);
   expect(await cluster.run(backend.delete({ key, end }))).toMatchObject({ deleted: 2_000 });
   await cluster.until('the follower crashes', () => writtenAtCrash > 0);
