@@ -10,6 +10,7 @@ export interface ImageReach {
   readonly addedBytes: number;
 }
 
+/** The store whose index is imaged, and where the image goes. */
 export interface ImageKeeperOptions {
   readonly store: MvccStore;
   readonly cache: MachineCache;

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { open, rename, rm } from 'node:fs/promises';
 import { type Engine, machineCacheKey } from '@flotilla/engine';
-import { type Logger, readIfThere } from '@flotilla/runtime';
+import { type Logger, readIfThere, syncFile } from '@flotilla/runtime';
 import type { MachineCache } from './region-machine.ts';
 
+/** Where the file lies, and which database has its digest. */
 export interface CacheFileOptions {
   readonly path: string;
   readonly regionId: number;
@@ -64,9 +65,9 @@ async function writePieces(path: string, pieces: readonly Uint8Array[]): Promise
       hash.update(piece);
       await file.appendFile(piece);
     }
-    await file.datasync();
   } finally {
     await file.close();
   }
+  await syncFile(path);
   return hash.digest();
 }

@@ -19,6 +19,7 @@ A request passes when that is at most 50 ms, or at most a quarter of the request
 
 const attempts = 3;
 
+/** The size of a run. */
 export interface LargeRequestsOptions {
   readonly keys: number;
 }
