@@ -10,6 +10,7 @@ import type {
 import { AccountsFollowers } from './accounts-subscription.ts';
 import { runCommand } from './command-run.ts';
 import { freesSpace } from './frees-space.ts';
+import { ImageKeeper } from './image-keeper.ts';
 import { LargeAnswer } from './large-answer.ts';
 import type { Lease } from './lease-table.ts';
 import { Lessor } from './lessor.ts';
@@ -21,7 +22,7 @@ import { MvccStore } from './mvcc-store.ts';
 import { runQuery } from './query-run.ts';
 import { machineRange } from './record-key.ts';
 import { checkDepth, maxRequestBytes } from './request-check.ts';
-import { Turns } from './steps.ts';
+import { runAtOnce, StepMeter, type Steps, Turns } from './steps.ts';
 import { Upkeep } from './upkeep.ts';
 import { WatchHub } from './watch-hub.ts';
 
@@ -41,15 +42,23 @@ export function createCoordinationMachine(config: Partial<CoordinationMachineCon
 
 class CoordinationMachine implements RegionMachine {
   readonly #host: RegionMachineHost;
-  readonly #config: CoordinationMachineConfig;
+  readonly #config: Required<CoordinationMachineConfig>;
   readonly #lessor: Lessor;
   readonly #watches: WatchHub;
   readonly #upkeep: Upkeep;
   readonly #turns: Turns;
+  readonly #largeAnswers = new Set<LargeAnswer>();
   readonly #accountsFollowers = new AccountsFollowers(() => this.#store.accounts);
   #store: MvccStore;
+  #images: ImageKeeper | undefined;
+  /** Those who wait until the database has what was applied; `undefined` while it has. */
+  #awaitingWrite: (() => void)[] | undefined;
   /** The entry whose calls are being applied, and how many of them were. */
   #entry = { index: -1, calls: 0 };
+  /** Counts the work of all calls of one batch. */
+  #meter = new StepMeter();
+  /** The ticks that have come between the steps of the call that is being applied; `undefined` between calls. */
+  #ticksInCall: number | undefined;
 
   constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>) {
     this.#host = host;
@@ -68,6 +77,7 @@ class CoordinationMachine implements RegionMachine {
       store: () => this.#store,
       reader: host.reader,
       clock,
+      turns: this.#turns,
       pieceBytes: config.pieceBytes,
       progressIntervalMs: config.progressIntervalMs,
     });
@@ -80,7 +90,11 @@ class CoordinationMachine implements RegionMachine {
 
   async load(): Promise<void> {
     this.#watches.beginReset();
-    const store = await loadStore(this.#host.reader, this.#host.runtime.timers, this.#config.recentBytes);
+    const { imageAfterBytes, recentBytes } = this.#config;
+    const { cache } = this.#host;
+    const { store, reach } = await loadStore(this.#host, this.#turns, recentBytes);
+    const whenWritten = (): Promise<void> => this.#whenWritten();
+    this.#images = cache && new ImageKeeper({ store, cache, turns: this.#turns, imageAfterBytes, whenWritten }, reach);
     store.leases.observer = this.#lessor;
     this.#lessor.follow(undefined);
     this.#store = store;
@@ -89,25 +103,36 @@ class CoordinationMachine implements RegionMachine {
   }
 
   apply(payload: Uint8Array, index: number, batch: MachineBatch): Uint8Array {
+    return runAtOnce(this.applyInSteps(payload, index, batch));
+  }
+
+  *applyInSteps(payload: Uint8Array, index: number, batch: MachineBatch): Steps<Uint8Array> {
     if (this.#entry.index !== index) this.#entry = { index, calls: 0 };
     const position = this.#entry.calls;
     this.#entry.calls += 1;
-    return answering(() => {
+    this.#awaitingWrite ??= [];
+    this.#ticksInCall = 0;
+    try {
       if (this.isReplaced) throw new MachineError('Restoring');
       checkDepth(payload, 'command');
       const command = coordinationpb.Command.decode(payload);
       // A record is larger than the request that made it.
       if (command.restore === undefined) checkSize(payload);
+      if (command.purge !== undefined) for (const answer of this.#largeAnswers) yield* answer.beforePurge();
       const store = this.#store;
-      const { revision: before, compactRevision } = store;
-      const answer = runCommand({ store, batch, index, position }, command);
-      for (let revision = before + 1; revision <= store.revision; revision += 1) {
-        this.#watches.publish(store.recent.get(revision));
-      }
+      const { compactRevision } = store;
+      const answer = yield* runCommand(
+        { store, batch, index, position, watches: this.#watches, meter: this.#meter },
+        command,
+      );
       if (store.compactRevision !== compactRevision) this.#watches.forgetPieces();
       if (command.account !== undefined) this.#accountsFollowers.wake();
       return answer;
-    });
+    } catch (error) {
+      return coordinationpb.Answer.encode(refusalOf(error));
+    } finally {
+      this.#ticksInCall = undefined;
+    }
   }
 
   get isReplaced(): boolean {
@@ -116,6 +141,9 @@ class CoordinationMachine implements RegionMachine {
 
   written(): void {
     this.#store.recent.written();
+    this.#meter = new StepMeter();
+    for (const resume of this.#awaitingWrite ?? []) resume();
+    this.#awaitingWrite = undefined;
   }
 
   read(payload: Uint8Array, leadership: MachineLeadership | undefined): Uint8Array {
@@ -125,15 +153,25 @@ class CoordinationMachine implements RegionMachine {
   }
 
   tick(leadership: MachineLeadership | undefined): void {
-    this.#lessor.tick(leadership);
+    if (this.#ticksInCall !== undefined) this.#ticksInCall += 1;
+    // Renewals wait behind a long call, so its time must not count against the leases.
+    if ((this.#ticksInCall ?? 0) > 1) this.#lessor.standStill(leadership);
+    else this.#lessor.tick(leadership);
+    this.#store.recent.tick();
     this.#upkeep.tick(leadership !== undefined);
     this.#watches.tick();
+    this.#images?.tick(this.#host.runtime.clock.monotonicMs());
   }
 
   subscribe(payload: Uint8Array): MachineSubscription {
     const { accounts, dump, query } = decodeSubscription(payload);
     if (accounts !== undefined) return this.#accountsFollowers.subscribe();
-    if (dump !== undefined) return new MachineDump(this.#host.reader, this.#store.compactRevision);
+    if (dump !== undefined)
+      return new MachineDump(
+        this.#host.reader,
+        this.#store.compactRevision,
+        this.#ticksInCall === undefined ? undefined : this.#whenWritten(),
+      );
     if (query.length > 0) return this.#answerHere(query);
     return this.#watches.subscribe(payload);
   }
@@ -142,13 +180,19 @@ class CoordinationMachine implements RegionMachine {
     this.#lessor.follow(undefined);
     this.#watches.close();
     this.#accountsFollowers.close();
+    this.#images?.close();
+  }
+
+  async #whenWritten(): Promise<void> {
+    const waiting = this.#awaitingWrite;
+    if (waiting !== undefined) await new Promise<void>((resolve) => waiting.push(resolve));
   }
 
   #answerHere(payload: Uint8Array): MachineSubscription {
     try {
       const query = decodeQuery(payload);
       if (query.largeAnswer === coordinationpb.LargeAnswer.InPieces)
-        return new LargeAnswer(this.#store, query, this.#turns);
+        return new LargeAnswer(this.#store, query, this.#turns, this.#largeAnswers);
       const answer = runQuery({ store: this.#store, lessor: undefined, watches: this.#watches }, query);
       return new SingleAnswer(answer);
     } catch (error) {

@@ -10,6 +10,8 @@ export class MachineReplica {
   readonly world = new SimulatedWorld(1);
   readonly proposed: coordinationpb.Command[] = [];
   machine: RegionMachine;
+  /** The content of the replica's cache. */
+  cached: Uint8Array | undefined;
   readonly #config: Partial<CoordinationMachineConfig>;
   #batch = this.engine.batch();
   #index = 0;
@@ -28,6 +30,20 @@ export class MachineReplica {
   applyBytes(payload: Uint8Array): Uint8Array {
     this.#index += 1;
     return this.machine.apply(payload, this.#index, this.#batch);
+  }
+
+  /** Applies a command as a store does. `between` runs after each step but the last, with the number of records written so far. */
+  async applyInSteps(
+    command: Partial<coordinationpb.Command>,
+    between: (records: number) => unknown,
+  ): Promise<coordinationpb.Answer> {
+    const payload = coordinationpb.Command.encode(coordinationpb.Command.create(command));
+    this.#index += 1;
+    const steps = this.machine.applyInSteps!(payload, this.#index, this.#batch);
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return coordinationpb.Answer.decode(step.value);
+      await between(this.#batch.count);
+    }
   }
 
   read(query: Partial<coordinationpb.Query>, isLeader = true): coordinationpb.Answer {
@@ -62,6 +78,12 @@ export class MachineReplica {
     return createCoordinationMachine(this.#config).create({
       regionId: 1,
       reader: this.engine,
+      cache: {
+        read: async () => this.cached,
+        write: async (pieces) => {
+          this.cached = Buffer.concat(pieces);
+        },
+      },
       runtime: this.world.createRuntime('replica'),
       propose: async (payload) => {
         this.proposed.push(coordinationpb.Command.decode(payload));

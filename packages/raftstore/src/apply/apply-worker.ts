@@ -1,5 +1,12 @@
 import type { ActorHandler } from '@flotilla/actor';
-import { applyStateKey, type Engine, putRegionState, readRegionState, type WriteBatch } from '@flotilla/engine';
+import {
+  applyStateKey,
+  type Engine,
+  machineCacheKey,
+  putRegionState,
+  readRegionState,
+  type WriteBatch,
+} from '@flotilla/engine';
 import { type metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeerOnStore, withLaterEpoch } from '@flotilla/region';
 import { assert, type Clock, type Timers, unreachable } from '@flotilla/runtime';
@@ -16,7 +23,7 @@ import type { SlowWriteWatch } from '../slow-write-watch.ts';
 import { writeParts } from '../split/new-region-states.ts';
 import { RaftStoreError } from '../store-error.ts';
 import type { ApplyChange, ApplyMessage, ApplyResult } from './message.ts';
-import { type AppliedEntry, type ConsistencyStep, RegionApplier } from './region-applier.ts';
+import { type AppliedEntry, type ConsistencyStep, finishEntry, RegionApplier } from './region-applier.ts';
 import { TrailingWrites } from './trailing-writes.ts';
 
 /** The dependencies of the apply worker. */
@@ -144,6 +151,8 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
         this.#register(message);
         return;
       case 'apply':
+        // A machine's call may take many turns, for which no split or snapshot of another region may stay half done.
+        if (this.#mustWait && this.#appliers.get(message.regionId)?.machine !== undefined) await this.#flush();
         return this.#apply(message);
       case 'beginSnapshot':
         this.#beginSnapshot(message);
@@ -194,7 +203,8 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
         if (proposal !== undefined) this.#answers.push([proposal, failed(outcomeUnknown('the peer was removed'))]);
         continue;
       }
-      const applied = applier.apply(entry, this.#batch, proposal?.request);
+      const begun = applier.apply(entry, this.#batch, proposal?.request);
+      const applied = 'steps' in begun ? await finishEntry(begun, this.#batch, this.#options.timers) : begun;
       if (applied.change !== undefined) {
         changes = [...changes, this.#followChange(applied.change)];
         this.#mustSync ||= applied.change.type !== 'confChangeRefused';
@@ -316,6 +326,7 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     for (const source of message.merged) this.#bury(source, region);
     this.#options.consistency.dropData(region);
     this.#forget(regionId);
+    this.#dropCache(region);
     const applier = new RegionApplier(peerId, region, state, this.#options.machines.kinds);
     this.#appliers.set(regionId, applier);
     this.#touched.add(applier);
@@ -345,12 +356,17 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     });
     this.#forget(regionId);
     const region = withLaterEpoch(applier?.region ?? message.region, finalEpoch);
+    this.#dropCache(region);
     putRegionState(this.#batch, regionId, { state: raft_serverpb.PeerState.Tombstone, region });
     this.#regionsInBatch.add(regionId);
     this.#batch.delete(applyStateKey(regionId));
     this.#mustWait = true;
     this.#mustSync = true;
     this.#results.push({ type: 'tombstoned', regionId, peerId });
+  }
+
+  #dropCache(region: metapb.Region): void {
+    if (this.#options.machines.kinds.ofRegion(region) !== undefined) this.#batch.delete(machineCacheKey(region.id));
   }
 
   #forget(regionId: number): void {

@@ -36,10 +36,23 @@ export interface MachineBatch {
   delete(key: Uint8Array): void;
 }
 
+/**
+ * Bytes that one replica keeps for itself, so that its next load is quicker. They are not replicated, and may be lost at any time.
+ *
+ * Invariant: when they are read, the records are those that the database had at the call of `write`, changed by later calls alone.
+ */
+export interface MachineCache {
+  read(): Promise<Uint8Array | undefined>;
+  /** Replaces the bytes, one call at a time. Never rejects. */
+  write(pieces: readonly Uint8Array[]): Promise<void>;
+}
+
 /** The services of the store that a replica's machine may use. */
 export interface RegionMachineHost {
   readonly regionId: number;
   readonly reader: MachineReader;
+  /** Absent where the database is in memory. */
+  readonly cache?: MachineCache | undefined;
   /** For what a leader does on its own, such as ending leases; what is applied never depends on it. */
   readonly runtime: Runtime;
   /**
@@ -73,6 +86,11 @@ export interface RegionMachine {
    * what the database tells: a call that adds nothing to the batch may be applied again after a crash.
    */
   apply(payload: Uint8Array, index: number, batch: MachineBatch): Uint8Array;
+  /**
+   * Does what `apply` does, and is called in its place. It yields after every few milliseconds of work, and the store's thread serves others
+   * then. No call is applied between two steps, but reads, ticks and subscriptions come, and must see no half of a change.
+   */
+  applyInSteps?(payload: Uint8Array, index: number, batch: MachineBatch): Generator<void, Uint8Array, void>;
   /**
    * Whether a call has written records that the in-memory state does not reflect. A new machine then loads them before
    * the next entry. Later calls of the same entry still reach this machine, which must refuse them.
