@@ -33,10 +33,15 @@ function obey({ regionId, transferLeader }: schedulerpb.RegionHeartbeatResponse)
 }
 
 /** All stores and regions report for some seconds; syncs take so many microseconds on each store. */
-async function pass(seconds: number, syncUs: readonly number[]): Promise<void> {
+async function pass(
+  seconds: number,
+  syncUs: readonly number[],
+  proposeUs?: (storeId: number) => number,
+): Promise<void> {
   for (let second = 0; second < seconds * 10; second += 1) {
     for (const [index, storeId] of storeIds.entries()) {
       const opLatencies = [{ key: 'sync', value: syncUs[index]! }];
+      if (proposeUs?.(storeId)) opLatencies.push({ key: 'propose', value: proposeUs(storeId) });
       core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId, opLatencies, capacity: 1e12, available: 9e11 }));
     }
     for (const [index, leader] of leaders.entries()) {
@@ -80,4 +85,20 @@ test('a disk that is a little slower, or has one bad moment, changes nothing', a
   // Ten times as slow as next to nothing is still next to nothing.
   await pass(5, [1500, 150, 150]);
   expect(transfers).toBe(0);
+});
+
+test('the only store that has commands is not compared with what the others reported long ago', async () => {
+  await pass(1, [3000, 3000, 3000], () => 100);
+  await pass(20, [3000, 3000, 3000], (storeId) => (storeId === leaders[0] ? 5000 : 0));
+  expect(transfers).toBe(0);
+});
+
+test('a busy region is not chased from store to store, and a slow disk is still found', async () => {
+  const proposeUs = (storeId: number) => (storeId === leaders[0] ? 5000 : 100);
+  await pass(20, [3000, 3000, 3000], proposeUs);
+  const moved = transfers;
+  await pass(60, [3000, 3000, 3000], proposeUs);
+  expect(transfers).toBe(moved);
+  await pass(10, [30_000, 3000, 3000], proposeUs);
+  expect(ledBy(1)).toBe(0);
 });

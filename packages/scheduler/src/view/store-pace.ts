@@ -14,6 +14,13 @@ const fastReports = 5;
 const noticeableUs = 2000;
 /** A store that reports nothing for so long has done nothing to be judged by. */
 const currentMs = 60_000;
+/**
+ * A store that recovers within this many reports was most likely slowed by the load of its leaders, which slows the next store just as much.
+ * For `waryMs` after that only syncs count, and they have to be slow in `warySlowReports` reports in a row.
+ */
+const briefReports = 15;
+const waryMs = 600_000;
+const warySlowReports = 10;
 
 interface Pace {
   /** Microseconds by stage, smoothed. */
@@ -22,12 +29,15 @@ interface Pace {
   isSlow: boolean;
   /** Reports in a row that speak for the other state. */
   contrary: number;
+  /** Reports since the store last changed its state. */
+  reports: number;
 }
 
 /** Which stores are clearly slower than the others, by what they report of themselves. */
 export class StorePace {
   readonly #clock: Clock;
   readonly #stores = new Map<number, Pace>();
+  #waryUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -36,16 +46,29 @@ export class StorePace {
   /** Takes in the latencies of a store's heartbeat. */
   observe({ storeId, opLatencies }: schedulerpb.StoreStats): void {
     if (opLatencies.length === 0) return;
-    const pace = this.#stores.get(storeId) ?? { means: new Map(), reportedAtMs: 0, isSlow: false, contrary: 0 };
+    const pace = this.#stores.get(storeId) ?? {
+      means: new Map(),
+      reportedAtMs: 0,
+      isSlow: false,
+      contrary: 0,
+      reports: 0,
+    };
     this.#stores.set(storeId, pace);
     pace.reportedAtMs = this.#clock.monotonicMs();
     for (const { key, value } of opLatencies) pace.means.set(key, ((pace.means.get(key) ?? value) + value) / 2);
-    const ratio = Math.max(...stages.map((stage) => this.#ratioOf(storeId, pace, stage)));
+    // A store without commands reports no time in the mailbox, and its last figure says nothing about the present.
+    if (!opLatencies.some(({ key }) => key === 'propose')) pace.means.delete('propose');
+    pace.reports += 1;
+    const isWary = pace.reportedAtMs < this.#waryUntilMs;
+    const judged = isWary ? ['sync'] : stages;
+    const ratio = Math.max(...judged.map((stage) => this.#ratioOf(storeId, pace, stage)));
     const speaksAgainst = pace.isSlow ? ratio <= fastRatio : ratio >= slowRatio;
     pace.contrary = speaksAgainst ? pace.contrary + 1 : 0;
-    if (pace.contrary < (pace.isSlow ? fastReports : slowReports)) return;
+    if (pace.contrary < (pace.isSlow ? fastReports : isWary ? warySlowReports : slowReports)) return;
+    if (pace.isSlow && pace.reports <= briefReports) this.#waryUntilMs = pace.reportedAtMs + waryMs;
     pace.isSlow = !pace.isSlow;
     pace.contrary = 0;
+    pace.reports = 0;
   }
 
   isSlow(storeId: number): boolean {
