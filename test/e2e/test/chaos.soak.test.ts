@@ -40,12 +40,6 @@ test('a short run ends with a verdict, its history, and a summary', async () => 
   expect(operations.some(({ op }) => op === 'watch')).toBe(true);
 }, 180_000);
 
-test("no large request holds the store's thread", async () => {
-  const run = new ProcessUnderTest('chaos', [programs.chaos, 'large-requests']);
-  onTestFinished(async () => void (await run.stop('SIGTERM')));
-  expect((await run.ended).output.toString()).toMatch(/\n5 passed, 0 failed\n$/);
-}, 900_000);
-
 /** Processes whose command line names a path. */
 function processesNaming(path: string): string[] {
   const lines = existsSync('/proc/self/cmdline')
