@@ -14,8 +14,8 @@ const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
 const pinned = { '@types/node': '~20.19.0' };
 /**
- * The libraries that users need not install, because the bundles hold all that is used of them. rxjs and zod are bundled too, but users
- * need their types, and share rxjs's class `Observable` with the bundles. The audit finds all of them among the dependencies of the parts.
+ * The libraries that users need not install, because the bundles hold all that is used of them. zod is bundled too, but users
+ * need its types. The audit finds all of them among the dependencies of the parts.
  */
 const notInstalled = ['protobufjs', 'pure-rand', 'snappyjs', 'tinyqueue'];
 /**

@@ -1,17 +1,18 @@
 // Bundles built modules, for the programs and threads of the checkout and for the package `flotilla`. Nothing is minified, so that stack
 // traces stay readable.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, relative, sep } from 'node:path';
+import { basename, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { withDirectImports } from './direct-imports.mjs';
+import { rxjsIndex, withInstalledRxjs } from './installed-rxjs.mjs';
 import { lateLoaders, withLateImports } from './late-imports.mjs';
 import { writeLicences } from './licences.mjs';
 import { withMergedChunks } from './merged-chunks.mjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
-/** The libraries that go into bundles. All others are loaded from where npm has installed them. */
-const bundledLibraries = /^(long|protobufjs|pure-rand|rxjs|snappyjs|tinyqueue|tslib|zod)($|\/)/;
+/** The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. */
+const bundledLibraries = /^(long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
 /** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
 const ownAddress = /(?<!new URL\('\.\/[^']*', )import\.meta\.url(?!\)\('[^.])/g;
 
@@ -34,7 +35,7 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
     logLevel: 'warning',
     metafile: true,
     write: false,
-    plugins: [...(isLibrary ? [usersObservable] : []), libraries, ownModules(addressOf)],
+    plugins: [libraries, ownModules(addressOf, isLibrary)],
   });
   mkdirSync(folder, { recursive: true });
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
@@ -45,24 +46,10 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   writeLicences(folder, [metafile], root);
 }
 
-/** Programs check with `instanceof`, so that this one class of rxjs is the installed one. */
-const usersObservable = {
-  name: "users' Observable",
-  setup({ onResolve }) {
-    onResolve({ filter: /^\..*\/Observable$/ }, () => ({
-      path: 'rxjs/internal/Observable',
-      external: true,
-      sideEffects: false,
-    }));
-  },
-};
-
 const libraries = {
   name: 'libraries',
   setup({ onResolve }) {
-    // What rxjs offers to Node is CommonJS, of which nothing can be left out.
-    const rxjs = join(dirname(fileURLToPath(import.meta.resolve('rxjs/package.json'))), 'dist/esm/index.js');
-    onResolve({ filter: /^rxjs$/ }, () => ({ path: rxjs }));
+    onResolve({ filter: /^rxjs$/ }, () => ({ path: rxjsIndex }));
     onResolve({ filter: /^[^.]|^\.\/late-\w+\.cjs$/ }, ({ kind, path }) => {
       if (kind === 'entry-point' || path.startsWith('@flotilla/') || bundledLibraries.test(path)) return undefined;
       return { path, external: true, sideEffects: false };
@@ -70,14 +57,14 @@ const libraries = {
   },
 };
 
-function ownModules(addressOf) {
+function ownModules(addressOf, isLibrary) {
   return {
     name: 'own modules',
     setup({ onLoad }) {
       onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, async ({ path }) => {
         if (!/^(apps|packages)[\\/][^\\/]+[\\/]dist[\\/]/.test(relative(root, path))) return undefined;
         const text = readFileSync(path, 'utf8').replace(ownAddress, () => addressOf(path));
-        return { contents: await withLateImports(withDirectImports(text, path)) };
+        return { contents: await withLateImports(withDirectImports(isLibrary ? withInstalledRxjs(text) : text, path)) };
       });
     },
   };
