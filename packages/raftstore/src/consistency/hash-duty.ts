@@ -1,5 +1,7 @@
 /** A store counts as busy from this many reads and written keys a second. */
 const busyOperationsPerSecond = 100;
+/** A store stays busy for this long, since a hash that begins between two bursts of load runs on into the second. */
+const staysBusyMs = 30_000;
 /** A busy store rests this many times as long as it has hashed. */
 const restFactor = 15;
 /** The longest rest, however long the store has hashed while it was quiet. */
@@ -15,6 +17,7 @@ export class HashDuty {
   /** An average over about a second. */
   #operationsPerSecond = 0;
   #restMs = 0;
+  #quietMs = staysBusyMs;
 
   constructor(tickMs: number) {
     this.#tickMs = tickMs;
@@ -27,6 +30,7 @@ export class HashDuty {
     this.#operationsPerSecond += (rate - this.#operationsPerSecond) * Math.min(1, this.#tickMs / 1_000);
     const restMs = this.#restMs + (isHashing ? restFactor : -1) * this.#tickMs;
     this.#restMs = Math.min(maxRestMs, Math.max(0, restMs));
-    return !isHashing && (this.#restMs === 0 || this.#operationsPerSecond < busyOperationsPerSecond);
+    this.#quietMs = this.#operationsPerSecond < busyOperationsPerSecond ? this.#quietMs + this.#tickMs : 0;
+    return !isHashing && (this.#restMs === 0 || this.#quietMs >= staysBusyMs);
   }
 }
