@@ -1,4 +1,4 @@
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { nextTurn, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { Demand } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Playground, PlaygroundOrder, WorkloadOrder } from './api/playground.ts';
@@ -140,7 +140,7 @@ class NodeConsole implements Console {
     const access = new ClusterAccess(cluster, runtime);
     const findTopic = createTopics(access, {
       nowMs: () => runtime.clock.wallMs(),
-      letOthers: () => new Promise((resolve) => runtime.timers.defer(resolve)),
+      letOthers: () => nextTurn(runtime.timers),
       playground: () => this.#options.playground?.state ?? { nodes: [], here: '' },
     });
     this.#opened = { access, findTopic, feeds: new Map() };

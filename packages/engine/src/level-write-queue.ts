@@ -6,7 +6,7 @@
 // whose sync has not ended yet, so the earlier writes are made durable before the synced write begins, not together with it.
 //
 // The queue's bound is its callers': each write is awaited by whoever made it, and every maker has a bounded mailbox.
-import { createSystemTimers } from '@flotilla/runtime';
+import { createSystemTimers, nextTurn } from '@flotilla/runtime';
 import type { WriteOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import type { Level, LevelBatch, LevelFiles } from './level.ts';
@@ -184,7 +184,7 @@ export class LevelWriteQueue {
       for (const { key, value } of batch) {
         if (value === undefined) joined.del(key);
         else joined.put(key, value);
-        if (joined.length % turnOperations === 0) await new Promise<void>((resolve) => timers.defer(resolve));
+        if (joined.length % turnOperations === 0) await nextTurn(timers);
       }
     }
     return joined;

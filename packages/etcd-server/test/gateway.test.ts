@@ -38,6 +38,27 @@ test('a large range, which is converted in pieces, has the JSON of its keys read
   expect(await call('kv/range', { ...range, limit: 6 })).toEqual({ ...common, kvs: kvs.slice(0, 6), more: true });
 });
 
+test('long lists of leases and of their keys are whole and in order', async () => {
+  const ids = Array.from({ length: 1_100 }, (_, index) => String(70_000 + index));
+  const keys = ids.map((id) => base64(`leased/${id}`));
+  for (let end = ids.length; end > 0; end -= 100) {
+    await Promise.all(ids.slice(end - 100, end).map((ID) => call('lease/grant', { ID, TTL: 600 })));
+    await call('kv/txn', {
+      success: keys.slice(end - 100, end).map((key) => ({ request_put: { key, lease: ids.at(-1) } })),
+    });
+  }
+  expect((await call('lease/leases')).leases).toEqual(ids.map((ID) => ({ ID })));
+  const { TTL, ...rest } = await call('lease/timetolive', { ID: ids.at(-1), keys: true });
+  expect(rest).toEqual({
+    status: 200,
+    header: (await call('kv/range', { key: keys[0] })).header,
+    ID: ids.at(-1),
+    grantedTTL: '600',
+    keys,
+  });
+  expect(Number(TTL)).toBeGreaterThan(0);
+});
+
 async function page(path: string, { endpoint } = node): Promise<[number, string]> {
   const response = await fetch(`http://${endpoint}${path}`);
   return [response.status, await response.text()];

@@ -39,7 +39,7 @@ export { sleepOn } from './sleep.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
-export type { TimerHandle, Timers } from './timers.ts';
+export { nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
 export { utf8TextOf } from './utf8-text.ts';
 export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -14,3 +14,8 @@ export interface Timers {
   /** Resolves after `delayMs`; rejects with the signal's reason when it aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
 }
+
+/** Resolves in a later turn of the event loop, so that long work lets other work run. */
+export function nextTurn(timers: Pick<Timers, 'defer'>): Promise<void> {
+  return new Promise((resolve) => timers.defer(resolve));
+}

@@ -86,7 +86,7 @@ export class KeyHistory {
 
   add(version: Version): void {
     // `push` reserves room for sixteen more, which most keys never have.
-    if (this.#versions.length < 8) this.#versions = this.#versions.concat(version);
+    if (this.#versions.length < 8) this.#versions = this.#versions.toSpliced(this.#versions.length, 0, version);
     else this.#versions.push(version);
   }
 
@@ -215,10 +215,11 @@ export class KeyIndex {
 
   /** Adds a change to a key's history, which the index holds. */
   addVersion(history: KeyHistory, version: Version): void {
+    const wasDeleted = !history.isEmpty && history.live === undefined;
     history.add(version);
     this.#count(version, 1);
     if (version.version === 0) this.#deleted.set(history.key, history);
-    else this.#deleted.delete(history.key);
+    else if (wasDeleted) this.#deleted.delete(history.key);
   }
 
   /** Takes in a history that was filled elsewhere, of a key that the index does not hold; quickest in the order of the keys. */

@@ -1,5 +1,6 @@
 import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { MachineSubscription } from '@flotilla/raftstore';
+import { leaseIdPieces, leaseKeyPieces } from './lease-pieces.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { checkQuery } from './query-run.ts';
@@ -13,7 +14,7 @@ const { TxnResponse } = etcdserverpb;
 const maxAnswerBytes = 2 ** 31;
 
 /**
- * The answer to a range or a read-only transaction, read at one revision in steps between which the replica goes on.
+ * The answer to a range, a read-only transaction or a list about leases, read at one revision in steps between which the replica goes on.
  *
  * The keys are selected first, which gives the length that gRPC sends before a message. Values are read only when their piece is asked for:
  * an answer that is held whole costs more in garbage collection than in reading.
@@ -94,13 +95,17 @@ export class LargeAnswer implements MachineSubscription {
 
   *#answer(): Steps<Piece[]> {
     const store = this.#store;
-    const { range, txn } = this.#query;
+    const { leaseLeases, leaseTimeToLive, range, txn } = this.#query;
     checkQuery(store, this.#query);
     const reading = { store, revision: store.revision, meter: new StepMeter() };
     this.#pinned = BigInt(store.revision);
     if (range !== undefined) return yield* this.#range(reading, range);
     if (txn !== undefined) return yield* this.#transaction(reading, yield* planTransaction(reading, txn));
-    throw new MachineError('InvalidArgument', { detail: 'only ranges and transactions are answered in pieces' });
+    if (leaseLeases !== undefined) return yield* leaseIdPieces(store);
+    if (leaseTimeToLive?.keys === true) return yield* leaseKeyPieces(store, leaseTimeToLive.ID);
+    throw new MachineError('InvalidArgument', {
+      detail: 'only ranges, transactions and lists about leases are answered in pieces',
+    });
   }
 
   *#transaction(reading: StoreReading, { succeeded, operations }: TransactionPlan): Steps<Piece[]> {

@@ -1,4 +1,5 @@
 import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
+import { listedPerStep } from './lease-pieces.ts';
 import type { Lessor } from './lessor.ts';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
@@ -32,6 +33,8 @@ export function runQuery(source: QuerySource, query: coordinationpb.Query): coor
     return create({ txn: readTransaction(store, allowance?.run(store, planning) ?? runAtOnce(planning), allowance) });
   }
   if (leaseKeepAlive !== undefined) return keepAlive(source, leaseKeepAlive);
+  if (allowance !== undefined && listedBy(store, query) > listedPerStep)
+    throw new MachineError('AnswerIsLarge', { revision: store.revision });
   if (leaseTimeToLive !== undefined) return timeToLive(source, leaseTimeToLive);
   if (leaseLeases !== undefined) return leases(source);
   if (watchProgress !== undefined) {
@@ -52,6 +55,12 @@ export function checkQuery(store: MvccStore, query: coordinationpb.Query): void 
     if (!isReadOnly(txn))
       throw new MachineError('InvalidArgument', { detail: 'a transaction that writes is no query' });
   }
+}
+
+/** The length of the list in an answer about leases. */
+function listedBy({ leases }: MvccStore, { leaseLeases, leaseTimeToLive }: coordinationpb.Query): number {
+  if (leaseTimeToLive?.keys === true) return leases.get(leaseTimeToLive.ID)?.keys.size ?? 0;
+  return leaseLeases === undefined ? 0 : leases.size;
 }
 
 /** Whoever reads in pages gets no more in one than a few steps' work. */

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { nextTurn, type Runtime } from '@flotilla/runtime';
 
 /** Long work that yields after every few milliseconds of it, so that its caller can let others have their turn. */
 export type Steps<Result> = Generator<void, Result, void>;
@@ -43,7 +43,7 @@ export class Turns {
   }
 
   next(): Promise<void> {
-    this.#last = this.#last.then(() => new Promise((resolve) => this.#timers.defer(resolve)));
+    this.#last = this.#last.then(() => nextTurn(this.#timers));
     return this.#last;
   }
 

@@ -61,6 +61,8 @@ export class WatchGroup {
   readonly waiting = new Set<WaitingWatch>();
   /** Subscriptions that are open. */
   size = 0;
+  /** No later revision has an event for the group. Without it each of many watches would look through the writes for all others. */
+  #lastWanted = Number.POSITIVE_INFINITY;
 
   constructor(request: etcdserverpb.WatchCreateRequest, source: WatchSource) {
     this.name = groupNameOf(request);
@@ -76,12 +78,14 @@ export class WatchGroup {
 
   /** A revision has something of interest: wakes the subscriptions that wait, there being nothing for them before it. */
   wake(revision: number): void {
+    this.#lastWanted = revision;
     for (const subscription of this.waiting) subscription.wake(revision);
   }
 
   /** Forgets the pieces that were made: once their time is over, or when the data are replaced. */
   forgetPieces(): void {
     this.#pieces.clear();
+    this.#lastWanted = Number.POSITIVE_INFINITY;
   }
 
   /** The next piece from a place that is not compacted; a promise only when it is large, or has to be read from the database. */
@@ -129,6 +133,7 @@ export class WatchGroup {
     const draft = new PieceDraft(place, this.#source.pieceBytes, this.#request.fragment);
     let { revision, sub } = place;
     for (; revision <= lastRevision && revision >= recent.firstRevision; revision += 1, sub = 0) {
+      if (revision > this.#lastWanted) return yield* draft.finish(lastRevision + 1);
       for (const { events } = recent.get(revision); sub < events.length; sub += 1) {
         const event = events[sub] as HistoryEvent;
         const isWanted = isInTextRange(event.key, this.range) && this.wants(event);

@@ -1,19 +1,19 @@
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Codec, etcdserverpb, WireError } from '@flotilla/protocol';
+import { type Codec, WireError } from '@flotilla/protocol';
 import { createHttp1Server } from '@flotilla/rpc';
 import type { Call, CallStream, ServedMethod, StreamMethod, UnaryMethod } from '@flotilla/rpc/server';
-import type { Runtime } from '@flotilla/runtime';
+import { nextTurn, type Runtime } from '@flotilla/runtime';
 import { type AccessList, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import { EtcdError, etcdError, type GrpcCode, grpcCode } from '../etcd-error.ts';
 import { allPieces } from '../pulled-response.ts';
 import type { CallMeter } from './call-meter.ts';
 import type { ConnectedClient } from './connected-client.ts';
 import { methodPathOf } from './gateway-routes.ts';
-import { fromJson, JsonMessageError, toJson } from './json-message.ts';
+import { fromJson, JsonMessageError } from './json-message.ts';
 import type { Pages, ServedPage } from './page.ts';
 import { parseJsonValues } from './parse-json.ts';
-import { rangeJson } from './range-json.ts';
+import { responseJson } from './response-json.ts';
 
 /** The options of the HTTP gateway. */
 export interface HttpFrontOptions {
@@ -121,17 +121,22 @@ export class HttpFront {
     this.#meter.receivedBytes += bytes.length;
     const pieces = await this.#counted(served, served.answer(bytes, call).then(allPieces));
     for (const piece of pieces) this.#meter.sentBytes += piece.length;
-    if (pieces.length > 1 && served.method === etcdserverpb.KV.range) {
-      response.writeHead(200, { 'Content-Type': 'application/json' });
-      for (const text of rangeJson(pieces)) {
-        if (response.destroyed) return;
-        if (!response.write(text)) await drained(response);
-        await new Promise<void>((resolve) => this.#runtime.timers.defer(resolve));
+    response.writeHead(200, { 'Content-Type': 'application/json' });
+    response.end(await this.#writeInSteps(response, responseJson(codec as Codec<object>, pieces)));
+  }
+
+  /** Writes a text in each turn. Returns the last one unwritten, so that a small answer leaves in one piece. */
+  async #writeInSteps(response: ServerResponse, texts: Iterable<string>, opening = ''): Promise<string> {
+    let held: string | undefined;
+    for (const text of texts) {
+      if (response.destroyed) break;
+      if (held !== undefined) {
+        if (!response.write(held)) await drained(response);
+        await nextTurn(this.#runtime.timers);
       }
-      return void response.end();
+      held = held === undefined ? opening + text : text;
     }
-    const text = JSON.stringify(toJson(codec, codec.decode(Buffer.concat(pieces))));
-    response.writeHead(200, { 'Content-Type': 'application/json' }).end(text);
+    return held ?? '';
   }
 
   async #counted<T>(served: ServedMethod, call: Promise<T>): Promise<T> {
@@ -182,23 +187,31 @@ export class HttpFront {
   ): Promise<void> {
     const codec = served.method.response as Codec<object>;
     let fail: (error: Error) => void = ignore;
-    const send = async (answer: unknown): Promise<void> => {
+    // The watches of a stream send side by side, and their lines must not mix.
+    let sent = Promise.resolve();
+    const send = (pieces: readonly Uint8Array[]): Promise<void> => {
       if (!response.headersSent) response.writeHead(200, { 'Content-Type': 'application/json' });
-      const line = `${JSON.stringify({ result: toJson(codec, answer as object) })}\n`;
-      if (!response.write(line)) await drained(response);
+      sent = sent.then(async () => {
+        const last = await this.#writeInSteps(response, responseJson(codec, pieces), '{"result":');
+        if (!response.write(`${last}}\n`)) await drained(response);
+      });
+      return sent;
     };
     const stream: CallStream<unknown, unknown> = {
       ...call,
       requests: each(messages),
-      send,
-      sendBytes: (bytes, rest) => send(codec.decode(rest === undefined ? bytes : Buffer.concat([bytes, rest]))),
+      send: (answer) => send([codec.encode(answer as object)]),
+      sendBytes: (bytes, rest) => send(rest === undefined ? [bytes] : [bytes, rest]),
       fail: (error) => fail(error),
     };
     const failure = new Promise<never>((_resolve, reject) => {
       fail = reject;
     });
     try {
-      await this.#counted(served, Promise.race([served.serve(stream), failure]));
+      await this.#counted(
+        served,
+        Promise.race([served.serve(stream), failure]).finally(() => sent),
+      );
       if (!response.headersSent) response.writeHead(200, { 'Content-Type': 'application/json' });
     } catch (error) {
       const { code, message: text } = this.#errorOf(error);
@@ -258,6 +271,7 @@ function sendText(response: ServerResponse, status: number, text: string): void 
 }
 
 function drained(response: ServerResponse): Promise<void> {
+  if (response.destroyed || response.writableEnded) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {
       response.off('drain', end);

@@ -14,8 +14,9 @@ const inPieces = Query.encode(Query.create({ largeAnswer: LargeAnswer.InPieces }
 const mostAttempts = 3;
 
 /**
- * The encoded response to a range or a read-only transaction, with its header completed. `ask` decides how fresh
+ * The encoded response to a query whose answer may be large, with its header completed. `ask` decides how fresh
  * the answer is, and gives a small one itself. A large one comes from a replica that has reached the revision which `ask` saw.
+ * `fieldsBeside` gives the encoded fields that the pieces of a large answer lack.
  *
  * @throws {EtcdError}
  */
@@ -24,13 +25,14 @@ export async function readInPieces(
   query: Uint8Array,
   ask: (query: Uint8Array, call: Call) => Promise<Uint8Array>,
   call: Call,
+  fieldsBeside?: () => Promise<Uint8Array>,
 ): Promise<Uint8Array[] | PulledResponse> {
   const { headers } = context;
   for (let attempt = 0; attempt < mostAttempts; attempt += 1) {
     const answer = await ask(Buffer.concat([query, refusedIfLarge]), call);
     const refusal = refusalIn(answer);
     if (refusal?.code !== ErrorCode.AnswerIsLarge) return [headers.complete(answerBody(answer))];
-    const response = await readLarge(context, query, refusal.revision, call.signal);
+    const response = await readLarge(context, query, refusal.revision, call.signal, await fieldsBeside?.());
     if (response !== undefined) return response;
     call.signal.throwIfAborted();
   }
@@ -46,6 +48,7 @@ async function readLarge(
   query: Uint8Array,
   leastRevision: bigint,
   signal: AbortSignal,
+  fields: Uint8Array | undefined,
 ): Promise<Uint8Array[] | PulledResponse | undefined> {
   signal.throwIfAborted();
   const subscription = Subscription.create({ query: Buffer.concat([query, inPieces]) });
@@ -63,7 +66,7 @@ async function readLarge(
     const { count = 0, bytes = 0 } = answer?.pieces ?? {};
     const head = count === 0 ? undefined : await stream.next();
     if (head === undefined || revisionOf(head) < leastRevision) return undefined;
-    const completed = headers.complete(head);
+    const completed = headers.complete(head, fields);
     const pieces = [completed];
     isPulled = stream.isLocal && !machine.replica.isLeaderless;
     if (isPulled)

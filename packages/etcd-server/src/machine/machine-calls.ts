@@ -44,11 +44,16 @@ export class MachineCalls {
     answer: Name,
     who: 'anyone' | 'leader' = 'anyone',
   ): Promise<NonNullable<Answer[Name]>> {
-    const { machine, tokens } = this.#context;
-    const caller = decodeCaller(await tokens.callerOf(call));
-    const payload = coordinationpb.Query.encode(coordinationpb.Query.create({ ...query, caller }));
+    const { machine } = this.#context;
+    const payload = await this.encodeQuery(call, query);
     const bytes = who === 'leader' ? machine.readFromLeader(payload, call) : machine.read(payload, call);
     return decodeAnswer(await bytes)[answer] as NonNullable<Answer[Name]>;
+  }
+
+  /** The query with its caller. */
+  async encodeQuery(call: Call, query: Partial<Query>): Promise<Uint8Array> {
+    const caller = decodeCaller(await this.#context.tokens.callerOf(call));
+    return coordinationpb.Query.encode(coordinationpb.Query.create({ ...query, caller }));
   }
 
   /** The header of an answer, completed. */

@@ -2,6 +2,7 @@ import { coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { EtcdError } from '../etcd-error.ts';
+import { readInPieces } from '../machine/large-read.ts';
 import { MachineRefusal } from '../machine/machine-answer.ts';
 import { MachineCalls, type ServiceContext } from '../machine/machine-calls.ts';
 
@@ -22,14 +23,32 @@ export function createLeaseService(context: ServiceContext, timers: Runtime['tim
     unary(Lease.leaseRevoke, async (request, call) => {
       return { header: calls.headerOf(await calls.command(call, { leaseRevoke: request }, 'leaseRevoke')) };
     }),
-    unary(Lease.leaseTimeToLive, async (request, call) => {
-      const answer = await calls.query(call, { leaseTimeToLive: request }, 'leaseTimeToLive', 'leader');
-      return { ...answer, header: calls.headerOf(answer) };
-    }),
-    unary(Lease.leaseLeases, async (request, call) => {
-      const answer = await calls.query(call, { leaseLeases: request }, 'leaseLeases');
-      return { ...answer, header: calls.headerOf(answer) };
-    }),
+    {
+      type: 'unary',
+      method: Lease.leaseTimeToLive,
+      answer: async (bytes, call) => {
+        const { request, response } = Lease.leaseTimeToLive;
+        const leaseTimeToLive = request.decode(bytes);
+        const times = async (): Promise<Uint8Array> => {
+          const query = { leaseTimeToLive: { ...leaseTimeToLive, keys: false } };
+          return response.encode({
+            ...(await calls.query(call, query, 'leaseTimeToLive', 'leader')),
+            header: undefined,
+          });
+        };
+        const ask = (query: Uint8Array) => context.machine.readFromLeader(query, call);
+        return readInPieces(context, await calls.encodeQuery(call, { leaseTimeToLive }), ask, call, times);
+      },
+    },
+    {
+      type: 'unary',
+      method: Lease.leaseLeases,
+      answer: async (bytes, call) => {
+        const leaseLeases = Lease.leaseLeases.request.decode(bytes);
+        const ask = (query: Uint8Array) => context.machine.read(query, call);
+        return readInPieces(context, await calls.encodeQuery(call, { leaseLeases }), ask, call);
+      },
+    },
     streamed(Lease.leaseKeepAlive, (stream) => keepAlive(calls, stream, timers)),
   ];
 }

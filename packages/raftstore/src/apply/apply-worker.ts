@@ -9,7 +9,7 @@ import {
 } from '@flotilla/engine';
 import { type metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeerOnStore, withLaterEpoch } from '@flotilla/region';
-import { assert, type Clock, type Timers, unreachable } from '@flotilla/runtime';
+import { assert, type Clock, nextTurn, type Timers, unreachable } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import type { ConsistencyChecker } from '../consistency/consistency-checker.ts';
 import type { MachineReplica } from '../machine/machine-replica.ts';
@@ -418,6 +418,6 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     this.#bytesSinceSync = sync ? 0 : this.#bytesSinceSync + batch.byteLength;
     const written = this.#writes.write(batch, { sync, isAwaited: mustWait });
     if (mustWait) await written;
-    else await Promise.race([written, new Promise<void>((resolve) => timers.defer(resolve))]);
+    else await Promise.race([written, nextTurn(timers)]);
   }
 }

@@ -2,7 +2,7 @@ import { putApplyState, putRegionState, type WriteBatch } from '@flotilla/engine
 import { type errorpb, type metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
 import { type ConfChange, decodeConfChange, type Entry } from '@flotilla/raft';
 import { epochOf, findPeer, isKeyInRegion, isSameEpoch } from '@flotilla/region';
-import { assert, type Timers } from '@flotilla/runtime';
+import { assert, nextTurn, type Timers } from '@flotilla/runtime';
 import type { CommandResult } from '../command-result.ts';
 import { callResponse } from '../machine/call-answer.ts';
 import { machineNotSplitOff } from '../machine/machine-check.ts';
@@ -49,7 +49,7 @@ export async function finishEntry(
 ): Promise<AppliedEntry> {
   for (;;) {
     batch.prepare?.();
-    await new Promise<void>((resolve) => timers.defer(resolve));
+    await nextTurn(timers);
     const step = steps.next();
     if (step.done === true) return step.value;
   }
