@@ -4,17 +4,18 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Runtime } from '@flotilla/runtime';
 import { wholeNumber } from '../whole-number.ts';
-import { fill, largeRequests } from './large-requests.ts';
+import { type LargeRequest, largeRequests } from './large-requests.ts';
 import { type Hold, MeasuredNode } from './measured-node.ts';
 
 /** The text of `--help`. */
 export const largeRequestsUsage = `usage: npm run chaos -- large-requests [option ...]
 
 Lists, compares, deletes and compacts many keys with one request each, and reads from the node's metrics how long its thread was held.
-A request passes when that is at most 50 ms, or at most a quarter of the request's own time, in one of three attempts.
+A request passes when that is within the limit in one of three attempts. Run this on a quiet machine.
 
-  --keys N   the number of keys (100000)
-  --help     this
+  --keys N       the number of keys (100000)
+  --limit-ms N   the longest that the thread may be held (50)
+  --help         this
 `;
 
 const attempts = 3;
@@ -22,6 +23,7 @@ const attempts = 3;
 /** The size of a run. */
 export interface LargeRequestsOptions {
   readonly keys: number;
+  readonly limitMs: number;
 }
 
 /** Reads a command line: the options, or what is wrong with it. */
@@ -29,36 +31,39 @@ export function parseLargeRequestsOptions(
   args: readonly string[],
 ): LargeRequestsOptions | 'help' | { readonly complaint: string } {
   try {
-    const { values } = parseArgs({ args: [...args], options: { keys: { type: 'string' }, help: { type: 'boolean' } } });
-    return values.help === true ? 'help' : { keys: wholeNumber('--keys', values.keys, 1) ?? 100_000 };
+    const { values } = parseArgs({
+      args: [...args],
+      options: { keys: { type: 'string' }, 'limit-ms': { type: 'string' }, help: { type: 'boolean' } },
+    });
+    if (values.help === true) return 'help';
+    return {
+      keys: wholeNumber('--keys', values.keys, 1) ?? 100_000,
+      limitMs: wholeNumber('--limit-ms', values['limit-ms'], 1) ?? 50,
+    };
   } catch (error) {
     return { complaint: (error as Error).message };
   }
 }
 
-/** A busy machine stretches a request and its steps alike, while work that is not divided takes most of the request's time on any machine. */
-function isShort({ heldMs, tookMs }: Hold): boolean {
-  return heldMs <= Math.max(50, tookMs / 4);
-}
-
 /** Resolves with whether every request has passed. */
 export async function runLargeRequests(
-  { keys }: LargeRequestsOptions,
+  { keys, limitMs }: LargeRequestsOptions,
   _runtime: Runtime,
   say: (line: string) => void,
 ): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-large-requests-'));
   say(`== requests about ${keys} keys; the node's log is in ${directory} until all have passed`);
   const node = await MeasuredNode.start(directory);
-  let hasKeys = false;
+  const isShort = ({ heldMs }: Hold): boolean => heldMs <= limitMs;
+  let filledBy: LargeRequest['fill'] | undefined;
   let failed = 0;
-  for (const { deletes, name, prepare, send } of largeRequests) {
+  for (const { deletes, fill, name, prepare, send } of largeRequests) {
     const holds: Hold[] = [];
     while (holds.length < attempts && !holds.some(isShort)) {
-      if (!hasKeys) await fill(node, keys);
+      if (filledBy !== fill) await fill(node, keys);
       await prepare?.(node);
       holds.push(await node.measure(() => send(node)));
-      hasKeys = !deletes;
+      filledBy = deletes ? undefined : fill;
     }
     if (!holds.some(isShort)) failed += 1;
     const times = holds.map(({ heldMs, tookMs }) => `${Math.round(heldMs)} of ${Math.round(tookMs)} ms`);

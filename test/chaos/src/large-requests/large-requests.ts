@@ -15,14 +15,26 @@ export interface LargeRequest {
   readonly name: string;
   /** Whether the keys have to be written again afterwards. */
   readonly deletes: boolean;
+  /** Writes the keys. */
+  fill(node: MeasuredNode, keys: number): Promise<void>;
   /** What comes before the request, and is not measured. */
   prepare?(node: MeasuredNode): Promise<unknown>;
   send(node: MeasuredNode): Promise<unknown>;
 }
 
-/** The requests that a run measures, in their order. */
-export const largeRequests: readonly LargeRequest[] = [
+const etcdRequests: readonly Omit<LargeRequest, 'fill'>[] = [
   { name: 'a list', deletes: false, send: (node) => node.call(KV.range, RangeRequest.create(all)) },
+  {
+    name: "a list of a lease's keys",
+    deletes: false,
+    send: (node) => node.call(Lease.leaseTimeToLive, { ID: lease, keys: true }),
+  },
+  {
+    name: 'a transaction that lists, as JSON',
+    deletes: false,
+    send: (node) =>
+      node.post('/v3/kv/txn', { success: [{ request_range: { key: btoa('key/'), range_end: btoa('key0') } }] }),
+  },
   { name: 'a transaction that compares, lists and writes', deletes: false, send: transact },
   {
     name: 'a watched delete with previous values',
@@ -36,8 +48,37 @@ export const largeRequests: readonly LargeRequest[] = [
   { name: 'a compaction', deletes: true, prepare: revoke, send: compact },
 ];
 
-/** Writes the keys, all with one lease. */
-export async function fill(node: MeasuredNode, keys: number): Promise<void> {
+const ownRequests: typeof etcdRequests = [
+  { name: 'a scan of raw keys', deletes: false, send: ({ db }) => readAll(db.scan()) },
+  { name: 'a scan of a collection', deletes: false, send: (node) => readAll(itemsOf(node).scan()) },
+  { name: 'a count of a collection', deletes: false, send: (node) => itemsOf(node).count() },
+  { name: 'a clearing of a collection', deletes: true, send: (node) => itemsOf(node).clear() },
+];
+
+/** The requests that a run measures, in their order. */
+export const largeRequests: readonly LargeRequest[] = [
+  ...etcdRequests.map((request) => ({ ...request, fill: fillEtcdKeys })),
+  ...ownRequests.map((request) => ({ ...request, fill: fillOwnKeys })),
+];
+
+function itemsOf({ db }: MeasuredNode) {
+  return db.collection('items', { values: 'bytes' });
+}
+
+async function readAll(items: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of items);
+}
+
+async function fillOwnKeys(node: MeasuredNode, keys: number): Promise<void> {
+  for (let first = 0; first < keys; first += 500) {
+    const names = Array.from({ length: Math.min(500, keys - first) }, (_, at) => `key/${first + at}`);
+    const batch = itemsOf(node).batch(names.map((key) => ({ type: 'put', key, value })));
+    await Promise.all([batch, ...names.map((key) => node.db.put(key, value))]);
+  }
+}
+
+/** All keys get one lease. */
+async function fillEtcdKeys(node: MeasuredNode, keys: number): Promise<void> {
   const { TTL } = Lease.leaseTimeToLive.response.decode(
     await node.call(Lease.leaseTimeToLive, { ID: lease, keys: false }),
   );

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findFreePorts, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
+import { connect as connectDatabase, type Database } from 'flotilla';
 import { type CodedMethod, etcdserverpb } from 'flotilla/protocol';
 import { programs } from '../programs.ts';
 
@@ -18,11 +19,13 @@ const windowBytes = 2 ** 24;
 
 /** One node, and a client of etcd's protocol that decodes no answer, so that a request's time is the node's. */
 export class MeasuredNode {
+  readonly db: Database;
   readonly #url: string;
   readonly #process: ProcessUnderTest;
   readonly #session: ClientHttp2Session;
 
-  private constructor(url: string, running: ProcessUnderTest) {
+  private constructor(url: string, running: ProcessUnderTest, db: Database) {
+    this.db = db;
     this.#url = url;
     this.#process = running;
     this.#session = connect(url, { settings: { initialWindowSize: windowBytes } }, (session) =>
@@ -33,7 +36,7 @@ export class MeasuredNode {
   }
 
   static async start(directory: string): Promise<MeasuredNode> {
-    const [url = '', peerUrl] = (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const [url = '', peerUrl = ''] = (await findFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
     const args = [
       programs.node,
       'etcd',
@@ -43,7 +46,7 @@ export class MeasuredNode {
     ];
     const running = new ProcessUnderTest('node', args, { logPath: join(directory, 'node.log') });
     await waitUntil('the node to be ready', async () => (await fetch(`${url}/readyz`)).ok, 180_000);
-    return new MeasuredNode(url, running);
+    return new MeasuredNode(url, running, await connectDatabase(new URL(peerUrl).host));
   }
 
   /** Resolves with the encoded response. */
@@ -51,6 +54,13 @@ export class MeasuredNode {
     const answer = await buffer(this.#open(method, request).end());
     if (answer.length === 0) throw new Error(`${method.path} was refused`);
     return answer.subarray(prefixBytes);
+  }
+
+  /** Calls the JSON gateway, and reads its answer to the end. */
+  async post(path: string, body: object): Promise<void> {
+    const response = await fetch(`${this.#url}${path}`, { method: 'POST', body: JSON.stringify(body) });
+    if (!response.ok) throw new Error(`${path} was refused: ${await response.text()}`);
+    await response.body?.pipeTo(new WritableStream());
   }
 
   /** Does the work beside a watch, and waits for the watch's first events. */
@@ -77,12 +87,13 @@ export class MeasuredNode {
     await work();
     const tookMs = performance.now() - beganMs;
     // A write reaches the database after its answer.
-    await sleep(tookMs / 2);
+    await sleep(Math.min(2_000, tookMs / 2));
     return { tookMs, heldMs: await heldMs() };
   }
 
   async close(): Promise<void> {
     this.#session.destroy();
+    await this.db.close();
     await this.#process.stop('SIGKILL');
   }
 
