@@ -1,23 +1,49 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { CommitList } from '../src/store/commit-list.ts';
+import { CommitList, type RecentChange } from '../src/store/commit-list.ts';
+import { timestampOf } from '../src/timestamp.ts';
+
+const nameAt = (at: number, length = 4) => String(at).padStart(length, '0');
+const sorted = (changes: readonly RecentChange[]) => changes.map(({ commit, name }) => `${name} ${commit}`).sort();
 
 test('gives the commits that a plain filter finds, for narrow and wide ranges, near and far back', () => {
   const random = createSeededRandom(1);
-  const nameAt = (at: number) => String(at).padStart(4, '0');
   const list = new CommitList();
-  const all: { name: string; commit: bigint }[] = [];
-  for (let step = 20; step < 6_000; step += 1) {
+  const all: RecentChange[] = [];
+  for (let step = 20; step < 8_000; step += 1) {
     const added = { name: nameAt(random.integer(0, 500)), commit: BigInt(step + random.integer(-10, 10)) };
     all.push(added);
     list.add(added.name, added.commit);
-    list.trim(1_000);
+    if (step > 2_000 && step < 4_000) list.trimUnwatched();
+    else list.trimWatched();
     if (step % 20 !== 0) continue;
     const first = random.integer(0, 500);
-    const [from, to] = [nameAt(first), nameAt(first + 2 ** random.integer(0, 10))];
+    const range = { from: nameAt(first), to: nameAt(first + 2 ** random.integer(0, 10)) };
     const after = BigInt(random.integer(Number(list.forgottenUpTo), step));
-    const wanted = all.filter(({ commit, name }) => commit > after && from <= name && name < to);
-    expect(list.after(after, { from, to }).map(({ commit, name }) => ({ name, commit }))).toEqual(wanted);
+    const later = all.filter(({ commit, name }) => commit > after && range.from <= name && name < range.to);
+    const { changes, upTo } = list.between(after, BigInt(step), range, 100);
+    expect(sorted(changes)).toEqual(sorted(later.filter(({ commit }) => commit <= upTo)));
+    expect(changes.filter(({ commit }) => commit < upTo).length).toBeLessThanOrEqual(100);
+    if (changes.length < 100) expect(upTo).toBe(BigInt(step));
+    expect(later.length === 0 ? [0n] : later.map(({ commit }) => commit)).toContain(list.anyAfter(after, range));
   }
   expect(list.forgottenUpTo).toBeGreaterThan(0n);
+});
+
+function listOf(count: number, perMs: number, nameLength: number): CommitList {
+  const list = new CommitList();
+  for (let at = 0; at < count; at += 1) {
+    list.add(nameAt(at, nameLength), timestampOf(1 + Math.floor(at / perMs), at % perMs));
+    list.trimWatched();
+  }
+  return list;
+}
+
+test('keeps what a busy region commits while a watcher passes over its records', () => {
+  expect(listOf(200_000, 5, 30).forgottenUpTo).toBe(0n);
+});
+
+test('drops many commits after a minute, and long names sooner', () => {
+  expect(listOf(80_000, 1, 100).forgottenUpTo).toBeGreaterThan(timestampOf(18_000, 0));
+  expect(listOf(10_000, 5, 4_000).forgottenUpTo).toBeGreaterThan(0n);
 });

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import { nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
@@ -121,7 +121,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
         return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       });
       for (let from = first; from >= 0 && from < batch.changes.length; ) {
-        if (from > first) await new Promise<void>((resolve) => this.#parts.runtime.timers.defer(resolve));
+        if (from > first) await nextTurn(this.#parts.runtime.timers);
         const end = endOfTurn(batch.changes, from);
         yield this.#changesOf(batch.changes, from, end);
         from = end;

@@ -1,5 +1,6 @@
 // A version is the commit timestamp of a write and then its start timestamp, each as 16 hexadecimal digits. Two transactions may be
 // committed at the same timestamp, but no two begin at the same.
+import { writeTimestamp } from '../timestamp.ts';
 import { invalid, shown } from './call-options.ts';
 
 /** The two timestamps of a version. */
@@ -8,9 +9,13 @@ export interface Timestamps {
   readonly start: bigint;
 }
 
+const versionBytes = Buffer.alloc(16);
+
 /** The version of a write. */
 export function formatVersion(commit: bigint, start: bigint): string {
-  return commit.toString(16).padStart(16, '0') + start.toString(16).padStart(16, '0');
+  writeTimestamp(versionBytes, 0, commit);
+  writeTimestamp(versionBytes, 8, start);
+  return versionBytes.toString('hex');
 }
 
 /** The version that lies behind all writes up to a commit timestamp, and before all later ones. */

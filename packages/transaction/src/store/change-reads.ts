@@ -1,6 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
-import { laterOf, maxTimestamp } from '../timestamp.ts';
+import { maxTimestamp } from '../timestamp.ts';
 import { changesInHistory } from './change-history.ts';
 import { ChangePage } from './change-page.ts';
 import type { NameRange, RecentChange } from './commit-list.ts';
@@ -14,7 +14,7 @@ import type { RequestScope } from './request-scope.ts';
 import { isData } from './write-record.ts';
 
 /** Remembered changes that one request reads, which holds up the thread. */
-const maxRecentChanges = 2_048;
+const maxRecentChanges = 1_024;
 const maxReportedLocks = 256;
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
 const lockedWaitMs = 200;
@@ -69,8 +69,7 @@ export class ChangeReads {
       return create({ latest: maxTimestamp });
     recent.watchedAtMs = runtime.clock.monotonicMs();
     const range = rangeOf(request);
-    let latest = 0n;
-    for (const { commit } of recent.after(request.after, range)) latest = laterOf(latest, commit);
+    const latest = recent.commits.anyAfter(request.after, range);
     if (latest > 0n) return create({ latest });
     let isLocked = false;
     for (const name of recent.locks.keys()) isLocked ||= range.from <= name && name < range.to;
@@ -96,7 +95,7 @@ export class ChangeReads {
   #remembers(view: RegionView, after: bigint): boolean {
     const { knowledge } = this.#steps;
     const { began, recent } = knowledge.memory(view);
-    return knowledge.knowsReads(view) && after >= began && recent.reachesBackTo(after);
+    return knowledge.knowsReads(view) && after >= began && after >= recent.commits.forgottenUpTo;
   }
 
   #watchedView(context: kvrpcpb.Context): RegionOutcome<RegionView> {
@@ -154,13 +153,10 @@ function changesInMemory(
   scope: RequestScope,
 ): kvrpcpb.ReadChangesResponse {
   const range = rangeOf(request);
-  let { upTo } = request;
-  let found: RecentChange[] = [];
-  for (const change of recent.after(request.after, range)) {
-    if (change.commit > upTo || (change.name === range.from && change.commit <= request.firstAfter)) continue;
-    if (found.push(change) === maxRecentChanges) upTo = change.commit;
-  }
-  found = found.filter(({ commit }) => commit <= upTo).sort(byKeyAndCommit);
+  const { changes, upTo } = recent.commits.between(request.after, request.upTo, range, maxRecentChanges);
+  const found = changes
+    .filter(({ commit, name }) => name !== range.from || commit > request.firstAfter)
+    .sort(byKeyAndCommit);
   const refusal =
     found.some(({ commit }) => commit <= scope.safePoint) && snapshotRefusal(request.after, scope.safePoint);
   if (refusal) return kvrpcpb.ReadChangesResponse.create({ errors: [refusal] });

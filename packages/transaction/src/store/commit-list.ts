@@ -1,5 +1,4 @@
-import { createNameMap } from '../name-map.ts';
-import { laterOf } from '../timestamp.ts';
+import { laterOf, timestampOf } from '../timestamp.ts';
 
 /** A commit of an entry, by the entry's `keyText`. It may not have been applied: the record decides. */
 export interface RecentChange {
@@ -13,66 +12,131 @@ export interface NameRange {
   readonly to: string;
 }
 
-/** Up to this many commits are looked through one by one. */
-const maxPassed = 256;
+interface Placed {
+  /** The latest commit up to here, which rises along the list although commits come out of order. */
+  readonly latest: bigint;
+}
+
+/** Commits that were proposed one after the other, sorted by name. */
+interface Block extends Placed {
+  readonly names: readonly string[];
+  readonly commits: BigUint64Array;
+  readonly earliest: bigint;
+  readonly bytes: number;
+}
+
+const blockCommits = 256;
+const keptUnwatched = 512;
+/** What a commit costs beside its name. */
+const commitBytes = 32;
+/**
+ * Commits beyond `leastBytes` are kept for a minute. After a split or an election a watcher passes over the region's records once, and
+ * must find here what was committed meanwhile, or it would need pass after pass.
+ */
+const keptTime = timestampOf(60_000, 0);
+const leastBytes = 4 * 1024 * 1024;
+const mostBytes = 32 * 1024 * 1024;
 
 /**
- * Commits in the order in which they were proposed. A watcher of a busy range asks for the last few of them. A watcher of a quiet range
- * beside busy keys asks from far back, again and again, and is answered by an index of names, which is built only for such questions.
+ * The latest commits of a region, in blocks. A question costs a search in each block of its time and the commits that it gets, both for a
+ * watcher that is far behind and for one of a quiet range beside busy keys.
  */
 export class CommitList {
   /** No commit that was dropped is later. */
   forgottenUpTo = 0n;
-  /** Each with the latest commit up to it, which rises although commits come out of order. */
-  #changes: (RecentChange & { readonly latest: bigint })[] = [];
-  /** The positions of the first `#indexed` commits, by name. */
-  readonly #positions = createNameMap<number[]>();
-  #indexed = 0;
+  readonly #blocks: Block[] = [];
+  #bytes = 0;
+  /** The commits behind the last block. */
+  #newest: (RecentChange & Placed)[] = [];
+  #latest = 0n;
 
   add(name: string, commit: bigint): void {
-    this.#changes.push({ name, commit, latest: laterOf(this.#changes.at(-1)?.latest ?? this.forgottenUpTo, commit) });
+    this.#latest = laterOf(this.#latest, commit);
+    this.#newest.push({ name, commit, latest: this.#latest });
   }
 
-  /** Drops all but the latest `kept` commits, once there are twice as many. */
-  trim(kept: number): void {
-    if (this.#changes.length <= 2 * kept) return;
-    this.forgottenUpTo = this.#changes.at(-kept - 1)?.latest ?? 0n;
-    this.#changes = this.#changes.slice(-kept);
-    this.#positions.clear();
-    this.#indexed = 0;
+  /** Drops what no watcher is likely to ask for. */
+  trimWatched(): void {
+    if (this.#newest.length < blockCommits) return;
+    const block = blockOf(this.#newest, this.#latest);
+    this.#newest = [];
+    this.#blocks.push(block);
+    this.#bytes += block.bytes;
+    const isOld = (): boolean => (this.#blocks[0] as Block).latest < block.latest - keptTime;
+    while (this.#bytes > mostBytes || (this.#bytes > leastBytes && isOld())) this.#dropBlock();
   }
 
-  /** The commits of a range after a timestamp, in their order. */
-  after(after: bigint, range: NameRange): RecentChange[] {
-    const changes = this.#changes;
-    let [low, high] = [0, changes.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((changes[middle]?.latest as bigint) > after) high = middle;
-      else low = middle + 1;
-    }
-    const positions = changes.length - low > maxPassed ? this.#positionsIn(range, low) : undefined;
-    const candidates = positions?.map((at) => changes[at] as RecentChange) ?? changes.slice(low);
-    return candidates.filter(({ commit, name }) => range.from <= name && name < range.to && commit > after);
+  /** Keeps enough for a watch that is just beginning, and sorts nothing. */
+  trimUnwatched(): void {
+    if (this.#newest.length <= 2 * keptUnwatched) return;
+    while (this.#blocks.length > 0) this.#dropBlock();
+    this.forgottenUpTo = (this.#newest.at(-keptUnwatched - 1) as Placed).latest;
+    this.#newest = this.#newest.slice(-keptUnwatched);
   }
 
-  /** The positions of a range from `first` on; `undefined` if the range has so many names that looking through is quicker. */
-  #positionsIn({ from, to }: NameRange, first: number): number[] | undefined {
-    const changes = this.#changes;
-    for (; this.#indexed < changes.length; this.#indexed += 1) {
-      const { name } = changes[this.#indexed] as RecentChange;
-      if (this.#positions.get(name)?.push(this.#indexed) === undefined) this.#positions.set(name, [this.#indexed]);
+  /** All commits of a range between two timestamps, in no order. The answer's `upTo` is lowered so that there are about `limit` at most. */
+  between(after: bigint, until: bigint, range: NameRange, limit: number): { changes: RecentChange[]; upTo: bigint } {
+    let upTo = until;
+    let changes: RecentChange[] = [];
+    const take = (found: readonly RecentChange[]): void => {
+      for (const change of found) if (change.commit <= upTo) changes.push(change);
+      if (changes.length <= limit) return;
+      upTo = BigUint64Array.from(changes, ({ commit }) => commit).sort()[limit - 1] as bigint;
+      changes = changes.filter(({ commit }) => commit <= upTo);
+    };
+    for (const block of partAfter(this.#blocks, after)) {
+      if (block.earliest <= upTo) take(changesIn(block, after, range));
     }
-    const found: number[] = [];
-    let namesLeft = (changes.length - first) >> 2;
-    for (const [name, positions] of this.#positions.entries(from)) {
-      if (name >= to) break;
-      namesLeft -= 1;
-      if (namesLeft < 0) return undefined;
-      for (let at = positions.length - 1; at >= 0 && (positions[at] as number) >= first; at -= 1) {
-        found.push(positions[at] as number);
-      }
-    }
-    return found.sort((left, right) => left - right);
+    take(this.#newestIn(after, range));
+    return { changes, upTo };
   }
+
+  /** One of the latest commits of a range after a timestamp; 0 if there is none. */
+  anyAfter(after: bigint, range: NameRange): bigint {
+    let found = this.#newestIn(after, range);
+    const blocks = partAfter(this.#blocks, after);
+    while (blocks.length > 0 && found.length === 0) found = changesIn(blocks.pop() as Block, after, range);
+    return found.reduce((latest, { commit }) => laterOf(latest, commit), 0n);
+  }
+
+  #newestIn(after: bigint, { from, to }: NameRange): RecentChange[] {
+    return partAfter(this.#newest, after).filter(({ commit, name }) => from <= name && name < to && commit > after);
+  }
+
+  #dropBlock(): void {
+    const { bytes, latest } = this.#blocks.shift() as Block;
+    this.#bytes -= bytes;
+    this.forgottenUpTo = latest;
+  }
+}
+
+function blockOf(changes: RecentChange[], latest: bigint): Block {
+  const names = changes.sort((left, right) => (left.name < right.name ? -1 : 1)).map(({ name }) => name);
+  const commits = BigUint64Array.from(changes, ({ commit }) => commit);
+  const bytes = names.reduce((sum, name) => sum + name.length + commitBytes, 0);
+  return { names, commits, earliest: commits.toSorted()[0] as bigint, latest, bytes };
+}
+
+function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameRange): RecentChange[] {
+  const found: RecentChange[] = [];
+  for (let at = firstWhere(names, (name) => name >= from); at < names.length && (names[at] as string) < to; at += 1) {
+    const commit = commits[at] as bigint;
+    if (commit > after) found.push({ name: names[at] as string, commit });
+  }
+  return found;
+}
+
+function partAfter<Item extends Placed>(items: readonly Item[], after: bigint): Item[] {
+  return items.slice(firstWhere(items, ({ latest }) => latest > after));
+}
+
+/** The first position from which on a condition holds. */
+function firstWhere<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (holds(items[middle] as Item)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

@@ -111,20 +111,30 @@ export class EntryWriter {
       names.add(write.name);
     }
     if (free.length > 0) void this.#run({ ...group, writes: free }, false);
-    for (const write of busy) this.#standInLine(group, write);
+    this.#standInLine(group, busy);
   }
 
-  #standInLine({ addsData, context }: Group, write: Pending): void {
-    const place = `${placeOf(context, addsData)} ${write.name}`;
-    const line = this.#lines.get(place);
-    if (line !== undefined && !line.isClosed && hasRoom(line, write)) {
+  /** Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more. */
+  #standInLine({ addsData, context }: Group, writes: readonly Pending[]): void {
+    if (writes.length === 0) return;
+    const region = placeOf(context, addsData);
+    const fresh = groupOf(context, addsData);
+    const places: string[] = [];
+    for (const write of writes) {
+      const place = `${region} ${write.name}`;
+      let line = this.#lines.get(place);
+      if (line === undefined || line.isClosed || !hasRoom(line, write)) {
+        line = fresh;
+        this.#lines.set(place, fresh);
+        places.push(place);
+      }
       line.writes.push(write);
       line.bytes += write.bytes;
-      return;
     }
-    const fresh = { ...groupOf(context, addsData), writes: [write], bytes: write.bytes };
-    this.#lines.set(place, fresh);
-    void this.#run(fresh, true).then(() => this.#lines.get(place) === fresh && this.#lines.delete(place));
+    if (places.length === 0) return;
+    void this.#run(fresh, true).then(() => {
+      for (const place of places) if (this.#lines.get(place) === fresh) this.#lines.delete(place);
+    });
   }
 
   /** Runs a group's step and answers its writes. Never rejects. */
@@ -151,12 +161,14 @@ export class EntryWriter {
       const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true };
       const { regionError } = await this.#steps.change(group, create, step);
       group.isClosed = true;
+      const unstamped: Pending[] = [];
       for (const [at, write] of writes.entries()) {
         const response = regionError === undefined ? responses[at] : create({ regionError });
-        if (response === undefined) this.#standInLine(group, write);
+        if (response === undefined) unstamped.push(write);
         else if (response instanceof Error) write.reject(response);
         else write.resolve(response);
       }
+      this.#standInLine(group, unstamped);
     } catch (error) {
       group.isClosed = true;
       for (const { reject } of writes) reject(error);

@@ -95,6 +95,7 @@ async function pickVersion(
       if (record.value.length === newestBytes) seen.newestCommit = decodeNewest(record.value).commit;
       continue;
     }
+    if (picked !== undefined && !isReverse && onVersion === undefined) continue;
     const found = { at: versionOf(record.key), write: decodeWrite(record.value) };
     onVersion?.(found);
     if (found.at <= version && isData(found.write.kind) && (isReverse || picked === undefined)) picked = found;
@@ -102,7 +103,10 @@ async function pickVersion(
 }
 
 function isOfKey({ key }: KeyValue, clusterKey: Uint8Array): boolean {
-  return key.length >= clusterKey.length && compareKeys(key.subarray(0, clusterKey.length), clusterKey) === 0;
+  // From the end, where neighbours differ.
+  let at = clusterKey.length - 1;
+  while (at >= 0 && key[at] === clusterKey[at]) at -= 1;
+  return at < 0;
 }
 
 /** The part of a record's key that stands for the user's key; all of it where somebody else's record has come among ours. */

@@ -1,14 +1,10 @@
 import { maxTimestamp } from '../timestamp.ts';
-import { CommitList, type NameRange, type RecentChange } from './commit-list.ts';
+import { CommitList, type NameRange } from './commit-list.ts';
 import type { EntryEvent } from './record-changes.ts';
 
 interface Waiter extends NameRange {
   readonly wake: (latest: bigint) => void;
 }
-
-/** Enough for a watch that is just beginning. */
-const keptUnwatched = 512;
-const keptWatched = 65_536;
 
 /**
  * What the leader of one region remembers of its collections for watchers: the keys of the latest commits, and while somebody watches,
@@ -21,7 +17,7 @@ export class RecentChanges {
   hasAllLocks = false;
   /** When the region was last asked for changes, in monotonic milliseconds. */
   watchedAtMs = 0;
-  readonly #commits = new CommitList();
+  readonly commits: CommitList = new CommitList();
   #loading: Promise<void> | undefined;
   readonly #rangeWaiters = new Set<Waiter>();
   readonly #keyWaiters = new Map<string, Set<Waiter>>();
@@ -52,9 +48,10 @@ export class RecentChanges {
   propose(events: readonly EntryEvent[]): void {
     for (const event of events) {
       if (event.type === 'locked') this.locks?.set(event.name, event.start);
-      if (event.type === 'changed') this.#commits.add(event.name, event.commit);
+      if (event.type === 'changed') this.commits.add(event.name, event.commit);
     }
-    this.#commits.trim(this.locks === undefined ? keptUnwatched : keptWatched);
+    if (this.locks === undefined) this.commits.trimUnwatched();
+    else this.commits.trimWatched();
   }
 
   /** Wakes those who wait for a write that has ended. A lock wakes them too, since locks alone can commit a transaction. */
@@ -70,16 +67,6 @@ export class RecentChanges {
       for (const waiter of this.#keyWaiters.get(name) ?? []) waiter.wake(latest);
       for (const waiter of this.#rangeWaiters) if (waiter.from <= name && name < waiter.to) waiter.wake(latest);
     }
-  }
-
-  /** Whether all commits that this leader has made after a timestamp are remembered. */
-  reachesBackTo(after: bigint): boolean {
-    return after >= this.#commits.forgottenUpTo;
-  }
-
-  /** The commits of a range after a timestamp, in the order in which they were proposed. */
-  after(after: bigint, range: NameRange): readonly RecentChange[] {
-    return this.#commits.after(after, range);
   }
 
   /** Calls `wake` at each write to the range, until the returned function is called. */

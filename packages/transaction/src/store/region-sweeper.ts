@@ -11,7 +11,7 @@ import { rangeWithin } from './live-walk.ts';
 import type { RegionSteps } from './region-steps.ts';
 import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
 
-const marksPerPage = 2_048;
+const marksPerPage = 512;
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
 /** The pause after a refusal, and before a locked entry is tried again. */

@@ -1,7 +1,7 @@
 import type { Timers } from '@flotilla/runtime';
 
 /** The most expired keys that a store removes at once. */
-export const sweptKeysAtOnce = 128;
+export const sweptKeysAtOnce = 64;
 /** A step that takes longer no longer counts, so that a region without a majority does not stop the others. */
 const maxTurnMs = 250;
 

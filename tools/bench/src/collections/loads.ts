@@ -76,12 +76,17 @@ export async function whileWatched<Result>(
   return result;
 }
 
-/** Lets keys expire in one second, and measures the sweep: its length, and the longest that a get of another key has waited meanwhile. */
+interface Waits {
+  readonly longestMs: number;
+  readonly p99Ms: number;
+}
+
+/** Lets keys expire in one second, and measures the sweep: its length, and the waits of gets of another key before and during it. */
 export async function sweepOf(
   items: Collection<Uint8Array>,
   keys: number,
   note: (text: string) => void,
-): Promise<{ seconds: number; pauseMs: number }> {
+): Promise<{ seconds: number; before: Waits; during: Waits }> {
   // The expiry has to lie behind the last write, so a trial shows how long the writes will take. Splits and compactions slow later ones.
   const trialKeys = Math.min(keys, 20_000);
   const trialBeganMs = Date.now();
@@ -100,15 +105,21 @@ export async function sweepOf(
       if (expired === keys) return;
     }
   })();
-  await sleep(Math.max(0, expiresAtMs - Date.now()));
-  let pauseMs = 0;
-  while (expired < keys) {
-    const beganMs = performance.now();
-    await items.get('neighbour');
-    pauseMs = Math.max(pauseMs, performance.now() - beganMs);
-    await Promise.race([sleep(5), watching]);
-  }
-  return { seconds: (Date.now() - expiresAtMs) / 1_000, pauseMs };
+  const waitsUntil = async (isOver: () => boolean): Promise<Waits> => {
+    const waitsMs: number[] = [];
+    do {
+      const beganMs = performance.now();
+      await items.get('neighbour');
+      waitsMs.push(performance.now() - beganMs);
+      await Promise.race([sleep(5), watching]);
+    } while (!isOver());
+    const sorted = Float64Array.from(waitsMs).sort();
+    return { longestMs: sorted.at(-1) as number, p99Ms: percentile(sorted, 0.99) };
+  };
+  await sleep(Math.max(0, expiresAtMs - 60_000 - Date.now()));
+  const before = await waitsUntil(() => Date.now() >= expiresAtMs);
+  const during = await waitsUntil(() => expired >= keys);
+  return { seconds: (Date.now() - expiresAtMs) / 1_000, before, during };
 }
 
 async function fill(items: Collection<Uint8Array>, keys: number, expiresAtMs: number): Promise<void> {

@@ -49,9 +49,12 @@ export async function runCollectionsSuite(print: (line: string) => void, args: r
     await compareWatchers(stage, parts, cluster);
     await splitCollection(cluster, 16);
     await measureDelays(stage);
-    const { pauseMs, seconds } = await sweepOf(stage.items, options.expiring, parts.note);
+    const { before, during, seconds } = await sweepOf(stage.items, options.expiring, parts.note);
     print(
-      `${options.expiring} keys that expire together: swept in ${seconds.toFixed(1)} s, longest get ${pauseMs.toFixed(0)} ms`,
+      `${options.expiring} keys that expire together: swept in ${seconds.toFixed(1)} s, longest get ${during.longestMs.toFixed(0)} ms`,
+    );
+    print(
+      `p99 of those gets: ${during.p99Ms.toFixed(0)} ms; longest get just before the sweep: ${before.longestMs.toFixed(0)} ms`,
     );
   });
 }
