@@ -1,5 +1,5 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc/client';
+import { Connection, type FramePreference } from '@flotilla/rpc/client';
 import { type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { failedOutcome } from './call-failure.ts';
@@ -34,7 +34,7 @@ export class GrpcStoreChannels implements StoreChannels {
   readonly #config: RawClientConfig;
   readonly #runtime: Runtime;
   readonly #local: LocalStore | undefined;
-  readonly #prefersFrames: boolean;
+  readonly #prefersFrames: FramePreference;
   readonly #channels = new Map<number, Channel>();
   readonly #resolving = new Map<number, Promise<Channel>>();
   /** Stores whose address is asked for again before the next attempt. */
@@ -46,7 +46,7 @@ export class GrpcStoreChannels implements StoreChannels {
     config: RawClientConfig,
     runtime: Runtime,
     local?: LocalStore,
-    prefersFrames = false,
+    prefersFrames: FramePreference = false,
   ) {
     this.#scheduler = scheduler;
     this.#config = config;
@@ -205,7 +205,7 @@ export class GrpcStoreChannels implements StoreChannels {
     const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
     const connection = new Connection(
       { address, clusterId, ...patience, channelOptions, runtime: this.#runtime },
-      { prefersFrames: this.#prefersFrames && former === undefined },
+      { prefersFrames: former === undefined && this.#prefersFrames },
     );
     const channel = { connection, clusterId, streams: undefined };
     this.#channels.set(storeId, channel);

@@ -35,6 +35,8 @@ export interface RawClientOptions {
   readonly localStore?: LocalStore | undefined;
   /** How stores are reached: over gRPC unless given. Closed with the client. */
   readonly channels?: StoreChannels | undefined;
+  /** Makes the first few calls to each store over frames, so that a program that ends soon does not load gRPC. */
+  readonly beginsOverFrames?: boolean | undefined;
 }
 
 /**
@@ -111,7 +113,7 @@ class RoutingRawClient implements WholeRawClient {
   /** The fast path for single keys; used only when writes of unknown outcome are not retried. */
   readonly #direct: DirectCalls | undefined;
 
-  constructor({ schedulerClient, runtime, config: partial, localStore, channels }: RawClientOptions) {
+  constructor({ schedulerClient, runtime, config: partial, localStore, channels, beginsOverFrames }: RawClientOptions) {
     const config = resolveRawClientConfig(partial);
     this.#schedulerClient = schedulerClient;
     this.#runtime = runtime;
@@ -120,7 +122,13 @@ class RoutingRawClient implements WholeRawClient {
     this.#directory = new RegionDirectory(schedulerClient, config, runtime);
     let commandsTo: DirectCallsOptions['commandsTo'] = () => undefined;
     if (channels === undefined) {
-      const grpc = new GrpcStoreChannels(schedulerClient, config, runtime, localStore);
+      const grpc = new GrpcStoreChannels(
+        schedulerClient,
+        config,
+        runtime,
+        localStore,
+        beginsOverFrames === true && 'atFirst',
+      );
       commandsTo = (storeId) => grpc.commandsTo(storeId);
       this.#channels = grpc;
     } else this.#channels = channels;

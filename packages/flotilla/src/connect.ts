@@ -41,6 +41,7 @@ export async function connect(
   const runtime = { ...world, certificates };
   const schedulerClient = await GrpcSchedulerClient.connect({
     endpoints,
+    beginsOverFrames: true,
     runtime,
     config: {
       connectTimeoutMs: timeoutMs,
@@ -49,7 +50,12 @@ export async function connect(
     },
     ...(signal === undefined ? {} : { signal }),
   });
-  const client = createRawClient({ schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } });
+  const client = createRawClient({
+    schedulerClient,
+    runtime,
+    beginsOverFrames: true,
+    config: { requestTimeoutMs: timeoutMs },
+  });
   return new Database({
     client,
     transact: (encoding) => createTransactionClient({ schedulerClient, runtime, encoding, config: { timeoutMs } }),

@@ -1,4 +1,4 @@
-export { Connection } from './connection.ts';
+export { Connection, type FramePreference } from './connection.ts';
 export {
   type CallOutcome,
   type ConnectionOptions,

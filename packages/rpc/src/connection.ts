@@ -4,6 +4,13 @@ import { FramedCalls } from './frame/framed-calls.ts';
 import { type CallOutcome, type ConnectionOptions, GrpcChannel, type SingleCallOptions } from './grpc/grpc-channel.ts';
 import { grpcStatus } from './grpc/grpc-status.ts';
 
+/** Whether a connection uses frames. `atFirst` is for a client that cannot know whether its program will end soon. */
+export type FramePreference = boolean | 'atFirst';
+
+/** With `atFirst`, frames carry this many calls, within this time. */
+const firstCalls = 16;
+const firstMs = 2_000;
+
 /**
  * Single calls to one server. This class alone chooses their transport.
  *
@@ -15,9 +22,18 @@ export class Connection {
   #frames: FramedCalls | undefined;
   #grpc: GrpcChannel | undefined;
   #isClosed = false;
+  #framedCallsLeft: number;
+  #framedUnderWay = 0;
+  readonly #framesEndMs: number;
 
-  constructor(options: ConnectionOptions, { prefersFrames = false }: { readonly prefersFrames?: boolean } = {}) {
+  constructor(
+    options: ConnectionOptions,
+    { prefersFrames = false }: { readonly prefersFrames?: FramePreference } = {},
+  ) {
     this.#options = options;
+    const framesMs = prefersFrames === 'atFirst' ? firstMs : Number.POSITIVE_INFINITY;
+    this.#framesEndMs = options.runtime.clock.monotonicMs() + framesMs;
+    this.#framedCallsLeft = prefersFrames === 'atFirst' ? firstCalls : Number.POSITIVE_INFINITY;
     const keepaliveTimeoutMs = Math.min(options.keepaliveTimeoutMs, options.connectTimeoutMs);
     this.#frames = prefersFrames ? new FramedCalls({ ...options, keepaliveTimeoutMs }) : undefined;
   }
@@ -28,11 +44,16 @@ export class Connection {
 
   /** Whether the next call goes over frames. */
   get usesFrames(): boolean {
-    return this.#frames !== undefined;
+    return (
+      this.#frames !== undefined &&
+      this.#framedCallsLeft > 0 &&
+      this.#options.runtime.clock.monotonicMs() < this.#framesEndMs
+    );
   }
 
   /** The gRPC side, which also carries streams. The first use loads grpc-js. */
   get grpc(): GrpcChannel {
+    this.#retireFrames();
     this.#grpc ??= new GrpcChannel(this.#options);
     return this.#grpc;
   }
@@ -46,7 +67,7 @@ export class Connection {
     request: Request,
     options: SingleCallOptions & { readonly connectSignal?: AbortSignal },
   ): Promise<CallOutcome<Response>> {
-    const framed = await this.#frames?.call(method, request, options);
+    const framed = this.usesFrames ? await this.#callOverFrames(method, request, options) : undefined;
     if (framed?.type === 'answered') return framed;
     if (framed?.type === 'refused') {
       const { code, details } = framed;
@@ -54,8 +75,10 @@ export class Connection {
       if (code === grpcStatus.UNAVAILABLE) this.#leaveFrames();
       return { type: 'refused', cause: Object.assign(new Error(details), { code, details }) };
     }
-    if (options.signal?.aborted !== true) this.#leaveFrames();
+    if (framed !== undefined && options.signal?.aborted !== true) this.#leaveFrames();
     if (framed?.type === 'broken') return framed;
+    // A server that has been silent would keep the caller waiting for as long again.
+    if (framed !== undefined && this.#options.runtime.clock.monotonicMs() >= this.#framesEndMs) return framed;
     if (this.#isClosed) return { type: 'notSent', cause: new Error('the client was closed') };
     if (options.signal?.aborted === true) return { type: 'notSent', cause: options.signal.reason };
     const { grpc } = this;
@@ -88,6 +111,24 @@ export class Connection {
   close(): void {
     this.end();
     this.#grpc?.close();
+  }
+
+  async #callOverFrames<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: SingleCallOptions,
+  ) {
+    this.#framedCallsLeft -= 1;
+    this.#framedUnderWay += 1;
+    const outcome = await this.#frames?.call(method, request, options);
+    this.#framedUnderWay -= 1;
+    this.#retireFrames();
+    return outcome;
+  }
+
+  /** Closes frames whose time is over, once no call waits for an answer there. */
+  #retireFrames(): void {
+    if (this.#framedUnderWay === 0 && !this.usesFrames) this.#leaveFrames();
   }
 
   #leaveFrames(): void {

@@ -55,17 +55,20 @@ test('open, a put and close load few modules, and only the libraries of storage'
   expect(bytes).toBeLessThanOrEqual(3_800_000);
 });
 
-test('connect, a get and close load gRPC, but not the engine', async () => {
+test('connect, a get and close load neither gRPC nor the engine', async () => {
   const cluster = await ProcessCluster.start({ programs, nodes: 1 });
   onTestFinished(() => cluster.close());
-  const { bytes, modules, packages } = await run(`
+  const program = `
     import { connect } from 'flotilla';
     const db = await connect('${cluster.schedulerAddress}');
     await db.get('a');
-    await db.close();`);
-  expect(packages).toEqual(['@grpc/grpc-js', '@js-sdsl/ordered-map', 'flotilla', 'rxjs', 'sorted-btree']);
-  expect(modules).toBeLessThanOrEqual(118);
-  expect(bytes).toBeLessThanOrEqual(2_900_000);
+    await db.close();`;
+  // The first run may wait for the cluster's first leader. Frames are used for a short time, which the second run stops.
+  await run(program);
+  const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
+  expect(packages).toEqual(['flotilla', 'rxjs', 'sorted-btree']);
+  expect(modules).toBeLessThanOrEqual(50);
+  expect(bytes).toBeLessThanOrEqual(2_100_000);
 });
 
 test('exported classes have their own names, and entries share them', () => {

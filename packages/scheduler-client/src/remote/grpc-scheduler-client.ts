@@ -29,6 +29,8 @@ export interface GrpcSchedulerClientOptions {
    * load than such a program needs for all its calls.
    */
   readonly prefersFrames?: boolean | undefined;
+  /** Makes only the first few calls over frames, so that a program loads gRPC unless it ends soon. */
+  readonly beginsOverFrames?: boolean | undefined;
   /**
    * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the
    * cluster that is restored or recovered from its own; its `clusterId` changes then.
@@ -67,7 +69,8 @@ export class GrpcSchedulerClient implements SchedulerClient {
    * @throws {GrpcSchedulerClientConfigError} when the configuration cannot be used.
    */
   static async connect(options: GrpcSchedulerClientOptions): Promise<GrpcSchedulerClient> {
-    const { endpoints, prefersFrames, runtime, signal } = options;
+    const { beginsOverFrames, endpoints, runtime, signal } = options;
+    const prefersFrames = options.prefersFrames ?? (beginsOverFrames === true && 'atFirst');
     const config = resolveGrpcSchedulerClientConfig(options.config);
     const connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames });
     try {

@@ -1,5 +1,5 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { Connection } from '@flotilla/rpc/client';
+import { Connection, type FramePreference } from '@flotilla/rpc/client';
 import { backoffMs, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
@@ -47,7 +47,7 @@ export class SchedulerConnection {
   readonly #endpoints: SchedulerEndpoints;
   /** By endpoint. */
   readonly #connections = new Map<string, Connection>();
-  readonly #prefersFrames: boolean;
+  readonly #prefersFrames: FramePreference;
   readonly #runtime: Runtime;
   readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
@@ -64,7 +64,7 @@ export class SchedulerConnection {
     endpoints: readonly string[],
     runtime: Runtime,
     config: ResolvedClientConfig,
-    { prefersFrames = false }: { readonly prefersFrames?: boolean | undefined } = {},
+    { prefersFrames = false }: { readonly prefersFrames?: FramePreference | undefined } = {},
   ) {
     this.#endpoints = new SchedulerEndpoints(endpoints);
     this.#runtime = runtime;
@@ -216,7 +216,7 @@ export class SchedulerConnection {
   }
 
   /** Opens a further connection to one member. The caller closes it. */
-  connect(address: string, prefersFrames: boolean): Connection {
+  connect(address: string, prefersFrames: FramePreference): Connection {
     const { backoffInitialMs, backoffMaxMs, keepaliveTimeMs, keepaliveTimeoutMs, requestTimeoutMs } = this.#config;
     const channelOptions = {
       'grpc.initial_reconnect_backoff_ms': backoffInitialMs,
