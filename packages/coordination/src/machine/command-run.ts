@@ -7,7 +7,7 @@ import { headerOf } from './range-read.ts';
 import { restoreRecords } from './record-restore.ts';
 import { checkDelete, checkPut, checkTransaction } from './request-check.ts';
 import { field, joinPieces, nest } from './response-pieces.ts';
-import type { Steps } from './steps.ts';
+import { type Steps, weights } from './steps.ts';
 import { checkPutAgainst, planTransaction, runDelete, runPut, runTransaction } from './transaction-run.ts';
 import { type WriteTarget, WriteTransaction } from './write-transaction.ts';
 
@@ -38,7 +38,8 @@ export function* runCommand(target: CommandTarget, command: coordinationpb.Comma
   if (target.store.isRestoring) throw new MachineError('Restoring');
   checkCommandPermission(target.store, command);
   checkAlarms(target.store.server.alarms, command);
-  if (put !== undefined) return encode(yield* applyPut(target, put));
+  if (put !== undefined && target.meter.spend(weights.encoding)) yield;
+  if (put !== undefined) return encode(applyPut(target, put));
   if (deleteRange !== undefined) return yield* applyDelete(target, deleteRange);
   if (txn !== undefined) return yield* applyTransaction(target, txn);
   if (leaseGrant !== undefined) return encode(applyGrant(target, leaseGrant));
@@ -74,12 +75,12 @@ function applyPlan({ store, batch }: CommandTarget, { put, remove }: coordinatio
   return create({ plan: { header: headerOf(store.revision), members: store.server.plannedMembers } });
 }
 
-function* applyPut(target: CommandTarget, request: etcdserverpb.PutRequest): Steps<coordinationpb.Answer> {
+function applyPut(target: CommandTarget, request: etcdserverpb.PutRequest): coordinationpb.Answer {
   checkPut(request);
   checkPutAgainst(target.store, request, true);
   const write = new WriteTransaction(target);
   const put = runPut(target.store, write, request);
-  yield* write.commit();
+  write.commitAtOnce();
   return create({ put });
 }
 

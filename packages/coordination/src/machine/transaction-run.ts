@@ -127,13 +127,12 @@ export function runPut(
   write: WriteTransaction,
   request: etcdserverpb.PutRequest,
 ): etcdserverpb.PutResponse {
-  const key = textOf(request.key);
   const needsCurrent = request.prevKv || request.ignoreValue || request.ignoreLease;
-  const current = needsCurrent ? store.index.get(key)?.live : undefined;
+  const current = needsCurrent ? store.index.get(textOf(request.key))?.live : undefined;
   const previous =
     current !== undefined && (request.prevKv || request.ignoreValue) ? store.keyValueOf(current) : undefined;
   const value = request.ignoreValue ? (previous?.value ?? request.value) : request.value;
-  write.put(key, value, request.ignoreLease ? (current?.lease ?? 0n) : request.lease);
+  write.put(request.key, value, request.ignoreLease ? (current?.lease ?? 0n) : request.lease);
   return { header: headerOf(write.revision), prevKv: request.prevKv ? previous : undefined };
 }
 

@@ -120,7 +120,7 @@ export class WatchGroup {
   }
 
   #keep(name: string, piece: WatchPiece): WatchPiece {
-    if (piece.bytes === undefined) return piece;
+    if (piece.bytes === undefined || this.size === 1) return piece;
     const [oldest] = this.#pieces.keys();
     if (this.#pieces.size >= keptPieces && oldest !== undefined) this.#pieces.delete(oldest);
     this.#pieces.set(name, piece);

@@ -1,8 +1,9 @@
 import { mvccpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
-import { type KeyHistory, type KeyText, keyOf, type TextRange, type Version } from './key-index.ts';
+import { type KeyHistory, keyOf, type TextRange, textOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { FoundKey } from './range-selection.ts';
+import type { HistoryEvent } from './recent-history.ts';
 import { revisionKey } from './record-key.ts';
 import { sortInSteps } from './sort-in-steps.ts';
 import { type StepMeter, type Steps, weights } from './steps.ts';
@@ -14,7 +15,7 @@ type Change = Pick<Version, 'createRevision' | 'version' | 'lease'> & { readonly
 export interface WriteTarget {
   readonly store: MvccStore;
   readonly batch: MachineBatch;
-  readonly watches: Pick<WatchHub, 'concernedBy'>;
+  readonly watches: Pick<WatchHub, 'concernedBy' | 'wakeFor'>;
   readonly meter: StepMeter;
 }
 
@@ -43,13 +44,13 @@ export class WriteTransaction {
   }
 
   /** Writes a key and returns the change before, unless the key was not there. */
-  put(key: KeyText, value: Uint8Array, lease: bigint): Version | undefined {
-    const history = this.#store.index.getOrMake(key);
+  put(key: Uint8Array, value: Uint8Array, lease: bigint): Version | undefined {
+    const history = this.#store.index.getOrMake(textOf(key));
     const previous = history.isEmpty ? undefined : history.live;
     const createRevision = previous?.createRevision ?? this.#writeRevision;
     const version = (previous?.version ?? 0) + 1;
     const record = mvccpb.KeyValue.encode({
-      key: keyOf(key),
+      key,
       createRevision: BigInt(createRevision),
       modRevision: BigInt(this.#writeRevision),
       version: BigInt(version),
@@ -91,6 +92,13 @@ export class WriteTransaction {
     const groups = yield* this.#watches.concernedBy(events, this.meter);
     this.#store.commit();
     for (const group of groups) group.wake(this.#writeRevision);
+  }
+
+  /** As `commit`, for a single change, of whose cost the steps would be a large part. */
+  commitAtOnce(): void {
+    const event = this.#store.uncommitted[0] as HistoryEvent;
+    this.#store.commit();
+    this.#watches.wakeFor(event);
   }
 
   #delete(history: KeyHistory): void {

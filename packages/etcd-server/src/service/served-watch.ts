@@ -152,6 +152,7 @@ export class ServedWatch {
       await this.#options.send(piece);
     }
     if (revision > this.#revision) this.#revision = revision;
+    if (this.#readers.length === 0) return;
     const reached = this.#readers.filter((reader) => reader.revision <= this.#revision);
     this.#readers = this.#readers.filter((reader) => reader.revision > this.#revision);
     for (const { resolve } of reached) resolve();
