@@ -169,3 +169,20 @@ test("a watch lets the program's other work run between the transactions of a lo
   }
   expect([givenAtTurn, values.size]).toEqual([1_500, 1_501]);
 });
+
+test('a watch resumes from far behind what the leader remembers, in the order of versions and not of keys', async () => {
+  const log = db.collection<number>('backlog');
+  const after = await log.put('first', 0);
+  const written: string[] = [];
+  for (let batch = 0; batch < 40; batch += 1) {
+    const keys = Array.from({ length: 100 }, (_, at) => `${100 + at}/${99 - batch}`);
+    const version = await log.batch(keys.map((key) => ({ type: 'put', key, value: batch })));
+    written.push(...keys.map((key) => `${version} ${key} ${batch}`));
+  }
+  const seen: string[] = [];
+  for await (const change of log.watch({}, { after })) {
+    if (change.type !== 'put') break;
+    seen.push(`${change.version} ${change.key} ${change.value}`);
+  }
+  expect(seen).toEqual(written);
+});

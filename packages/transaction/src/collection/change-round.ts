@@ -84,6 +84,7 @@ export class ChangeRound {
   async #read(tile: Tile): Promise<void> {
     const { requests } = this.#parts;
     let firstAfter = 0n;
+    let isResumed = false;
     let time = new CallTime(this.#parts, { signal: this.#signal });
     for (let from: Uint8Array | undefined = tile.from; from !== undefined && compareKeys(from, tile.to) < 0; ) {
       const { endKey, startKey } = boundsOf({ from, to: tile.to }, this.#range);
@@ -94,7 +95,8 @@ export class ChangeRound {
           endKey,
           context,
           after: this.#after,
-          upTo: this.#upTo,
+          // A region that has to pass over its records does so for later rounds too.
+          upTo: isResumed ? this.#upTo : this.#reader.version,
           firstAfter,
           passLocks,
         });
@@ -116,6 +118,7 @@ export class ChangeRound {
       this.#take(response);
       time = new CallTime(this.#parts, { signal: this.#signal });
       firstAfter = response.resumeAfter;
+      isResumed = response.changes.length > 0 && response.resumeKey.length > 0;
       from = response.resumeKey.length > 0 ? clusterKeyOf(response.resumeKey) : keyBehind(region);
     }
   }

@@ -1,9 +1,10 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
 import { maxTimestamp } from '../timestamp.ts';
-import { changesInHistory } from './change-history.ts';
 import { ChangePage } from './change-page.ts';
-import type { NameRange, RecentChange } from './commit-list.ts';
+import { EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
+import { HistoryBudget } from './history-budget.ts';
+import { HistoryIndex } from './history-index.ts';
 import { lockedError } from './key-error.ts';
 import { isBlocking, snapshotRefusal } from './read.ts';
 import type { RecentChanges } from './recent-changes.ts';
@@ -13,8 +14,8 @@ import type { RegionOutcome, RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 import { isData } from './write-record.ts';
 
-/** Remembered changes that one request reads, which holds up the thread. */
-const maxRecentChanges = 1_024;
+/** One request reads up to twice as many changes, which holds up the thread. */
+const changesPerRead = 512;
 const maxReportedLocks = 256;
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
 const lockedWaitMs = 200;
@@ -30,10 +31,12 @@ const notReady = errorpb.Error.create({
  */
 export class ChangeReads {
   readonly #steps: RegionSteps;
+  readonly #budget: HistoryBudget;
   readonly #waits = new Set<(latest: bigint) => void>();
 
   constructor(steps: RegionSteps) {
     this.#steps = steps;
+    this.#budget = new HistoryBudget(steps.runtime.timers);
   }
 
   async read(request: kvrpcpb.ReadChangesRequest): Promise<kvrpcpb.ReadChangesResponse> {
@@ -52,11 +55,9 @@ export class ChangeReads {
     const { recent } = steps.knowledge.memory(view.value);
     const errors = this.#blockingLocks(request, recent, scope);
     if (errors.length > 0) return create({ errors });
-    if (this.#remembers(view.value, after)) return changesInMemory(request, recent, scope);
-    return steps.withSnapshot(request, create, async (snapshot, safePoint) => {
-      const refusal = snapshotRefusal(after, safePoint);
-      return refusal === undefined ? changesInHistory(snapshot, request) : create({ errors: [refusal] });
-    });
+    if (this.#remembers(view.value, after)) return changesFrom(recent.commits, request, scope);
+    const refusal = snapshotRefusal(after, scope.safePoint);
+    return refusal === undefined ? this.#readHistory(request, recent) : create({ errors: [refusal] });
   }
 
   async awaitChange(request: kvrpcpb.AwaitChangeRequest): Promise<kvrpcpb.AwaitChangeResponse> {
@@ -89,6 +90,48 @@ export class ChangeReads {
 
   close(): void {
     for (const end of [...this.#waits]) end(maxTimestamp);
+    this.#budget.close();
+  }
+
+  async #readHistory(request: kvrpcpb.ReadChangesRequest, recent: RecentChanges): Promise<kvrpcpb.ReadChangesResponse> {
+    const { after, upTo } = request;
+    const range = rangeOf(request);
+    const index = [...recent.indexes].find((one) => one.serves(range, after)) ?? new HistoryIndex(range, after, upTo);
+    recent.indexes.add(index);
+    let isWorthKeeping = this.#budget.has(index);
+    try {
+      const response = await this.#readIndex(request, index);
+      isWorthKeeping ||= response.resumeKey.length > 0 || (response.changes.length > 0 && response.upTo < upTo);
+      return response;
+    } finally {
+      if (isWorthKeeping) {
+        recent.commits.hold(upTo);
+        this.#budget.keep(index, recent.indexes);
+      } else if (!this.#budget.has(index)) recent.indexes.delete(index);
+    }
+  }
+
+  /** Takes a step of the index's pass. Until that has ended, the answer has no changes, and lets the watcher ask again from the same place. */
+  async #readIndex(request: kvrpcpb.ReadChangesRequest, index: HistoryIndex): Promise<kvrpcpb.ReadChangesResponse> {
+    const steps = this.#steps;
+    const { create } = kvrpcpb.ReadChangesResponse;
+    const { after, firstAfter, upTo } = request;
+    if (!index.isComplete) {
+      const step = await steps.withSnapshot(request, create, (snapshot) => index.extend(snapshot).then(() => create()));
+      if (step.regionError !== undefined) return step;
+    }
+    if (!index.isComplete || (index.upTo <= after && after < upTo)) {
+      const { from } = rangeOf(request);
+      // The range may begin in an earlier region.
+      const name = index.firstName !== undefined && index.firstName > from ? index.firstName : from;
+      return new ChangePage(upTo).answer(Buffer.from(name, 'latin1'), name === from ? firstAfter : 0n);
+    }
+    const view = steps.withSafePoint(steps.storage.view(contextOf(request)));
+    if (view.type === 'refused') return create({ regionError: view.error });
+    const scope = steps.scopeOf(view.value);
+    const refusal = snapshotRefusal(after, scope.safePoint);
+    if (refusal !== undefined) return create({ errors: [refusal] });
+    return changesFrom(index, index.upTo < upTo ? { ...request, upTo: index.upTo } : request, scope);
   }
 
   /** Whether the leader remembers every commit after a timestamp. */
@@ -147,13 +190,16 @@ export class ChangeReads {
   }
 }
 
-function changesInMemory(
+/** Reads the records of the earliest commits that a source names. The source knows all commits that the request asks for. */
+function changesFrom(
+  source: Pick<HistoryIndex, 'gather'>,
   request: kvrpcpb.ReadChangesRequest,
-  recent: RecentChanges,
   scope: RequestScope,
 ): kvrpcpb.ReadChangesResponse {
   const range = rangeOf(request);
-  const { changes, upTo } = recent.commits.between(request.after, request.upTo, range, maxRecentChanges);
+  const earliest = new EarliestChanges(request.upTo, changesPerRead);
+  source.gather(request.after, range, earliest);
+  const { changes, upTo } = earliest;
   const found = changes
     .filter(({ commit, name }) => name !== range.from || commit > request.firstAfter)
     .sort(byKeyAndCommit);

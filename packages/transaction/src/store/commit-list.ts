@@ -1,16 +1,11 @@
 import { laterOf, timestampOf } from '../timestamp.ts';
-
-/** A commit of an entry, by the entry's `keyText`. It may not have been applied: the record decides. */
-export interface RecentChange {
-  readonly name: string;
-  readonly commit: bigint;
-}
-
-/** Entries from `from` to just before `to`, as `keyText`. */
-export interface NameRange {
-  readonly from: string;
-  readonly to: string;
-}
+import {
+  bytesOfCommits,
+  type EarliestChanges,
+  firstWhere,
+  type NameRange,
+  type RecentChange,
+} from './earliest-changes.ts';
 
 interface Placed {
   /** The latest commit up to here, which rises along the list although commits come out of order. */
@@ -27,13 +22,9 @@ interface Block extends Placed {
 
 const blockCommits = 256;
 const keptUnwatched = 512;
-/** What a commit costs beside its name. */
-const commitBytes = 32;
-/**
- * Commits beyond `leastBytes` are kept for a minute. After a split or an election a watcher passes over the region's records once, and
- * must find here what was committed meanwhile, or it would need pass after pass.
- */
+/** Commits beyond `leastBytes` are kept for a minute, and for ten after a call of `hold`. */
 const keptTime = timestampOf(60_000, 0);
+const heldTime = timestampOf(600_000, 0);
 const leastBytes = 4 * 1024 * 1024;
 const mostBytes = 32 * 1024 * 1024;
 
@@ -49,10 +40,16 @@ export class CommitList {
   /** The commits behind the last block. */
   #newest: (RecentChange & Placed)[] = [];
   #latest = 0n;
+  #heldUntil = 0n;
 
   add(name: string, commit: bigint): void {
     this.#latest = laterOf(this.#latest, commit);
     this.#newest.push({ name, commit, latest: this.#latest });
+  }
+
+  /** A watcher passes over the region's records, and has to find here what is committed meanwhile, or pass would follow pass. */
+  hold(now: bigint): void {
+    this.#heldUntil = now + heldTime;
   }
 
   /** Drops what no watcher is likely to ask for. */
@@ -62,7 +59,8 @@ export class CommitList {
     this.#newest = [];
     this.#blocks.push(block);
     this.#bytes += block.bytes;
-    const isOld = (): boolean => (this.#blocks[0] as Block).latest < block.latest - keptTime;
+    const isOld = (): boolean =>
+      block.latest > this.#heldUntil && (this.#blocks[0] as Block).latest < block.latest - keptTime;
     while (this.#bytes > mostBytes || (this.#bytes > leastBytes && isOld())) this.#dropBlock();
   }
 
@@ -74,21 +72,12 @@ export class CommitList {
     this.#newest = this.#newest.slice(-keptUnwatched);
   }
 
-  /** All commits of a range between two timestamps, in no order. The answer's `upTo` is lowered so that there are about `limit` at most. */
-  between(after: bigint, until: bigint, range: NameRange, limit: number): { changes: RecentChange[]; upTo: bigint } {
-    let upTo = until;
-    let changes: RecentChange[] = [];
-    const take = (found: readonly RecentChange[]): void => {
-      for (const change of found) if (change.commit <= upTo) changes.push(change);
-      if (changes.length <= limit) return;
-      upTo = BigUint64Array.from(changes, ({ commit }) => commit).sort()[limit - 1] as bigint;
-      changes = changes.filter(({ commit }) => commit <= upTo);
-    };
+  /** Adds the commits of a range after a timestamp to `found`. */
+  gather(after: bigint, range: NameRange, found: EarliestChanges): void {
     for (const block of partAfter(this.#blocks, after)) {
-      if (block.earliest <= upTo) take(changesIn(block, after, range));
+      if (block.earliest <= found.upTo) for (const change of changesIn(block, after, range)) found.add(change);
     }
-    take(this.#newestIn(after, range));
-    return { changes, upTo };
+    for (const change of this.#newestIn(after, range)) found.add(change);
   }
 
   /** One of the latest commits of a range after a timestamp; 0 if there is none. */
@@ -113,8 +102,7 @@ export class CommitList {
 function blockOf(changes: RecentChange[], latest: bigint): Block {
   const names = changes.sort((left, right) => (left.name < right.name ? -1 : 1)).map(({ name }) => name);
   const commits = BigUint64Array.from(changes, ({ commit }) => commit);
-  const bytes = names.reduce((sum, name) => sum + name.length + commitBytes, 0);
-  return { names, commits, earliest: commits.toSorted()[0] as bigint, latest, bytes };
+  return { names, commits, earliest: commits.toSorted()[0] as bigint, latest, bytes: bytesOfCommits(names) };
 }
 
 function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameRange): RecentChange[] {
@@ -128,15 +116,4 @@ function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameR
 
 function partAfter<Item extends Placed>(items: readonly Item[], after: bigint): Item[] {
   return items.slice(firstWhere(items, ({ latest }) => latest > after));
-}
-
-/** The first position from which on a condition holds. */
-function firstWhere<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (holds(items[middle] as Item)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

@@ -1,5 +1,7 @@
 import { maxTimestamp } from '../timestamp.ts';
-import { CommitList, type NameRange } from './commit-list.ts';
+import { CommitList } from './commit-list.ts';
+import type { NameRange } from './earliest-changes.ts';
+import type { HistoryIndex } from './history-index.ts';
 import type { EntryEvent } from './record-changes.ts';
 
 interface Waiter extends NameRange {
@@ -18,6 +20,8 @@ export class RecentChanges {
   /** When the region was last asked for changes, in monotonic milliseconds. */
   watchedAtMs = 0;
   readonly commits: CommitList = new CommitList();
+  /** What passes over the records have found. */
+  readonly indexes: Set<HistoryIndex> = new Set();
   #loading: Promise<void> | undefined;
   readonly #rangeWaiters = new Set<Waiter>();
   readonly #keyWaiters = new Map<string, Set<Waiter>>();
@@ -48,9 +52,12 @@ export class RecentChanges {
   propose(events: readonly EntryEvent[]): void {
     for (const event of events) {
       if (event.type === 'locked') this.locks?.set(event.name, event.start);
-      if (event.type === 'changed') this.commits.add(event.name, event.commit);
+      if (event.type !== 'changed') continue;
+      this.commits.add(event.name, event.commit);
+      // Such an index was made for a request with a wrong timestamp, and must not mislead other watchers.
+      if (this.indexes.size > 0) for (const index of this.indexes) if (index.covers(event)) this.indexes.delete(index);
     }
-    if (this.locks === undefined) this.commits.trimUnwatched();
+    if (this.locks === undefined && this.indexes.size === 0) this.commits.trimUnwatched();
     else this.commits.trimWatched();
   }
 

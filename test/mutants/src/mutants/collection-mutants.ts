@@ -23,8 +23,8 @@ export const collectionMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'transaction/store/change-reads',
-        find: 'changesInHistory(snapshot, request)',
-        replace: 'changesInHistory(snapshot, { ...request, after: after - (1000n << 18n) })',
+        find: 'this.#readHistory(request, recent)',
+        replace: 'this.#readHistory({ ...request, after: after - (1000n << 18n) }, recent)',
       },
       { module: 'transaction/collection/collection-watch', find: 'change.commitTs > after &&', replace: '' },
     ],

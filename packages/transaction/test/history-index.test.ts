@@ -1,0 +1,77 @@
+import { keyText } from '@flotilla/region';
+import { createSeededRandom, createSystemTimers } from '@flotilla/runtime';
+import { expect, onTestFinished, test } from 'vitest';
+import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
+import { EarliestChanges, firstWhere, type RecentChange } from '../src/store/earliest-changes.ts';
+import { HistoryBudget } from '../src/store/history-budget.ts';
+import { HistoryIndex } from '../src/store/history-index.ts';
+import { RecentChanges } from '../src/store/recent-changes.ts';
+import type { RecordSnapshot } from '../src/store/region-storage.ts';
+
+const none = new Uint8Array(0);
+const range = { from: 'a', to: 'z' };
+const random = createSeededRandom(1);
+/** Half of them are of one hot key. */
+const commits: RecentChange[] = Array.from({ length: 20_000 }, (_, at) => ({
+  name: at % 2 === 0 ? 'hot' : `key/${random.integer(0, 5_000)}`,
+  commit: BigInt(at + 1),
+}));
+const records = commits
+  .map(({ commit, name }) => ({ key: versionKeyOf(clusterKeyOf(Buffer.from(name)), commit), value: none }))
+  .sort((left, right) => Buffer.compare(left.key, right.key));
+
+/** Completes an index, and returns the number of records that were read. */
+async function complete(index: HistoryIndex, afterStep = () => {}): Promise<number> {
+  let read = 0;
+  const snapshot: RecordSnapshot = {
+    startKey: none,
+    endKey: none,
+    get: async () => undefined,
+    getSync: () => undefined,
+    close: async () => {},
+    async scan(_family, { end, limit, start }) {
+      const first = firstWhere(records, ({ key }) => keyText(key) >= keyText(start));
+      const page = records.slice(first, first + limit).filter(({ key }) => keyText(key) < keyText(end!));
+      read += page.length;
+      return page;
+    },
+  };
+  for (; !index.isComplete; afterStep()) await Promise.all([index.extend(snapshot), index.extend(snapshot)]);
+  return read;
+}
+
+function replay(index: HistoryIndex): RecentChange[] {
+  const all: RecentChange[] = [];
+  for (let { after } = index; index.serves(range, after); ) {
+    const found = new EarliestChanges(index.upTo, 500);
+    index.gather(after, range, found);
+    expect(found.changes.length).toBeLessThanOrEqual(1_000);
+    all.push(...found.changes.sort((left, right) => Number(left.commit - right.commit)));
+    after = found.upTo;
+  }
+  return all;
+}
+
+test('one pass, which skips old versions of a hot key, gives all batches in order', async () => {
+  const index = new HistoryIndex(range, 8_000n, 19_000n);
+  expect(await complete(index)).toBeLessThan(16_500);
+  expect(replay(index)).toEqual(commits.slice(8_000, 19_000));
+});
+
+test('an index beyond the budget keeps all of its earliest commits', async () => {
+  const budget = new HistoryBudget(createSystemTimers(), 300_000);
+  onTestFinished(() => budget.close());
+  const index = new HistoryIndex(range, 0n, 20_000n);
+  await complete(index, () => budget.keep(index, new Set()));
+  expect(index.bytes).toBeLessThanOrEqual(300_000);
+  expect(index.upTo).toBeGreaterThan(3_000n);
+  expect(replay(index)).toEqual(commits.slice(0, Number(index.upTo)));
+});
+
+test('an index is dropped by a commit that it should have had', () => {
+  const recent = new RecentChanges();
+  const [right, wrong] = [new HistoryIndex(range, 0n, 9n), new HistoryIndex(range, 0n, 10n)];
+  recent.indexes.add(right).add(wrong);
+  recent.propose([{ type: 'changed', name: 'key', commit: 10n, expiresAtMs: undefined }]);
+  expect([...recent.indexes]).toEqual([right]);
+});
