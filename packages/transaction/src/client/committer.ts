@@ -77,7 +77,8 @@ export class Committer {
     }
     const { result } = prewriter;
     this.committedAt = result.committedAt ?? 0n;
-    if (result.committedAt === undefined) await this.#commitPrimary(groups, patience);
+    if (result.committedAt === undefined)
+      await this.#commitPrimary(groups, patience, isComputed && prewriter.hasLostAnswer);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
 
@@ -91,8 +92,11 @@ export class Committer {
     return { isAsync: mayCompute && isSmall, mayCommitAtOnce };
   }
 
-  /** Commits the part with the primary key, which decides, and then the others in the background. */
-  async #commitPrimary(groups: Groups, patience: Patience): Promise<void> {
+  /**
+   * Commits the part with the primary key, which decides, and then the others in the background. With `mayBeCommitted`, a prewrite whose
+   * answer was lost may have done so at another timestamp, which the answer to a commit does not tell.
+   */
+  async #commitPrimary(groups: Groups, patience: Patience, mayBeCommitted: boolean): Promise<void> {
     const { requests, timestamps } = this.#parts;
     const { primary, start } = this.#plan;
     const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
@@ -114,6 +118,7 @@ export class Committer {
       }
       const { items, response } = answer;
       if (response.error === undefined) {
+        if (mayBeCommitted) return this.#findOut(groups, undefined);
         this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
         return;
       }

@@ -1,4 +1,6 @@
+import { collectionPrefix } from '@flotilla/region';
 import { TestCluster } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
 import { intercepting, losingFirstAnswer } from './faulty-channels.ts';
 
@@ -20,6 +22,26 @@ test('a commit whose answer was lost succeeds, although another transaction has 
   );
   expect(await cluster.run(attempts)).toBe(1);
   expect(Buffer.from(seen ?? []).toString()).toBe('written');
+});
+
+test('a batch whose answer was lost returns its real version, although its region has split since', async () => {
+  await using cluster = await TestCluster.start(1);
+  let hasSplit = (): void => {};
+  const through = losingFirstAnswer(
+    'KvPrewrite',
+    () =>
+      new Promise<void>((resolve) => {
+        hasSplit = resolve;
+      }),
+  );
+  const items = cluster.createTransactionClient('writer', { through }).collection('items');
+  // Too many keys for an async commit.
+  const keys = Array.from({ length: 100 }, (_, at) => `${100 + at}`.padEnd(100));
+  const written = items.batch(keys.map((key) => ({ type: 'put', key, value: 1 })));
+  await cluster.sleep(200);
+  await cluster.orders.split(clusterKeyOf(Buffer.concat([collectionPrefix('items'), Buffer.from('150')])));
+  hasSplit();
+  expect(await cluster.run(written)).toBe((await cluster.run(items.getEntry(keys[0] as string)))?.version);
 });
 
 test('a transaction commits more keys of one region than a request takes', async () => {
