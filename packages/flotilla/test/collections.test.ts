@@ -175,7 +175,7 @@ test('a watch resumes from far behind what the leader remembers, in the order of
   const after = await log.put('first', 0);
   const written: string[] = [];
   for (let batch = 0; batch < 40; batch += 1) {
-    const keys = Array.from({ length: 100 }, (_, at) => `${100 + at}/${99 - batch}`);
+    const keys = Array.from({ length: batch === 20 ? 2_000 : 100 }, (_, at) => `${1_000 + at}/${99 - batch}`);
     const version = await log.batch(keys.map((key) => ({ type: 'put', key, value: batch })));
     written.push(...keys.map((key) => `${version} ${key} ${batch}`));
   }

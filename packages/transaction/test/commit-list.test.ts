@@ -22,15 +22,33 @@ test('gives the commits that a plain filter finds, for narrow and wide ranges, n
     const range = { from: nameAt(first), to: nameAt(first + 2 ** random.integer(0, 10)) };
     const after = BigInt(random.integer(Number(list.forgottenUpTo), step));
     const later = all.filter(({ commit, name }) => commit > after && range.from <= name && name < range.to);
-    const found = new EarliestChanges(BigInt(step), 100);
-    list.gather(after, range, found);
+    const found = new EarliestChanges(range, BigInt(step), 100);
+    list.gather(after, found);
     const { changes, upTo } = found;
     expect(sorted(changes)).toEqual(sorted(later.filter(({ commit }) => commit <= upTo)));
-    expect(changes.filter(({ commit }) => commit < upTo).length).toBeLessThanOrEqual(240);
+    expect(changes.filter(({ commit }) => commit < upTo).length).toBeLessThanOrEqual(200);
     if (changes.length < 100) expect(upTo).toBe(BigInt(step));
     expect(later.length === 0 ? [0n] : later.map(({ commit }) => commit)).toContain(list.anyAfter(after, range));
   }
   expect(list.forgottenUpTo).toBeGreaterThan(0n);
+});
+
+test('gives a large transaction in parts, by name', () => {
+  const list = new CommitList();
+  const all = Array.from({ length: 3_000 }, (_, at) => ({ name: nameAt((at * 7) % 3_000), commit: 5n }));
+  for (const { commit, name } of all) {
+    list.add(name, commit);
+    list.trimWatched();
+  }
+  const parts: RecentChange[][] = [];
+  for (let from = ''; from < 'z'; ) {
+    const found = new EarliestChanges({ from, to: 'z' }, 9n, 100);
+    list.gather(0n, found);
+    parts.push(found.changes);
+    from = found.to;
+  }
+  expect(sorted(parts.flat())).toEqual(sorted(all));
+  expect(Math.max(...parts.map(({ length }) => length))).toBeLessThanOrEqual(200);
 });
 
 function listOf(count: number, perMs: number, nameLength: number, list = new CommitList()): CommitList {

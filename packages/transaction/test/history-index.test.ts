@@ -43,8 +43,8 @@ async function complete(index: HistoryIndex, afterStep = () => {}): Promise<numb
 function replay(index: HistoryIndex): RecentChange[] {
   const all: RecentChange[] = [];
   for (let { after } = index; index.serves(range, after); ) {
-    const found = new EarliestChanges(index.upTo, 500);
-    index.gather(after, range, found);
+    const found = new EarliestChanges(range, index.upTo, 500);
+    index.gather(after, found);
     expect(found.changes.length).toBeLessThanOrEqual(1_000);
     all.push(...found.changes.sort((left, right) => Number(left.commit - right.commit)));
     after = found.upTo;

@@ -1,7 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isData, type Version } from './write-record.ts';
 
-const maxChanges = 4_096;
 const maxBytes = 2 * 1024 * 1024;
 
 const { EntryChangeKind: Kind } = kvrpcpb;
@@ -22,7 +21,7 @@ export class ChangePage {
     const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
     this.#changes.push({ kind, key, value: value ?? noBytes, commitTs: at, startTs: write.start });
     this.#bytes += key.length + (value?.length ?? 0);
-    return this.#changes.length >= maxChanges || this.#bytes >= maxBytes;
+    return this.#bytes >= maxBytes;
   }
 
   /** The answer; with a key and a commit, one that is to go on behind them. */

@@ -197,8 +197,8 @@ function changesFrom(
   scope: RequestScope,
 ): kvrpcpb.ReadChangesResponse {
   const range = rangeOf(request);
-  const earliest = new EarliestChanges(request.upTo, changesPerRead);
-  source.gather(request.after, range, earliest);
+  const earliest = new EarliestChanges(range, request.upTo, changesPerRead);
+  source.gather(request.after, earliest);
   const { changes, upTo } = earliest;
   const found = changes
     .filter(({ commit, name }) => name !== range.from || commit > request.firstAfter)
@@ -217,7 +217,7 @@ function changesFrom(
     const value = write.kind === 'put' ? records.valueOf(write) : undefined;
     if (page.add(key, { at: change.commit, write }, value)) return page.answer(key, change.commit);
   }
-  return page.answer();
+  return earliest.to < range.to ? page.answer(Buffer.from(earliest.to, 'latin1')) : page.answer();
 }
 
 function byKeyAndCommit(left: RecentChange, right: RecentChange): number {

@@ -72,12 +72,12 @@ export class CommitList {
     this.#newest = this.#newest.slice(-keptUnwatched);
   }
 
-  /** Adds the commits of a range after a timestamp to `found`. */
-  gather(after: bigint, range: NameRange, found: EarliestChanges): void {
+  /** Adds the commits after a timestamp to `found`. */
+  gather(after: bigint, found: EarliestChanges): void {
     for (const block of partAfter(this.#blocks, after)) {
-      if (block.earliest <= found.upTo) for (const change of changesIn(block, after, range)) found.add(change);
+      if (block.earliest <= found.upTo) for (const change of changesIn(block, after, found)) found.add(change);
     }
-    for (const change of this.#newestIn(after, range)) found.add(change);
+    for (const change of this.#newestIn(after, found)) found.add(change);
   }
 
   /** One of the latest commits of a range after a timestamp; 0 if there is none. */

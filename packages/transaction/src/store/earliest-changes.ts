@@ -10,25 +10,33 @@ export interface NameRange {
   readonly to: string;
 }
 
-/** Gathers all commits up to a timestamp, which it lowers whenever there are twice as many as wanted. Equal commits stay together. */
-export class EarliestChanges {
+/**
+ * Gathers all commits of a range up to a timestamp, and lowers that timestamp whenever there are twice as many as wanted. Where a large
+ * transaction leaves too many even so, it lowers the end of the range.
+ */
+export class EarliestChanges implements NameRange {
+  readonly from: string;
+  to: string;
   upTo: bigint;
   changes: RecentChange[] = [];
   readonly #wanted: number;
-  #most: number;
 
-  constructor(upTo: bigint, wanted: number) {
+  constructor({ from, to }: NameRange, upTo: bigint, wanted: number) {
+    this.from = from;
+    this.to = to;
     this.upTo = upTo;
     this.#wanted = wanted;
-    this.#most = 2 * wanted;
   }
 
   add(change: RecentChange): void {
-    if (change.commit > this.upTo || this.changes.push(change) <= this.#most) return;
+    if (change.name < this.from || change.name >= this.to || change.commit > this.upTo) return;
+    if (this.changes.push(change) <= 2 * this.#wanted) return;
     const upTo = BigUint64Array.from(this.changes, ({ commit }) => commit).sort()[this.#wanted - 1] as bigint;
     this.upTo = upTo;
     this.changes = this.changes.filter(({ commit }) => commit <= upTo);
-    this.#most = 2 * this.changes.length;
+    if (this.changes.length <= 1.5 * this.#wanted) return;
+    this.to = `${this.changes.map(({ name }) => name).sort()[this.#wanted - 1]}\0`;
+    this.changes = this.changes.filter(({ name }) => name < this.to);
   }
 }
 

@@ -65,14 +65,14 @@ export class HistoryIndex {
     return this.#step;
   }
 
-  /** Adds the commits of a range after a timestamp to `found`, which must not reach beyond this index. */
-  gather(after: bigint, { from, to }: NameRange, found: EarliestChanges): void {
+  /** Adds the commits after a timestamp to `found`, which must not reach beyond this index. */
+  gather(after: bigint, found: EarliestChanges): void {
     for (const { commits, highestName, lowestName, names } of this.#chunks) {
-      if (highestName < from || lowestName >= to) continue;
+      if (highestName < found.from || lowestName >= found.to) continue;
       for (let at = firstWhere(commits, (commit) => commit > after); at < commits.length; at += 1) {
         const change = { name: names[at] as string, commit: commits[at] as bigint };
         if (change.commit > found.upTo) break;
-        if (from <= change.name && change.name < to) found.add(change);
+        found.add(change);
       }
     }
   }
