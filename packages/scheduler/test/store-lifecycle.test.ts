@@ -125,3 +125,11 @@ test('the removal of a store ends the operators that bring it a replica', async 
   await core.retireStore(4);
   expect(core.getOperatorById(operator.id)?.status).toBe(schedulerpb.OperatorStatus.CANCEL);
 });
+
+test('the explanation of a region names a silent store, and how to have its replica replaced', async () => {
+  const core = await threeStores([3]);
+  await core.control.changeSettings({ maxReplicas: 3 });
+  const notes: string[] = [];
+  checkReplicas(core.getRegionById(100)!, core.placement.view(), (note) => notes.push(note()));
+  expect(notes).toEqual([expect.stringMatching(/^store 3 does not answer; .* flotilla store remove 3$/)]);
+});

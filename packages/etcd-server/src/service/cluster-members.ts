@@ -15,7 +15,8 @@ export async function listStores(
   return found
     .filter(({ state }) => state === metapb.StoreState.Up)
     .map(({ id, address, etcdMember }) => {
-      const peerURLs = [`${scheme}://${address}`];
+      // A store has no address once another store has taken it over, as after a lost disk.
+      const peerURLs = address === '' ? [] : [`${scheme}://${address}`];
       const clientURLs = etcdMember?.clientUrls.length ? etcdMember.clientUrls : peerURLs;
       return { ID: BigInt(id), name: etcdMember?.name || `store-${id}`, peerURLs, clientURLs, isLearner: false };
     });

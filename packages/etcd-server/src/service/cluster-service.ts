@@ -103,8 +103,8 @@ class MemberList {
   }
 }
 
-function isStarted({ clientURLs }: etcdserverpb.Member): boolean {
-  return clientURLs.length > 0;
+function isStarted({ name }: etcdserverpb.Member): boolean {
+  return name !== '';
 }
 
 function checkUrls(urls: readonly string[]): void {

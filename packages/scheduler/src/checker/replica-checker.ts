@@ -30,7 +30,22 @@ export function checkReplicas(region: RegionView, view: ClusterView, notes: Note
     const plan = rule(region, view, notes);
     if (plan !== undefined) return plan;
   }
+  noteSilentStores(region, view, notes);
   return undefined;
+}
+
+/** The leader reports a replica as down only after minutes, but the region is short of it from the first moment. */
+function noteSilentStores({ region }: RegionView, view: ClusterView, notes: Notes): void {
+  const { maxStoreDownSec, removeDownReplica } = view.settings;
+  for (const { storeId } of region.peers) {
+    const store = view.stores.get(storeId) as StoreFigures;
+    if (!store.isDisconnected || store.state !== Up || !removeDownReplica || isDown(store, view)) continue;
+    notes(
+      () =>
+        `store ${storeId} does not answer; its replica is replaced after ${maxStoreDownSec} s of silence (setting maxStoreDownSec), ` +
+        `or now by: flotilla store remove ${storeId}`,
+    );
+  }
 }
 
 const replaceDown: Rule = (region, view, notes) => {
