@@ -63,7 +63,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
     const db = await connect('${cluster.schedulerAddress}');
     await db.get('a');
     await db.close();`;
-  // The first run may wait for the cluster's first leader. Frames are used for a short time, which the second run stops.
+  // The first run may wait for the cluster's first leader. The second stops the clock, since frames are used for two seconds only.
   await run(program);
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
   expect(packages).toEqual(['flotilla', 'rxjs', 'sorted-btree']);

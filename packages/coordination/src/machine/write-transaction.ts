@@ -94,7 +94,7 @@ export class WriteTransaction {
     for (const group of groups) group.wake(this.#writeRevision);
   }
 
-  /** As `commit`, for a single change, of whose cost the steps would be a large part. */
+  /** Commits a single change without the generators of `commit`, which are costly for so little work. */
   commitAtOnce(): void {
     const event = this.#store.uncommitted[0] as HistoryEvent;
     this.#store.commit();

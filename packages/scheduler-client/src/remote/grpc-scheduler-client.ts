@@ -29,7 +29,7 @@ export interface GrpcSchedulerClientOptions {
    * load than such a program needs for all its calls.
    */
   readonly prefersFrames?: boolean | undefined;
-  /** Makes only the first few calls over frames, so that a program loads gRPC unless it ends soon. */
+  /** Makes only the first few calls over frames, so that a program that ends soon does not load gRPC. */
   readonly beginsOverFrames?: boolean | undefined;
   /**
    * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the

@@ -16,7 +16,7 @@ export class HistoryBudget {
     this.#maxBytes = maxBytes;
   }
 
-  /** Counts an index that was just used, and takes it out of `home` once it is no longer. */
+  /** Counts an index that was just used, and removes the index from `home` after five minutes without use. */
   keep(index: HistoryIndex, home: Set<HistoryIndex>): void {
     if (this.#isClosed) return;
     this.#kept.get(index)?.cancel();
