@@ -1,3 +1,4 @@
+import { copyToBuffer } from '@flotilla/runtime';
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
 import type { DebtMeter } from './flow/debt-meter.ts';
@@ -13,6 +14,7 @@ import type { ReclaimFiles } from './reclaim/reclaim-files.ts';
 import type { Space } from './reclaim/space.ts';
 import { SpaceReclaimer } from './reclaim/space-reclaimer.ts';
 import { SnapshotEpochs } from './snapshot-epochs.ts';
+import type { ValueCache } from './value-cache.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
 
@@ -31,6 +33,7 @@ export class LevelEngine extends ViewEngine {
   readonly flow: DebtMeter | undefined;
   readonly #pending = new PendingWrites();
   readonly #reader: LevelReader;
+  readonly #cache: ValueCache | undefined;
   readonly #queue: LevelWriteQueue;
   readonly #keepers = new Set<ValueKeeper>();
   #space: SpaceReclaimer | undefined;
@@ -38,8 +41,9 @@ export class LevelEngine extends ViewEngine {
   #removals: Promise<unknown> | undefined;
   #isClosing = false;
 
-  constructor(level: Level, files: LevelFiles, flow?: DebtMeter) {
+  constructor(level: Level, files: LevelFiles, flow?: DebtMeter, cache?: ValueCache) {
     super(level);
+    this.#cache = cache;
     this.flow = flow;
     this.#reader = new LevelReader(level, this.epochs);
     this.#queue = new LevelWriteQueue(level, files, {
@@ -69,7 +73,12 @@ export class LevelEngine extends ViewEngine {
     checkKey(key);
     this.#checkOpen();
     const pending = this.#pending.get(key);
-    return pending === undefined ? this.#reader.getSync(key) : pending.value && Buffer.from(pending.value);
+    if (pending !== undefined) return pending.value && copyToBuffer(pending.value);
+    const cached = this.#cache?.get(key);
+    if (cached !== undefined) return cached;
+    const value = this.#reader.getSync(key);
+    if (value !== undefined) this.#cache?.set(key, value);
+    return value;
   }
 
   override async get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -84,6 +93,7 @@ export class LevelEngine extends ViewEngine {
     this.#checkOpen();
     this.#queue.checkFailure();
     this.#pending.add(claimed);
+    this.#cache?.forget(claimed);
     const written = this.#queue.write(claimed, options);
     await (this.flow?.follow(claimed, written, options.isBulk === true) ?? written);
   }

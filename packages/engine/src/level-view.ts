@@ -126,7 +126,7 @@ export class LevelView implements EngineReader, ValueKeeper {
     const found: KeyValue[] = [];
     let bytes = 0;
     if (limit < 1) return found;
-    for await (const pairs of this.#slices(options, Math.min(limit, scanSlicePairs))) {
+    for await (const pairs of this.#slices(options, Math.min(limit, scanSlicePairs), maxBytes)) {
       for (const pair of pairs) {
         found.push(pair);
         bytes += pair.key.length + pair.value.length;
@@ -153,11 +153,12 @@ export class LevelView implements EngineReader, ValueKeeper {
     }
   }
 
-  async *#slices(options: SliceOptions, size: number): AsyncIterable<KeyValue[]> {
+  async *#slices(options: SliceOptions, size: number, maxBytes = sliceBytes): AsyncIterable<KeyValue[]> {
     this.#checkRange(options);
+    const limit = { pairs: size, bytes: Math.max(1, Math.min(maxBytes, sliceBytes)) };
     let rest: SliceOptions = options;
     for (;;) {
-      const { pairs, isLast } = await this.#current.readSlice(rest, { pairs: size, bytes: sliceBytes });
+      const { pairs, isLast } = await this.#current.readSlice(rest, limit);
       if (rest.keysOnly !== true) this.#checkLoss();
       const last = pairs.at(-1);
       const next = isLast || last === undefined ? undefined : { ...rest, ...rangeBehind(rest, last) };

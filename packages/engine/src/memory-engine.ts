@@ -1,3 +1,4 @@
+import { copyBytes } from '@flotilla/runtime';
 import { walk } from './byte-map.ts';
 import type {
   Engine,
@@ -27,7 +28,8 @@ class TreeReader implements EngineReader {
 
   getSync(key: Uint8Array): Uint8Array | undefined {
     checkKey(key);
-    return this.#tree().get(key);
+    const value = this.#tree().get(key);
+    return value && copyBytes(value);
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -41,7 +43,7 @@ class TreeReader implements EngineReader {
     let bytes = 0;
     if (limit < 1) return pairs;
     for (const [key, value] of walk(this.#tree(), options)) {
-      pairs.push({ key, value });
+      pairs.push({ key: copyBytes(key), value: copyBytes(value) });
       bytes += key.length + value.length;
       if (pairs.length >= limit || bytes >= maxBytes) break;
     }
@@ -52,7 +54,7 @@ class TreeReader implements EngineReader {
     const frozen = this.#tree().clone();
     let batch: KeyValue[] = [];
     for (const [key, value] of walk(frozen, options)) {
-      batch.push({ key, value });
+      batch.push({ key: copyBytes(key), value: copyBytes(value) });
       if (batch.length < batchSize) continue;
       yield batch;
       this.#tree();

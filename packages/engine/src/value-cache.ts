@@ -1,0 +1,115 @@
+import { copyToBuffer } from '@flotilla/runtime';
+import type { Integrity } from './integrity/integrity.ts';
+import type { OperationBatch } from './write-batch.ts';
+
+/** An entry is the key's length (2), the value's length (2), the key and the value. */
+const headBytes = 4;
+/** For a longer entry, the call into LevelDB costs little beside the bytes. */
+const maxEntryBytes = 4096;
+const bytesPerSlot = 64;
+/** A larger batch empties the cache, because looking up its keys would hold up the thread. */
+const maxForgottenKeys = 16_384;
+
+/**
+ * The values that single reads have lately found in LevelDB. Even from LevelDB's own cache, a read costs a call into the addon, a new
+ * `ArrayBuffer` and a checksum.
+ *
+ * Entries lie in a ring, where the newest overwrite the oldest, and a key's hash names the two slots that may point to its entry. So the
+ * garbage collector has nothing to trace, and a write makes no string of its key.
+ */
+export class ValueCache {
+  readonly #integrity: Pick<Integrity, 'damage'>;
+  readonly #memory: ArrayBuffer;
+  readonly #ring: Uint8Array;
+  /** Positions of entries. A position counts all bytes that were ever added or skipped. */
+  readonly #slots: Float64Array;
+  /** Entries before this position are gone. An empty slot holds 0. */
+  #start = 1;
+  #end = 1;
+
+  /** `bytes` must be a power of two, and at least 4,096. The system provides the memory as it is used. */
+  constructor(bytes: number, integrity: Pick<Integrity, 'damage' | 'onDamage'>) {
+    this.#integrity = integrity;
+    // A damaged range is refused as a whole, and may lose keys without a write.
+    integrity.onDamage(() => this.#clear());
+    this.#memory = new ArrayBuffer(bytes);
+    this.#ring = new Uint8Array(this.#memory);
+    this.#slots = new Float64Array(bytes / bytesPerSlot);
+  }
+
+  /** A copy of the key's value, if the cache has that. */
+  get(key: Uint8Array): Uint8Array | undefined {
+    const slot = this.#find(key);
+    if (slot < 0 || this.#integrity.damage.length > 0) return undefined;
+    const at = this.#offsetOf(slot);
+    return copyToBuffer(new Uint8Array(this.#memory, at + headBytes + key.length, this.#lengthAt(at + 2)));
+  }
+
+  /** Keeps a copy of a value. No write to the key may be under way. */
+  set(key: Uint8Array, value: Uint8Array): void {
+    const bytes = headBytes + key.length + value.length;
+    if (bytes > maxEntryBytes || this.#find(key) >= 0) return;
+    const ring = this.#ring;
+    const room = ring.length - (this.#end % ring.length);
+    const position = bytes > room ? this.#end + room : this.#end;
+    const at = position % ring.length;
+    ring[at] = key.length >>> 8;
+    ring[at + 1] = key.length;
+    ring[at + 2] = value.length >>> 8;
+    ring[at + 3] = value.length;
+    ring.set(key, at + headBytes);
+    ring.set(value, at + headBytes + key.length);
+    const slots = this.#slots;
+    const first = this.#slotOf(key);
+    const older = (slots[first] as number) <= (slots[first ^ 1] as number) ? first : first ^ 1;
+    slots[older] = position;
+    this.#end = position + bytes;
+    this.#start = Math.max(this.#start, this.#end - ring.length);
+  }
+
+  /** Forgets the keys that a batch changes. */
+  forget({ count, operations }: OperationBatch): void {
+    if (count > maxForgottenKeys) this.#clear();
+    if (this.#start === this.#end) return;
+    for (let position = 0; position < operations.length; position += 2) {
+      const slot = this.#find(operations[position] as Uint8Array);
+      if (slot >= 0) this.#slots[slot] = 0;
+    }
+  }
+
+  #clear(): void {
+    this.#start = this.#end;
+  }
+
+  /** The slot that points to the key's entry, or -1. */
+  #find(key: Uint8Array): number {
+    const first = this.#slotOf(key);
+    if (this.#holds(first, key)) return first;
+    return this.#holds(first ^ 1, key) ? first ^ 1 : -1;
+  }
+
+  #holds(slot: number, key: Uint8Array): boolean {
+    if ((this.#slots[slot] as number) < this.#start) return false;
+    const ring = this.#ring;
+    const at = this.#offsetOf(slot);
+    if (this.#lengthAt(at) !== key.length) return false;
+    let index = key.length - 1;
+    while (index >= 0 && ring[at + headBytes + index] === key[index]) index -= 1;
+    return index < 0;
+  }
+
+  #offsetOf(slot: number): number {
+    return (this.#slots[slot] as number) & (this.#ring.length - 1);
+  }
+
+  #lengthAt(at: number): number {
+    return ((this.#ring[at] as number) << 8) | (this.#ring[at + 1] as number);
+  }
+
+  /** By the hash FNV-1a. */
+  #slotOf(key: Uint8Array): number {
+    let hash = 0x811c_9dc5 | 0;
+    for (let index = 0; index < key.length; index += 1) hash = Math.imul(hash ^ (key[index] as number), 0x0100_0193);
+    return (hash ^ (hash >>> 15)) & (this.#slots.length - 1);
+  }
+}
