@@ -8,7 +8,7 @@ import type {
   ServiceRegistry,
 } from '@flotilla/coordination';
 import { prefixEnd } from '@flotilla/region';
-import { optionCheck, utf8TextOf } from '@flotilla/runtime';
+import { optionCheck, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import type {
   BeginOptions,
   CollectionCallOptions,
@@ -307,9 +307,9 @@ function byteRangeOf(range: ScanRange<TextOrBytes>): Omit<ScanRange<Uint8Array>,
 function bytesOf(content: TextOrBytes): Uint8Array {
   if (content instanceof Uint8Array) return content;
   if (typeof content !== 'string') throw new TypeError(`expected a string or bytes, got ${typeof content}`);
-  // What is not well formed would come back as another text.
-  if (/\p{Surrogate}/u.test(content)) throw new TypeError('the text holds half of a surrogate pair');
-  return Buffer.from(content);
+  const bytes = utf8BytesOf(content);
+  if (bytes === undefined) throw new TypeError('the text holds half of a surrogate pair');
+  return bytes;
 }
 
 async function* textPairs(pages: AsyncIterable<Pair<Uint8Array>[]>): AsyncGenerator<Pair<string>> {

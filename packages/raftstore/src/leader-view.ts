@@ -14,6 +14,8 @@ export interface LeaderView {
   readonly region: metapb.Region;
   readonly term: number;
   get(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
+  /** Counts a read and returns true if the view needs no confirmation, because the region has no other replica. */
+  readonly confirmAtOnce?: (() => boolean) | undefined;
 }
 
 /** The view, or the region's reason for having none. */
@@ -46,6 +48,7 @@ export function viewAsLeader(
   peer: ViewedPeer,
   header: raft_cmdpb.RaftRequestHeader,
   { kvEngine, regions, storeId }: ViewedStore,
+  confirmAtOnce: () => boolean,
 ): LeaderViewOutcome {
   const { leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
@@ -58,5 +61,5 @@ export function viewAsLeader(
     return { type: 'refused', error: serverIsBusy('the new leader has not applied everything yet') };
   }
   const get = (family: ColumnFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
-  return { type: 'leading', view: { region, term, get } };
+  return { type: 'leading', view: { region, term, get, confirmAtOnce } };
 }

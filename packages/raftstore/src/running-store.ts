@@ -158,7 +158,7 @@ export class RunningStore implements RaftStore {
     if (peer === undefined || peer.isDestroying) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
-    return viewAsLeader(peer, header, this.#wiring.host);
+    return viewAsLeader(peer, header, this.#wiring.host, () => this.#soleReads.admits(peer));
   }
 
   suspect(storeId: number): void {

@@ -48,6 +48,15 @@ export class SoleReplicaReads {
     }
   }
 
+  /** Whether a read of the peer's data may be answered now, without a round. */
+  admits(peer: Peer): boolean {
+    if (!isServingAlone(peer) || !this.#takeFromBurst()) return false;
+    peer.idleness.noteUse();
+    peer.flow.noteRead(0, 1);
+    peer.context.metrics.readDone(0);
+    return true;
+  }
+
   #takeFromBurst(): boolean {
     const { clock, timers } = this.#runtime;
     if (this.#awaitsTurn) return false;

@@ -41,5 +41,5 @@ export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
 export { nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
-export { utf8TextOf } from './utf8-text.ts';
+export { utf8BytesOf, utf8TextOf } from './utf8-text.ts';
 export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -4,6 +4,7 @@ import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
+import type { SecondaryCommits } from './secondary-commits.ts';
 
 /** A reader of a snapshot; it has no version once it has finished reading. */
 export interface Reader {
@@ -15,6 +16,7 @@ export interface ClientParts {
   readonly requests: RegionRequests;
   readonly timestamps: TimestampSource;
   readonly resolver: LockResolver;
+  readonly secondaries: SecondaryCommits;
   readonly heartBeats: HeartBeats;
   readonly config: TransactionConfig;
   /** How long a store may be asked to wait before it answers. */

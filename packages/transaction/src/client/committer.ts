@@ -14,7 +14,7 @@ import {
   sizeOf,
 } from './prewriter.ts';
 import { type GroupAnswer, type GroupRequest, without } from './region-requests.ts';
-import { eachPart } from './side-by-side.ts';
+import type { CommittedKey } from './secondary-commits.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
@@ -153,11 +153,14 @@ export class Committer {
    * resolves them.
    */
   #commitRest(groups: Groups, commit: bigint): void {
-    const { config, inBackground, requests } = this.#parts;
+    const { inBackground, secondaries } = this.#parts;
+    const { start } = this.#plan;
     this.committedAt = commit;
-    const request = this.#commitRequest(commit);
-    const options = { timeoutMs: config.requestTimeoutMs };
-    inBackground(() => eachPart(groups, (group) => requests.sendAll(group, request, options)));
+    const keys: CommittedKey[] = [];
+    for (const group of groups) {
+      for (const { clusterKey, mutation } of group) keys.push({ key: mutation.key, clusterKey, start, commit });
+    }
+    if (keys.length > 0) inBackground(() => secondaries.commit(keys));
   }
 
   /**

@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { isReservedKey } from '@flotilla/region';
+import { copyToBuffer, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import { TransactionConfigError } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -18,12 +18,13 @@ export interface DataCodec<Data> {
 }
 
 /** Keys and values as bytes. The caller gets copies, since buffered writes and scans go on using the originals. */
-const bytesCodec: DataCodec<Uint8Array> = { decode: (bytes) => Buffer.from(bytes) };
+const bytesCodec: DataCodec<Uint8Array> = { decode: copyToBuffer };
 
 /** Keys and values as text. */
 const textCodec: DataCodec<string> = {
   decode(bytes) {
-    if (isUtf8(bytes)) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+    const text = utf8TextOf(bytes);
+    if (text !== undefined) return text;
     throw new TransactionError(
       'invalidArgument',
       "a key or value is no text; db.bytes, or a client with encoding 'bytes', reads it",
@@ -48,10 +49,11 @@ export function codecOf<Encoding extends TransactionEncoding>(
  */
 export function toBytes(field: string, data: DataInput): Uint8Array {
   if (typeof data === 'string') {
-    if (!/\p{Surrogate}/u.test(data)) return Buffer.from(data);
+    const bytes = utf8BytesOf(data);
+    if (bytes !== undefined) return bytes;
     throw new TransactionError('invalidArgument', `${field}: has half of a surrogate pair, which UTF-8 cannot hold`);
   }
-  if (data instanceof Uint8Array) return Buffer.from(data);
+  if (data instanceof Uint8Array) return copyToBuffer(data);
   throw new TransactionError('invalidArgument', `${field}: must be text or bytes, got ${typeof data}`);
 }
 

@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { physicalOf } from '../timestamp.ts';
+import { isShortlyBefore } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Locks } from './lock-resolver.ts';
 import type { Patience } from './patience.ts';
@@ -10,8 +10,6 @@ const maxChainLength = 64;
 
 /** Most locks are those of a commit under way, and gone within this time. Waiting for that is cheaper than asking for its status. */
 const briefMs = 50;
-/** The lock of a transaction that began this much earlier than the waiter is not expected to go soon. */
-const maxBriefAgeMs = 1_000;
 
 const { Transactions } = flotillapb;
 
@@ -69,7 +67,7 @@ export async function yieldTo(
     return waitsFor(holder, start, parts, patience);
   };
   try {
-    const mayGoSoon = physicalOf(start) - physicalOf(other) < maxBriefAgeMs && !parts.resolver.hasEnded(other);
+    const mayGoSoon = (other >= start || isShortlyBefore(other, start)) && !parts.resolver.hasEnded(other);
     if (mayGoSoon && patience.meetsFirst(other) && !(await isInCircle())) {
       if (await awaitUnlock(lock, parts, patience, Math.min(briefMs, parts.maxWaitMs))) return;
       isOurs = false;

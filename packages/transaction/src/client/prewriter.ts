@@ -27,6 +27,8 @@ export interface CommitPlan {
   readonly mutations: readonly PlacedMutation[];
   /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
   readonly isOneGo: boolean;
+  /** Whether the transaction is run again after a conflict. */
+  readonly isRepeatable: boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
   readonly mayHaveLocks: boolean;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
@@ -91,7 +93,8 @@ export class Prewriter {
   async #prewrite(group: readonly PlacedMutation[], patience: Patience): Promise<void> {
     const { requests } = this.#parts;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
-    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context);
+    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) =>
+      this.#request(items, context, patience);
     const onDoubt = (): void => {
       this.hasLostAnswer = true;
     };
@@ -120,8 +123,8 @@ export class Prewriter {
     }
   }
 
-  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context): kvrpcpb.PrewriteRequest {
-    const { mutations, primary, start, ttlMs } = this.#plan;
+  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, patience: Patience): kvrpcpb.PrewriteRequest {
+    const { isOneGo, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
@@ -143,6 +146,9 @@ export class Prewriter {
       useAsyncCommit: isAsync,
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
+      waitMs: isOneGo
+        ? Math.floor(Math.min(this.#parts.maxWaitMs, this.#parts.config.requestTimeoutMs / 2, patience.remainingMs))
+        : 0,
     });
   }
 
@@ -158,7 +164,15 @@ export class Prewriter {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined) throw refusalOf(error);
     }
-    const { primary, start } = this.#plan;
+    const { isOneGo, isRepeatable, primary, start } = this.#plan;
+    const later = errors.find(({ locked }) => locked !== undefined && locked.lockVersion > start)?.locked;
+    if (later !== undefined && mayHaveLocks && isOneGo && isRepeatable && !this.hasLostAnswer) {
+      // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
+      const { key, lockVersion: other } = later;
+      this.leftByConflict = 'locks';
+      this.#conflict ??= new TransactionError('conflict', 'another transaction was first with a key', { key, other });
+      throw this.#conflict;
+    }
     const waiter = { start, primary: mayHaveLocks ? primary : undefined };
     for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
       // Waiting for this part is useless once another part has met a conflict.

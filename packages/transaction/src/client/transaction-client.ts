@@ -23,6 +23,7 @@ import { type ReadView, type Snapshot, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
 import { Retries } from './retries.ts';
 import { RetryQueue } from './retry-queue.ts';
+import { SecondaryCommits } from './secondary-commits.ts';
 import { SnapshotHold } from './snapshot-hold.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { ClientTransaction, type CollectionCalls, type Transaction, type TransactionBody } from './transaction.ts';
@@ -153,6 +154,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
       heartBeats: new HeartBeats(runtime.timers, config.lockTtlMs),
       requests,
       resolver,
+      secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
@@ -203,7 +205,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
-        const tx = await this.#begin({ isolation, signal, timeoutMs: patience.remainingMs }, attempt, true);
+        const tx = await this.#begin({ isolation, signal, timeoutMs: patience.remainingMs }, attempt, attempts);
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -229,7 +231,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    return this.#begin(options, 1, false);
+    return this.#begin(options, 1);
   }
 
   async snapshot(options: SnapshotOptions = {}): Promise<Snapshot<Data>> {
@@ -280,12 +282,12 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     if (this.#isClosed) throw new TransactionError('closed', 'the client is closed');
   }
 
-  /** `isOneCall`: whether the caller hears nothing of the transaction before its end. */
-  #begin(options: BeginOptions, attempt: number, isOneCall: boolean): Promise<ClientTransaction<Data>> {
+  /** `attempts` is given for the runs of a closure. */
+  #begin(options: BeginOptions, attempt: number, attempts?: number): Promise<ClientTransaction<Data>> {
     const startMs = this.#parts.runtime.clock.monotonicMs();
     return unlessCancelled(this.#parts.timestamps.next(), options.signal).then((start) => {
       const transaction = new ClientTransaction(
-        { start, startMs, attempt, isOneCall },
+        { start, startMs, attempt, isOneCall: attempts !== undefined, isRepeatable: attempt < (attempts ?? 1) },
         options,
         this.#codec,
         this.#parts,
@@ -296,6 +298,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
   }
 
   #follow(work: Promise<unknown>): void {
+    if (this.#background.has(work)) return;
     const forget = (): boolean => this.#background.delete(work);
     this.#background.set(work, work);
     work.then(forget, (error: unknown) => {

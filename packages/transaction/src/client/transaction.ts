@@ -69,6 +69,8 @@ export interface Beginning {
   readonly attempt: number;
   /** Whether the caller hears nothing of the transaction before its end. */
   readonly isOneCall: boolean;
+  /** Whether the transaction is run again after a conflict. */
+  readonly isRepeatable: boolean;
 }
 
 const checkOptionsOf = {
@@ -114,11 +116,13 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   #isFixed = false;
   #isUndone = false;
   readonly #isOneCall: boolean;
+  readonly #isRepeatable: boolean;
   #state: State = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, parts: ClientParts) {
     this.attempt = begin.attempt;
     this.#isOneCall = begin.isOneCall;
+    this.#isRepeatable = begin.isRepeatable;
     this.#start = begin.start;
     this.#version = begin.start;
     this.#startMs = begin.startMs;
@@ -258,7 +262,15 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
         ? undefined
         : (commit: bigint, round: number, patience: Patience) =>
             reads.validate(start, { commit, round }, this.#parts, patience);
-    const plan = { start, primary, mutations, isOneGo, mayHaveLocks, ttlMs: () => this.#ttlMs() };
+    const plan = {
+      start,
+      primary,
+      mutations,
+      isOneGo,
+      isRepeatable: this.#isRepeatable,
+      mayHaveLocks,
+      ttlMs: () => this.#ttlMs(),
+    };
     const committer = new Committer(plan, this.#parts, validate);
     try {
       await committer.run(this.#patience());

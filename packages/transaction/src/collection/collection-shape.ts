@@ -1,4 +1,5 @@
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
+import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '../client/snapshot-reader.ts';
 import { contentOf, entryValue, expiryOf } from '../entry-value.ts';
 import { checkedTtl, checkOptions, invalid, shown } from './call-options.ts';
@@ -104,7 +105,8 @@ export class CollectionShape<Value, Key> {
 
   keyOf(stored: Uint8Array): Key {
     try {
-      return this.#keys.decode(stored.subarray(this.#prefix.length)) as Key;
+      // A view of a short array that is no Buffer makes V8 move the array out of its heap, which costs more than this copy.
+      return this.#keys.decode(copyToBuffer(stored).subarray(this.#prefix.length)) as Key;
     } catch (error) {
       throw this.#unreadable(stored, error);
     }

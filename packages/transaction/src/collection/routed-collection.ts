@@ -146,7 +146,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     try {
       await withinTime(this.#parts, options, (time) => unlessCancelled(ticket.awaitTurn([stored]), time.signal));
       // The default time counts from the turn on, so that any number of this client's updates get through.
-      return await this.#swap(stored, change, given ?? new CallTime(this.#parts, options));
+      return await this.#swap(stored, change, given ?? new CallTime(this.#parts, options), given !== undefined);
     } finally {
       ticket.leave();
     }
@@ -223,7 +223,9 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       withinTime(this.#parts, options, (time) => writeEntry(this.#parts, whole, time));
     if (ifVersion === undefined) return send(write);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
-    return send({ ...write, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
+    // Spelled out, because a spread with further fields takes several microseconds.
+    const { key, op = EntryOp.PutEntry, value = noBytes } = write;
+    return send({ op, value, key, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
       const { isConditionFailed, present } = written.answer;
       if (!isConditionFailed) return written;
       throw new ConditionError(this.#shape.describe(write.key), ifVersion, present && this.#shape.entryOf(present));
@@ -235,9 +237,12 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     key: Uint8Array,
     change: (value: Value | undefined) => Next | Promise<Next>,
     whole: CallTime,
+    hasOwnTimeout: boolean,
   ): Promise<Next> {
     const parts = this.#parts;
     const step = <Result>(work: (time: CallTime) => Promise<Result>) => {
+      // A timeout costs a timer and a signal for each step, more than the step itself.
+      if (!hasOwnTimeout) return withinTime(parts, { signal: whole.signal }, () => work(whole));
       return withinTime(parts, { signal: whole.signal, timeoutMs: Math.max(1, whole.remainingMs) }, work);
     };
     let pair = await step((time) => readEntry(parts, key, time));
@@ -245,12 +250,9 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       const next = await change(pair && this.#shape.decode(key, pair.value));
       const content =
         next === undefined ? undefined : contentOf(await this.#shape.storedValue(next as Value, undefined));
-      const effect =
-        content === undefined
-          ? { op: EntryOp.DeleteEntry }
-          : { op: EntryOp.PutEntry, value: storedValue(content, pair && expiryOf(pair.value)) };
       const write = {
-        ...effect,
+        op: content === undefined ? EntryOp.DeleteEntry : EntryOp.PutEntry,
+        value: content === undefined ? noBytes : storedValue(content, pair && expiryOf(pair.value)),
         key,
         hasCondition: true,
         ifCommitTs: pair?.commitTs ?? 0n,
@@ -300,4 +302,5 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 }
 
+const noBytes = new Uint8Array(0);
 const absent = { commit: 0n, start: 0n };

@@ -28,6 +28,24 @@ export function commit(request: kvrpcpb.CommitRequest, scope: RequestScope): kvr
   return kvrpcpb.CommitResponse.create();
 }
 
+/** Commits the locks of several transactions, each key by itself. */
+export function commitEach(request: kvrpcpb.CommitRequest, scope: RequestScope): kvrpcpb.CommitResponse {
+  const { commitVersions = [], keys, startVersions = [] } = request;
+  if (startVersions.length !== keys.length || commitVersions.length !== keys.length) {
+    return kvrpcpb.CommitResponse.create({ error: abortError('each key needs one start and one commit timestamp') });
+  }
+  const committed = new Set<string>();
+  for (let at = 0; at < keys.length; at += 1) {
+    const records = scope.records(keys[at] as Uint8Array);
+    const lock = records.lockOf(startVersions[at] as bigint);
+    const version = commitVersions[at] as bigint;
+    if (lock === undefined || version <= lock.start || version < lock.min || committed.has(records.name)) continue;
+    committed.add(records.name);
+    commitLock(records, lock, version, scope);
+  }
+  return kvrpcpb.CommitResponse.create();
+}
+
 /** Ends the transaction's lock on one key, as it was decided elsewhere: a commit at `commitVersion`, or with 0 a rollback. */
 export function resolveKey(
   key: Uint8Array,

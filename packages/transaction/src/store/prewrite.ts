@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { laterOf } from '../timestamp.ts';
+import { isShortlyBefore, laterOf } from '../timestamp.ts';
 import { collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
 import type { KeyRecords } from './key-records.ts';
 import type { Lock, LockKind } from './lock-record.ts';
@@ -69,6 +69,18 @@ export function prewrite(
   for (const step of steps) lockKey(step, request, scope, isAsync ? computed : undefined);
   if (!isAsync) return ordinary(kvrpcpb.PrewriteResponse.create());
   return { response: kvrpcpb.PrewriteResponse.create({ minCommitTs: latest(found) }), computed: found.computed };
+}
+
+/** The lock for which a refused prewrite waits in the store, if only commits that began shortly before are in its way. */
+export function lockToAwait(
+  { startVersion, waitMs }: kvrpcpb.WholePrewriteRequest,
+  { errors }: kvrpcpb.PrewriteResponse,
+): kvrpcpb.LockInfo | undefined {
+  if (errors.length === 0 || waitMs === 0) return undefined;
+  const mayWait = errors.every(
+    ({ locked }) => locked !== undefined && isShortlyBefore(locked.lockVersion, startVersion),
+  );
+  return mayWait ? errors[0]?.locked : undefined;
 }
 
 function ordinary(response: kvrpcpb.WholePrewriteResponse): PrewriteOutcome {

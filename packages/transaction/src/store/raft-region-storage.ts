@@ -24,10 +24,10 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
   const view: RegionStorage['view'] = (context) => {
     const outcome = store.leaderView(headerOf(context, context.term));
     if (outcome.type === 'refused') return outcome;
-    const { get, region, term } = outcome.view;
+    const { confirmAtOnce, get, region, term } = outcome.view;
     const { id: regionId, startKey, endKey, regionEpoch } = region;
     const version = regionEpoch?.version ?? 0;
-    const value: RegionView = { regionId, startKey, endKey, term, version, get };
+    const value: RegionView = { regionId, startKey, endKey, term, version, get, confirmAtOnce };
     return { type: 'done', value };
   };
   /** By region, the confirmations that have not been asked for yet. A later request needs a later confirmation. */

@@ -106,8 +106,10 @@ export class RegionSteps {
   }
 
   /** A view of the region, once its leader has prepared its `RegionKnowledge`. */
-  prepared(context: kvrpcpb.Context): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
-    const view = this.storage.view(context);
+  prepared(
+    context: kvrpcpb.Context,
+    view: RegionOutcome<RegionView> = this.storage.view(context),
+  ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));

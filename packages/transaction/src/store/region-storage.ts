@@ -16,6 +16,8 @@ export interface RegionView extends RecordReader {
   readonly startKey: Uint8Array;
   /** Empty for the end of all keys. */
   readonly endKey: Uint8Array;
+  /** Returns true if a read from this view needs no `confirm`. */
+  readonly confirmAtOnce?: (() => boolean) | undefined;
 }
 
 /** Which pairs of a region a scan returns. */

@@ -45,7 +45,8 @@ export async function scanRegion(
     survey: help?.survey,
   };
   for await (const found of walkLiveKeys(snapshot, walk)) {
-    const pair = await readWalked(snapshot, found, request);
+    const reading = readWalked(snapshot, found, request);
+    const pair = reading instanceof Promise ? await reading : reading;
     if (pair !== undefined && help?.isExpired(pair.key, pair.value) !== true) {
       pairs.push(keysOnly ? { ...pair, value: noBytes } : pair);
       bytes += pair.key.length + pair.value.length;
@@ -107,17 +108,20 @@ function changeOf(
   return lock !== undefined && isBlocking(lock, key, reader) ? lockedError(key, lock) : undefined;
 }
 
-async function readWalked(
+/** Waits only for a value that has a record of its own. */
+function readWalked(
   snapshot: RecordSnapshot,
   { clusterKey, key, lock, picked }: WalkedKey,
   reader: ReaderView,
-): Promise<kvrpcpb.KvPair | undefined> {
+): kvrpcpb.KvPair | Promise<kvrpcpb.KvPair> | undefined {
   if (lock !== undefined && isBlocking(lock, key, reader)) {
     return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
   }
   if (picked?.write.kind !== 'put') return undefined;
-  const value = picked.write.value ?? (await valueIn(snapshot, clusterKey, picked));
-  return kvrpcpb.KvPair.create(
-    isEntryKey(key) ? { key, value, commitTs: picked.at, startTs: picked.write.start } : { key, value },
-  );
+  const pairWith = (value: Uint8Array) =>
+    kvrpcpb.KvPair.create(
+      isEntryKey(key) ? { key, value, commitTs: picked.at, startTs: picked.write.start } : { key, value },
+    );
+  const { value } = picked.write;
+  return value === undefined ? valueIn(snapshot, clusterKey, picked).then(pairWith) : pairWith(value);
 }

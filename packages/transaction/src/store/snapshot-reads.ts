@@ -25,9 +25,13 @@ export class SnapshotReads {
     steps.horizon.raise(request.version);
     const before = steps.horizon.beforeKey(request.key, request.version);
     if (before !== undefined) await before;
-    const regionError = await steps.storage.confirm(context);
-    if (regionError !== undefined) return create({ regionError });
-    const prepared = steps.prepared(context);
+    let seen = steps.storage.view(context);
+    if (seen.type === 'refused' || seen.value.confirmAtOnce?.() !== true) {
+      const regionError = await steps.storage.confirm(context);
+      if (regionError !== undefined) return create({ regionError });
+      seen = steps.storage.view(context);
+    }
+    const prepared = steps.prepared(context, seen);
     const view = steps.withSafePoint(prepared instanceof Promise ? await prepared : prepared);
     if (view.type === 'refused') return create({ regionError: view.error });
     const response =

@@ -6,14 +6,14 @@ import type { LockArbiter } from '../client/lock-arbiter.ts';
 import { stamped } from '../entry-value.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Collections } from './collections.ts';
-import { commit, resolveKey } from './commit.ts';
+import { commit, commitEach, resolveKey } from './commit.ts';
 import { DeletionSurveys } from './deletion-surveys.ts';
 import { EntryStore } from './entry-store.ts';
 import { EntryWriter } from './entry-writer.ts';
 import { lockedError } from './key-error.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { pessimisticLock, pessimisticRollback } from './pessimistic.ts';
-import { prewrite } from './prewrite.ts';
+import { lockToAwait, prewrite } from './prewrite.ts';
 import type { ClusterTime } from './region-knowledge.ts';
 import { scanLocks } from './region-locks.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
@@ -41,6 +41,8 @@ export interface TransactionStoreOptions {
 
 /** Keys that a resolution changes in one go. */
 const keysPerStep = 64;
+/** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
+const maxPrewriteWaitMs = 250;
 
 /**
  * The store's side of transactions: answers the requests of `tinykvpb.TinyKv` and `flotillapb.Transactions` for the regions that
@@ -58,6 +60,7 @@ export class TransactionStore {
   readonly #surveys: DeletionSurveys;
   readonly #waits: WaitTable;
   readonly #counts = new TransactionCounts();
+  #isClosed = false;
 
   constructor({ arbiter, maxWalkedVersions = 128, runtime, storage, time }: TransactionStoreOptions) {
     this.#arbiter = arbiter;
@@ -74,6 +77,7 @@ export class TransactionStore {
 
   /** Answers clients that wait for locks. */
   close(): void {
+    this.#isClosed = true;
     this.#steps.waiters.close();
     this.entries.close();
     this.#surveys.close();
@@ -114,16 +118,29 @@ export class TransactionStore {
       },
       computed: () => computed,
       addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
-      isFinal: hasOnlyConflicts,
+      isFinal: (decided) => hasOnlyConflicts(decided) || lockToAwait(request, decided) !== undefined,
       needsSafePoint: true,
     });
     this.#counts.prewritten(response);
-    return response;
+    const lock = lockToAwait(request, response);
+    return lock === undefined ? response : this.#prewriteBehind(lock, request);
+  }
+
+  async #prewriteBehind(
+    { key, lockVersion }: kvrpcpb.LockInfo,
+    request: kvrpcpb.WholePrewriteRequest,
+  ): Promise<kvrpcpb.WholePrewriteResponse> {
+    const { clock } = this.#steps.runtime;
+    const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
+    const endMs = clock.monotonicMs() + waitMs;
+    await this.awaitUnlock({ context: request.context, key, lockVersion, waitMs });
+    const leftMs = this.#isClosed ? 0 : Math.floor(endMs - clock.monotonicMs());
+    return this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
   }
 
   async commit(request: kvrpcpb.CommitRequest): Promise<kvrpcpb.CommitResponse> {
     const { keys } = request;
-    const decide = (scope: RequestScope) => commit(request, scope);
+    const decide = (scope: RequestScope) => (request.startVersions?.length ? commitEach : commit)(request, scope);
     const response = await this.#steps.change(request, kvrpcpb.CommitResponse.create, { keys, decide });
     if (response.regionError === undefined && response.error === undefined) this.#counts.add('commits');
     return response;

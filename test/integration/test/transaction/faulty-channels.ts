@@ -7,7 +7,7 @@ export const lostAnswer: Outcome = { type: 'broken', cause: new Error('the answe
 /** Channels on which `intercept` decides what becomes of the requests of one method; `count` begins with 1. */
 export function intercepting(
   name: string,
-  intercept: (send: () => Promise<Outcome>, count: number) => Promise<Outcome>,
+  intercept: (send: () => Promise<Outcome>, count: number, request: unknown) => Promise<Outcome>,
 ) {
   let count = 0;
   return (inner: StoreChannels): StoreChannels => ({
@@ -15,7 +15,7 @@ export function intercepting(
       const send = () => inner.attempt(storeId, method, ...rest);
       if (!method.path.endsWith(name)) return send();
       count += 1;
-      return intercept(send, count) as ReturnType<typeof send>;
+      return intercept(send, count, rest[0]) as ReturnType<typeof send>;
     },
     stream: (...args) => inner.stream(...args),
     doubt: (storeId) => inner.doubt(storeId),

@@ -1,0 +1,95 @@
+import { TestCluster } from '@flotilla/test-harness';
+import { clusterKeyOf } from '@flotilla/transaction';
+import { expect, test } from 'vitest';
+import { intercepting } from './faulty-channels.ts';
+import { clientOf } from './text-client.ts';
+
+async function twoRegions() {
+  const cluster = await TestCluster.start(3);
+  await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
+  await cluster.sleep(1_000);
+  return cluster;
+}
+
+function write(db: ReturnType<typeof clientOf>, keys: string[], value: string, attempts?: number) {
+  return db.transaction(
+    async (tx) => {
+      for (const key of keys) tx.put(key, value);
+      return tx.attempt;
+    },
+    { attempts },
+  );
+}
+
+test.each([
+  { stores: 'this', commits: 2 },
+  { stores: 'an earlier', commits: 2 + 16 },
+])(
+  'eight transactions end their locks with $commits requests on stores of $stores version',
+  async ({ commits, stores }) => {
+    await using cluster = await twoRegions();
+    let allAnswered: Promise<void> | undefined;
+    let sent = 0;
+    const together = intercepting('KvPrewrite', async (send) => {
+      allAnswered ??= cluster.clock.timers.sleep(300);
+      return (await Promise.all([send(), allAnswered]))[0];
+    });
+    const counting = intercepting('KvCommit', (send, count, request) => {
+      sent = count;
+      if (stores !== 'this') Object.assign(request as object, { startVersions: [], commitVersions: [] });
+      return send();
+    });
+    const db = clientOf(cluster, 'writer', { through: (inner) => together(counting(inner)) });
+    await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])));
+    const names = [...'01234567'];
+    await cluster.run(Promise.all(names.map((name) => write(db, [`a${name}`, `z${name}`], name))));
+    await cluster.run(db.close());
+    expect(sent).toBe(commits);
+
+    let locksMet = 0;
+    const through = intercepting('KvCheckTxnStatus', (send, count) => {
+      locksMet = count;
+      return send();
+    });
+    const keys = [...names.map((name) => `a${name}`), ...names.map((name) => `z${name}`)];
+    const values = await cluster.run(clientOf(cluster, 'reader', { through }).transaction((tx) => tx.getMany(keys)));
+    expect({ values, locksMet }).toEqual({ values: [...names, ...names], locksMet: 0 });
+  },
+);
+
+test.each([
+  { lockedMs: 150, asksAgain: false },
+  { lockedMs: 600, asksAgain: true },
+])('behind a commit that takes $lockedMs ms, a prewrite is sent again: $asksAgain', async ({ asksAgain, lockedMs }) => {
+  await using cluster = await twoRegions();
+  const slowly = intercepting('KvCommit', (send) => cluster.clock.timers.sleep(lockedMs).then(send));
+  let prewrites = 0;
+  const through = intercepting('KvPrewrite', (send, count) => {
+    prewrites = count;
+    return send();
+  });
+  const db = clientOf(cluster, 'second', { through });
+  const read = () => cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])));
+  await read();
+  await cluster.run(write(clientOf(cluster, 'first', { through: slowly }), ['a', 'z'], 'first'));
+  expect(await cluster.run(write(db, ['a', 'z'], 'second'))).toBe(1);
+  expect(prewrites > 2).toBe(asksAgain);
+  expect(await read()).toEqual(['second', 'second']);
+});
+
+test.each([
+  { attempts: 2, outcome: 'gives way and runs again' },
+  { attempts: 1, outcome: 'waits' },
+])('with $attempts attempts, a closure that meets the lock of a later transaction $outcome', async ({ attempts }) => {
+  await using cluster = await twoRegions();
+  const through = intercepting('KvPrewrite', (send) => cluster.clock.timers.sleep(300).then(send));
+  const db = clientOf(cluster, 'earlier', { through });
+  const written = write(db, ['a', 'z'], 'earlier', attempts);
+  await cluster.sleep(100);
+  const later = await cluster.run(clientOf(cluster, 'later').begin());
+  await cluster.run(later.getForUpdate('z'));
+  await cluster.sleep(500);
+  await cluster.run(later.rollback());
+  expect(await cluster.run(written)).toBe(attempts);
+  expect(await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])))).toEqual(['earlier', 'earlier']);
+});
