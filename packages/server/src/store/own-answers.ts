@@ -1,23 +1,30 @@
-// Copies of a store's answers for callers in the same process. `withOwnBytes` would do for all of them; the answers to gets, writes
-// and scans are copied by hand, because a walk through their fields costs a large part of such a call.
-import { type kvrpcpb, tinykvpb } from '@flotilla/protocol';
+// Copies of a store's answers for callers in the same process. A refusal names the store's own regions, and a machine answers from its
+// memory. The keys and values of gets and scans need no copy, because the engine gives each reader bytes of its own.
+import { flotillapb, type kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { CommandResult } from '@flotilla/raftstore';
-import { copyBytes, withOwnBytes } from '@flotilla/runtime';
+import { withOwnBytes } from '@flotilla/runtime';
+
+const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
+
+/** The fields in which the answers of `frequentPaths` may share bytes with the store. */
+type SharingFields = Partial<
+  Pick<kvrpcpb.PrewriteResponse, 'errors'> & Pick<kvrpcpb.WriteEntryResponse, 'error' | 'present' | 'regionError'>
+>;
+
+const frequentPaths = new Set(
+  [kvCommit, kvGet, kvPrewrite, kvScan, rawScan, flotillapb.Transactions.kvWriteEntry].map(({ path }) => path),
+);
 
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
-  if (path !== tinykvpb.TinyKv.rawScan.path) return withOwnBytes(answer);
-  const { kvs, ...rest } = answer as kvrpcpb.RawScanResponse;
-  const ownKvs = kvs.map(({ key, value }) => ({ error: undefined, key: copyBytes(key), value: copyBytes(value) }));
-  return { ...withOwnBytes(rest), kvs: ownKvs };
+  if (!frequentPaths.has(path)) return withOwnBytes(answer);
+  const { error, errors, present, regionError } = answer as SharingFields;
+  return regionError || error || errors?.length || present ? withOwnBytes(answer) : answer;
 }
 
 /** The result of a command, with bytes of its own. */
 export function ownResult(result: CommandResult): CommandResult {
   const { adminResponse, header, responses } = result.response;
-  if ((header?.error ?? adminResponse) !== undefined || responses.length > 1) return withOwnBytes(result);
-  const [only] = responses;
-  if (only === undefined || (only.put ?? only.delete) !== undefined) return result;
-  if (only.get === undefined) return withOwnBytes(result);
-  return { response: { header, responses: [{ ...only, get: { value: copyBytes(only.get.value) } }], adminResponse } };
+  const shared = header?.error ?? adminResponse ?? responses[0]?.call ?? responses[0]?.snap;
+  return shared !== undefined || responses.length > 1 ? withOwnBytes(result) : result;
 }
