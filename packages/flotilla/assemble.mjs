@@ -1,6 +1,7 @@
 // Puts the built parts into `dist`, so that the package stands alone.
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { carryLibraries } from './assembly/carried-libraries.mjs';
 import { writeCode } from './assembly/code.mjs';
 import { writeDeclarations } from './assembly/declarations.mjs';
 import { compiled, dist, parts, specifierFrom, write } from './assembly/layout.mjs';
@@ -15,6 +16,7 @@ const exported = Object.values(readManifest(home).exports)
   .map((target) => join(home, target.default));
 for (const part of parts) copyFiles(part);
 await writeCode(exported);
+await carryLibraries();
 writeDeclarations(exported);
 for (const { name, manifest } of parts) {
   for (const [command, program] of Object.entries(manifest.bin ?? {})) writeCommand(command, join(name, program));

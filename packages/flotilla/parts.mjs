@@ -17,7 +17,7 @@ const pinned = { '@types/node': '~20.19.0' };
  * The libraries that users need not install, because the bundles hold all that is used of them. zod is bundled too, but users
  * need its types. The audit finds all of them among the dependencies of the parts.
  */
-const notInstalled = ['protobufjs', 'pure-rand', 'snappyjs', 'tinyqueue'];
+const notInstalled = ['fastify', 'light-my-request', 'pino-pretty', 'protobufjs', 'pure-rand', 'snappyjs', 'tinyqueue'];
 /**
  * The libraries of the adapters, which users bring. The store for Keyv imports nothing of it, and with a narrower range npm would refuse
  * the whole package in a project that has another Keyv.

@@ -1,6 +1,7 @@
 // Copies the declarations that the entries of the package reach. What the parts import of each other by name becomes a path.
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { fastifyTypes } from './carried-libraries.mjs';
 import { builtPath, dist, modulesByName, shippedPath, specifierFrom, write } from './layout.mjs';
 
 const specifiers = /(?<=^(?:import|export)\b.* from ['"]|\bimport\(['"])[^'"]+/gm;
@@ -15,6 +16,7 @@ export function writeDeclarations(exported) {
     const place = shippedPath(file);
     const text = readFileSync(file, 'utf8').replace(specifiers, (specifier) => {
       if (specifier.startsWith('protobufjs/')) return specifierFrom(dirname(place), `${protobuf}.cjs`);
+      if (specifier === 'fastify') return specifierFrom(dirname(place), fastifyTypes);
       const module = specifier.startsWith('.') ? join(dirname(file), specifier) : modulesByName.get(specifier);
       if (module === undefined) return specifier;
       reached.add(declarationOf(module));

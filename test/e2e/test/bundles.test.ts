@@ -71,6 +71,16 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   expect(bytes).toBeLessThanOrEqual(2_100_000);
 });
 
+test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {
+  expect(await readdir(join(project, 'node_modules'))).not.toContain('fastify');
+  const { output, packages } = await run(`
+    import { createPinoLogger } from 'flotilla/runtime';
+    import 'flotilla/server';
+    createPinoLogger({ level: 'info', pretty: true }).info('afloat');`);
+  expect(output).toMatch(/INFO.*afloat/);
+  expect(packages).not.toContain('pino-pretty');
+});
+
 test('exported classes have their own names, and entries share them', () => {
   const entries = Object.keys(require('flotilla/package.json').exports).filter((entry) => !/json$|thread$/.test(entry));
   const renamed = entries
@@ -108,6 +118,7 @@ test("tracing, metrics, schemas and Observables work with the program's own libr
 
 test.for([
   ['bundle', 'protobufjs'],
+  ['libraries', 'fastify'],
   ['ctl/dist/bundle', 'commander'],
   ['console/dist/page', 'preact'],
 ] as const)('%s has the licence of %s', async ([folder, library]) => {

@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises';
-import { posix } from 'node:path';
+import { lstat, readdir, readFile } from 'node:fs/promises';
+import { join, posix } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { InstalledProject } from './installed-project.ts';
 import { doMainJob } from './main-job.ts';
@@ -34,6 +34,15 @@ test('has every file that its pages link to', async () => {
     );
     expect({ page, missing: targets.filter((target) => !paths.includes(target)) }).toEqual({ page, missing: [] });
   }
+});
+
+test('installs at most 44 MiB of files', async (context) => {
+  if (obstacle !== undefined) return context.skip(obstacle);
+  const folder = join(project.directory, 'node_modules');
+  const found = await Promise.all(
+    (await readdir(folder, { recursive: true })).map((path) => lstat(join(folder, path))),
+  );
+  expect(found.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(44 * 2 ** 20);
 });
 
 test('has types for TypeScript 5.9 and 7, however modules are resolved', async (context) => {

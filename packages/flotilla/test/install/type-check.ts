@@ -14,6 +14,16 @@ const bytes: Uint8Array | undefined = await db.get(Uint8Array.of(1));
 for await (const { key, value } of db.scan({ prefix: 's' })) console.log(key.toUpperCase(), value, text, bytes);
 `;
 
+const routes = `
+import type { HttpServerOptions } from 'flotilla/server';
+
+export const routes: HttpServerOptions['addRoutes'] = (app) => {
+  app.get('/ship', async (request, reply) => reply.code(200).send(request.url.toUpperCase()));
+  // @ts-expect-error
+  app.sail();
+};
+`;
+
 const commonModule = `
 import { open } from 'flotilla';
 
@@ -43,6 +53,7 @@ export async function checkTypes(project: InstalledProject): Promise<string | un
   const imports = entries.map((name, place) => `export * as e${place} from '${name.replace('.', 'flotilla')}';\n`);
   await project.write('types/entries.mts', imports.join(''));
   await project.write('types/program.mts', program);
+  await project.write('types/routes.mts', routes);
   await project.write('types/common.cts', commonModule);
   const own = fileURLToPath(new URL('../../../../node_modules/typescript/bin/tsc', import.meta.url));
   const compilers = [own, join(project.directory, 'node_modules', 'typescript', 'bin', 'tsc')];
