@@ -54,8 +54,8 @@ export interface RawClient {
   /** Resolves once the key is gone, whether or not it was there. */
   delete(key: Uint8Array, options?: RawCallOptions): Promise<void>;
   /**
-   * Pairs in key order over all regions, descending with `reverse`, read as they are asked for. Each answer of a region is consistent
-   * in itself; pairs of different answers may be of different times.
+   * Pairs in key order over all regions, descending with `reverse`, read at most one page ahead of the caller. Each answer of a region is
+   * consistent in itself; pairs of different answers may be of different times.
    */
   scan(range?: ScanRange, options?: ScanOptions): AsyncIterable<Pair>;
   /** The same pairs in arrays as the regions answer, which is faster for many. */
@@ -218,7 +218,7 @@ class RoutingRawClient implements WholeRawClient {
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {
     checkScan(range, this.#config);
-    const pages = scanPages(this.#caller, this.#config, this.#space.innerRange(range), options);
+    const pages = scanPages(this.#caller, this.#config, this.#space.innerRange(range), options, this.#runtime.timers);
     for await (const page of pages) yield this.#space.outerPairs(page);
   }
 

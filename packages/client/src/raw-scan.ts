@@ -1,6 +1,6 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { keyBefore, successorOf } from '@flotilla/region';
-import { copyBytes } from '@flotilla/runtime';
+import { copyBytes, nextTurn, type Timers } from '@flotilla/runtime';
 import type { CallOptions } from './call-deadline.ts';
 import { RejectedError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
@@ -35,12 +35,16 @@ type AskRegion = (
   boundsIn: (region: metapb.Region) => Bounds,
 ) => Promise<{ readonly response: kvrpcpb.RawScanResponse; readonly region: metapb.Region }>;
 
-/** Pairs in ascending or descending key order, over all regions, one array for each answer of a region; read on demand. */
+/** A caller that has taken this many pages is likely to take the next, which is then fetched while the caller works. */
+const pagesOnDemand = 4;
+
+/** Pairs in ascending or descending key order, over all regions, one array for each answer of a region. */
 export async function* scanPages(
   caller: RegionCaller,
   config: RawClientConfig,
   range: ScanRange,
   options: ScanOptions,
+  timers: Timers,
 ): AsyncGenerator<Pair[]> {
   const reverse = Boolean(range.reverse);
   let bounds: Bounds | undefined = { start: range.start ?? new Uint8Array(), end: range.end ?? new Uint8Array() };
@@ -62,11 +66,25 @@ export async function* scanPages(
     };
     return caller.call({ name: 'scan', key, isWrite: false, method: tinykvpb.TinyKv.rawScan, build }, options);
   };
-  while (left > 0 && bounds !== undefined && isBefore(bounds.start, bounds.end)) {
-    const { pairs, rest }: Page = await (reverse ? lastPage : firstPage)(ask, bounds);
+  const fetchNext = (): Promise<Page> | undefined => {
+    if (left <= 0 || bounds === undefined || !isBefore(bounds.start, bounds.end)) return undefined;
+    return (reverse ? lastPage : firstPage)(ask, bounds);
+  };
+  for (let next = fetchNext(), taken = 0; next !== undefined; next ??= fetchNext()) {
+    const { pairs, rest }: Page = await next;
     bounds = rest;
     left -= pairs.length;
-    if (pairs.length > 0) yield pairs;
+    next = undefined;
+    if (pairs.length === 0) continue;
+    taken += 1;
+    if (taken >= pagesOnDemand) {
+      next = fetchNext();
+      // The caller may never ask for that page. Its request leaves in the next turn.
+      next?.catch(() => {});
+      await nextTurn(timers);
+    }
+    yield pairs;
+    if (options.signal?.aborted === true) next = undefined;
   }
 }
 

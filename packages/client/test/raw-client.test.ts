@@ -134,6 +134,17 @@ describe('scans', () => {
     expect(await textOf({})).toBe(keys.join(''));
   });
 
+  it('end at the next page when they are cancelled, although that page was fetched ahead', async () => {
+    const { client } = await startTestCluster({ scanPagePairs: 1 });
+    await client.putMany([...'abcdefgh'].map((key) => ({ key: bytes(key), value: bytes(key) })));
+    const cancelling = new AbortController();
+    const pages = client.scanPages({}, { signal: cancelling.signal })[Symbol.asyncIterator]();
+    for (let page = 0; page < 5; page += 1) await pages.next();
+    await client.get(bytes('a'));
+    cancelling.abort();
+    await expect(pages.next()).rejects.toMatchObject({ code: 'cancelled' });
+  });
+
   it('pass a split in their middle', async () => {
     const { client, cluster } = await startTestCluster();
     const keys = Array.from({ length: 20 }, (_, index) => bytes(`k${String(index).padStart(2, '0')}`));
