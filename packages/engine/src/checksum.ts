@@ -6,12 +6,14 @@ const maxLoopBytes = 160;
 const polynomial = 0x82f6_3b78;
 
 /** Eight tables of 256 remainders. Table `n` is for a byte that `n` more bytes follow, so that eight bytes are taken in one step. */
-const tables = Int32Array.from({ length: 8 * 256 }, (_, at) => {
-  let remainder = at & 0xff;
-  for (let bit = 0; bit < 8 * (1 + (at >> 8)); bit += 1)
-    remainder = (remainder >>> 1) ^ (remainder & 1 ? polynomial : 0);
-  return remainder;
-});
+const tables = new Int32Array(8 * 256);
+for (let byte = 0; byte < 256; byte += 1) {
+  let remainder = byte;
+  for (let bit = 0; bit < 8; bit += 1) remainder = (remainder >>> 1) ^ (remainder & 1 ? polynomial : 0);
+  tables[byte] = remainder;
+}
+for (let at = 256; at < tables.length; at += 1)
+  tables[at] = (tables[at - 256]! >>> 8) ^ tables[tables[at - 256]! & 0xff]!;
 
 /** The CRC32C of bytes, continued from the checksum of what came before them. */
 export function crc32c(bytes: Uint8Array, before = 0): number {

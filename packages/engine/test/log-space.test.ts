@@ -131,3 +131,16 @@ describe('a segment worker', () => {
     await again.close();
   });
 });
+
+test('deletions of long ranges leave the other keys, and earlier snapshots, as they were', async () => {
+  const log = new LogEngine(new MemoryLogDisk());
+  const all = Array.from({ length: 5_000 }, (_, at) => String(10_000 + at));
+  const batch = log.batch();
+  for (const name of all) batch.put(Buffer.from(name), Buffer.from(name));
+  await log.write(batch, { sync: true });
+  const snapshot = log.snapshot();
+  await log.deleteRange({ start: Buffer.from('10007'), end: Buffer.from('12500') });
+  await log.deleteRange({ start: Buffer.from('13001') });
+  expect(await keysOf(log)).toEqual([...all.slice(0, 7), ...all.slice(2_500, 3_001)]);
+  expect((await snapshot.scan({ start: Buffer.of() })).map(({ key }) => String(Buffer.from(key)))).toEqual(all);
+});

@@ -296,6 +296,12 @@ export function readInt64Big(reader: Reader): bigint {
   return BigInt.asIntN(64, readUint64Big(reader));
 }
 
+/** Writes a field's tag. Most take one byte, for which the writer would make three calls. */
+export function writeTag(writer: Writer, tag: number): void {
+  if (tag < 0x80 && writer.pos < writer.buf.length) writer.buf[writer.pos++] = tag;
+  else writer.uint32(tag);
+}
+
 /** Writes an unsigned 32-bit varint. @throws {WireError} for any other number, which would be cut to fit. */
 export function writeUint32(writer: Writer, value: number): Writer {
   if (value >>> 0 !== value) throw new WireError(`${value} is not an unsigned 32-bit number`);
@@ -310,6 +316,10 @@ export function writeInt32(writer: Writer, value: number): Writer {
 
 /** Writes an unsigned 64-bit varint. @throws {WireError} when `value` is not a safe integer from 0. */
 export function writeUint64(writer: Writer, value: number): Writer {
+  if ((value & 0x7f) === value && writer.pos < writer.buf.length) {
+    writer.buf[writer.pos++] = value;
+    return writer;
+  }
   if (value >>> 0 === value) return writer.uint32(value);
   if (!Number.isSafeInteger(value) || value < 0) throw new WireError(`${value} is not an unsigned safe integer`);
   return writer.uint64(value);

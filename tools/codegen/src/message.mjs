@@ -135,7 +135,7 @@ function encodeField(field) {
   if (field.later && !field.optional) {
     return `    if (${value} !== undefined) {\n${encodeField({ ...field, later: false }).replace(/^/gm, '  ')}\n    }`;
   }
-  const tag = (wire) => `writer.uint32(${((field.id << 3) | wire) >>> 0});`;
+  const tag = (wire) => `writeTag(writer, ${((field.id << 3) | wire) >>> 0});`;
   if (!field.repeated)
     return `    if (${isSetExpression(field, value)}) {\n      ${tag(field.wire)}\n      ${writeStatement(field, value)}\n    }`;
   if (field.wire === 2) {

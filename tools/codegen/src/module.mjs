@@ -72,6 +72,7 @@ const wireNames = [
   'writeInt32',
   'writeInt64',
   'writeInt64Big',
+  'writeTag',
   'writeUint32',
   'writeUint64',
   'writeUint64Big',

@@ -102,7 +102,7 @@ export class LogEngine extends PlaceReader implements Engine {
 
   async deleteRange(range: KeyRange): Promise<void> {
     this.#checkOpen();
-    if (this.#index.keysOf(range).length > 0) await this.#enqueue({ range }, false);
+    if (this.#index.hasKeysIn(range)) await this.#enqueue({ range }, false);
   }
 
   snapshot(): EngineSnapshot {

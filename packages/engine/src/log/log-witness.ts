@@ -5,7 +5,8 @@
 // Zeros in the place of the last records look like a write that a power cut has torn, or that never began. The witness tells them
 // apart: it names a record that was durable. It is written after the record's sync and is never synced itself, so a power cut may
 // leave an older one or none. That is only a weaker statement, never a wrong one.
-import { crc32c } from '@node-rs/crc32';
+import { copyToBuffer } from '@flotilla/runtime';
+import { crc32c } from '../checksum.ts';
 
 /** The name of the witness's file. */
 export const witnessName = 'witness';
@@ -19,14 +20,16 @@ export interface Witness {
   readonly segment: number;
 }
 
+const encoded = Buffer.alloc(checksumAt + 4, magic);
+const fields = new DataView(encoded.buffer);
+const checked = encoded.subarray(0, checksumAt);
+
 /** The contents of the witness's file. */
 export function encodeWitness({ sequence, segment }: Witness): Buffer {
-  const bytes = Buffer.allocUnsafe(checksumAt + 4);
-  bytes.set(magic);
-  bytes.writeBigUInt64BE(BigInt(sequence), 8);
-  bytes.writeBigUInt64BE(BigInt(segment), 16);
-  bytes.writeUInt32BE(crc32c(bytes.subarray(0, checksumAt)), checksumAt);
-  return bytes;
+  fields.setBigUint64(8, BigInt(sequence));
+  fields.setBigUint64(16, BigInt(segment));
+  fields.setUint32(checksumAt, crc32c(checked));
+  return copyToBuffer(encoded);
 }
 
 /** `undefined` for a witness that is missing or damaged. */

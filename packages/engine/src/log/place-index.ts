@@ -38,19 +38,13 @@ export class PlaceIndex {
       delete: (key) => {
         if (this.#forget(key)) this.#tree.delete(key);
       },
-      deleteRange: (range) => {
-        for (const key of this.keysOf(range)) if (this.#forget(key)) this.#tree.delete(key);
-      },
+      deleteRange: (range) => this.#deleteRange(range),
     };
   }
 
-  keysOf({ start, end }: KeyRange): Uint8Array[] {
-    const keys: Uint8Array[] = [];
-    for (const [key] of this.#tree.entries(start)) {
-      if (hasEnd(end) && compareBytes(key, end) >= 0) break;
-      keys.push(key);
-    }
-    return keys;
+  hasKeysIn({ start, end }: KeyRange): boolean {
+    const [first] = this.#tree.getPairOrNextHigher(start) ?? [];
+    return first !== undefined && (!hasEnd(end) || compareBytes(first, end) < 0);
   }
 
   /** The keys whose values lie in a segment. */
@@ -58,6 +52,17 @@ export class PlaceIndex {
     const keys: Uint8Array[] = [];
     for (const [key, place] of this.#tree.entries()) if (place.segment === segment) keys.push(key);
     return keys;
+  }
+
+  /** In one pass, since a compaction deletes tens of thousands of entries on the store's thread. */
+  #deleteRange(range: KeyRange): void {
+    if (!this.hasKeysIn(range)) return;
+    const { start, end } = range;
+    const high = hasEnd(end) ? end : (this.#tree.maxKey() as Uint8Array);
+    this.#tree.editRange(start, high, !hasEnd(end), (key, place) => {
+      this.#count(place.segment, -key.length - place.length);
+      return { delete: true };
+    });
   }
 
   #forget(key: Uint8Array): boolean {

@@ -88,7 +88,10 @@ export class ReadyBuilder {
     const work = { hardState, entries, snapshot, committedEntries };
     const ready: Ready = {
       softState: this.#softStateChanged() ? { leader: raft.leader, role: raft.role } : undefined,
-      ...work,
+      hardState,
+      entries,
+      snapshot,
+      committedEntries,
       readStates: raft.readStates.length > 0 ? raft.readStates : noReadStates,
       messages: isAsync ? this.#withStorageMessages(work) : this.#withAnswers(),
       mustSync: entries.length > 0 || (hardState !== undefined && this.#differsInTermOrVote(hardState)),

@@ -226,8 +226,17 @@ export class ApplyWorker implements ActorHandler<ApplyMessage> {
     this.#touched.add(applier);
     this.#committedAtMs.push(message.committedAtMs);
     const { appliedIndex: index, appliedTerm: term } = applier.state;
-    const written = { writtenBytes, writtenKeys };
-    this.#results.push({ type: 'applied', regionId, index, term, entryBytes, ...written, changes, responses });
+    this.#results.push({
+      type: 'applied',
+      regionId,
+      index,
+      term,
+      entryBytes,
+      writtenBytes,
+      writtenKeys,
+      changes,
+      responses,
+    });
     if (this.#batch.byteLength >= this.#options.maxBatchBytes) await this.#flush();
   }
 

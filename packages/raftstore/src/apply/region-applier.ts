@@ -119,7 +119,8 @@ export class RegionApplier {
       index: entry.index,
       appliedIndex: this.#state.appliedIndex,
     });
-    this.#state = { ...this.#state, appliedIndex: entry.index, appliedTerm: entry.term };
+    const { durableIndex, durableTerm, truncatedState } = this.#state;
+    this.#state = { appliedIndex: entry.index, truncatedState, appliedTerm: entry.term, durableIndex, durableTerm };
     if (entry.type !== 'normal') return this.#applyConfChange(entry, entry.type, batch, request);
     if (entry.data.length === 0) return { result: failed(staleCommand(), entry.term) };
     return this.#applyCommand(entry, request ?? raft_cmdpb.RaftCmdRequest.decode(entry.data), batch);
@@ -336,5 +337,5 @@ function succeeded(
   fields: Pick<Partial<raft_cmdpb.RaftCmdResponse>, 'responses' | 'adminResponse'>,
 ): CommandResult {
   const header = raft_cmdpb.RaftResponseHeader.create({ currentTerm: term });
-  return { response: raft_cmdpb.RaftCmdResponse.create({ header, ...fields }) };
+  return { response: { header, responses: fields.responses ?? [], adminResponse: fields.adminResponse } };
 }

@@ -129,7 +129,8 @@ export class PeerStorage implements RaftStorage {
 
   /** Takes a commit index to be written with the next entries. */
   followCommit(commit: number): void {
-    this.#hardState = { ...this.#hardState, commit };
+    const { term, vote } = this.#hardState;
+    this.#hardState = { term, vote, commit };
   }
 
   /** Notes that the entries up to `index` are durable, unless one of them has been overwritten since. */

@@ -98,7 +98,8 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
     let writers = 0;
     for (const peer of this.#touched) {
       peer.handleReady();
-      writers += peer.proposals.length + peer.writes.waiting;
+      // A sole replica has no acknowledgements to handle while the disk writes.
+      if (peer.region.peers.length > 1) writers += peer.proposals.length + peer.writes.waiting;
       if (this.#ticking.asleep.has(peer)) this.#ticking.settle(peer);
     }
     this.#touched.clear();

@@ -69,7 +69,7 @@ export class EntryStep {
       records,
       entry: typeof effect === 'string' ? undefined : { value: effect, commit, start },
     });
-    return create({ ...answer, commitTs: commit });
+    return create({ number: answer?.number ?? 0, commitTs: commit });
   }
 
   /** The answer to a write that was decided before. */

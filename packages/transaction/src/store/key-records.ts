@@ -80,9 +80,10 @@ export class KeyRecords {
     return this.#encodedKey;
   }
 
-  /** The state of an unlocked key whose newest version had to be read from the database. For a request that changes nothing. */
+  /** The state of an unlocked key whose newest version, or whose absence, had to be read from the database. For a request that changes nothing. */
   get loadedState(): KeyState | undefined {
-    if (this.#loadedWrite === undefined || this.lock !== undefined) return undefined;
+    const isLoaded = this.#loadedWrite !== undefined || (this.#known === undefined && this.#newest?.commit === 0n);
+    if (!isLoaded || this.lock !== undefined) return undefined;
     return { commit: this.newest.commit, rollback: this.newest.rollback, lock: undefined, write: this.#loadedWrite };
   }
 
