@@ -47,3 +47,11 @@ test('a read beside a write is not remembered, since the write may be applied wi
   held.release();
   expect(read(25n)).toBe('Endurance');
 });
+
+test('the absence of a key is remembered too', () => {
+  const { get, read } = createRegion();
+  read(15n);
+  get.mockClear();
+  expect(read(25n)).toBe('');
+  expect(get).not.toHaveBeenCalled();
+});

@@ -106,7 +106,8 @@ export class CollectionShape<Value, Key> {
   keyOf(stored: Uint8Array): Key {
     try {
       // A view of a short array that is no Buffer makes V8 move the array out of its heap, which costs more than this copy.
-      return this.#keys.decode(copyToBuffer(stored).subarray(this.#prefix.length)) as Key;
+      const whole = Buffer.isBuffer(stored) ? stored : copyToBuffer(stored);
+      return this.#keys.decode(whole.subarray(this.#prefix.length)) as Key;
     } catch (error) {
       throw this.#unreadable(stored, error);
     }

@@ -11,13 +11,15 @@ import { type CollectionCallOptions, callOptions, checkOptions } from './call-op
 import { CallTime, freshReader, withinTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
 
-/** The pairs of a snapshot. Its versions are kept from garbage collection for as long as the caller reads on. */
-export async function* scanEntries(
+/** The items of a snapshot, by default of a new one. Its versions are kept from garbage collection for as long as the caller reads on. */
+export async function* scanEntries<Item>(
   parts: ClientParts,
-  reader: SnapshotReader,
+  given: SnapshotReader | undefined,
   range: ByteRange,
   options: CollectionCallOptions & { readonly limit: number },
-): AsyncGenerator<BytePair> {
+  itemOf: (pair: BytePair) => Item,
+): AsyncGenerator<Item> {
+  const reader = given ?? (await withinTime(parts, options, (time) => freshReader(parts, time)));
   const noteUse = parts.followUse(reader.version);
   const timeOfPage = () => new CallTime(parts, options);
   let left = options.limit;
@@ -27,7 +29,7 @@ export async function* scanEntries(
       for (const pair of page) {
         noteUse();
         if (options.signal?.aborted === true) timeOfPage().check();
-        yield pair;
+        yield itemOf(pair);
         left -= 1;
         if (left === 0) return;
       }
@@ -89,7 +91,7 @@ export async function listCollections(parts: ClientParts, options: CollectionCal
   for (let start: Uint8Array | undefined = entriesPrefix; start !== undefined; ) {
     const range: ByteRange = { start, end: prefixEnd(entriesPrefix), isReverse: false, keysOnly: true };
     start = undefined;
-    for await (const { key } of scanEntries(parts, reader, range, { ...options, limit: 1 })) {
+    for await (const key of scanEntries(parts, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
       const name = splitEntryKey(key)?.name;
       const behind = name === undefined ? key : prefixEnd(collectionPrefix(name));
       const isEntry = name !== undefined && compareKeys(behind, key) > 0;

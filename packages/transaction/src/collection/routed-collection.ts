@@ -283,10 +283,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       checkOptions(call, options, callOptions);
       const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return (async function* () {
-        const reader = await withinTime(parts, limits, (time) => freshReader(parts, time));
-        for await (const pair of scanEntries(parts, reader, stored, limits)) yield itemOf(pair);
-      })();
+      return scanEntries(parts, undefined, stored, limits, itemOf);
     });
   }
 

@@ -10,6 +10,8 @@ export interface DeadRange {
 /** A scan that reports the runs of deleted keys that it passes. */
 export interface DeadRangeSurvey {
   add(range: DeadRange): void;
+  /** The keys that may have got a value or a lock since the survey began; `undefined` if they were too many. */
+  written(): readonly string[] | undefined;
   end(): void;
 }
 
@@ -66,6 +68,7 @@ export class DeadRanges {
         for (const name of written) if (range.from <= name && name < range.to) this.#remove(name, `${name}\0`);
         this.#join(physicalOf(range.since) - joinAfterMs);
       },
+      written: () => (this.#surveys.has(written) ? written : undefined),
       end: () => this.#surveys.delete(written),
     };
   }

@@ -15,6 +15,8 @@ export interface LiveWalk extends kvrpcpb.ReadRange {
   /** The dead ranges that are skipped are dead from this timestamp on. */
   readonly deadAt: bigint;
   readonly survey?: DeadRangeSurvey | undefined;
+  /** Receives the `keyText` of each passed key that a snapshot from `version` on may have. */
+  readonly names?: string[] | undefined;
 }
 
 /** Shorter runs of deleted keys are not worth remembering. */
@@ -52,7 +54,10 @@ export async function* walkLiveKeys(snapshot: RecordSnapshot, walk: LiveWalk): A
       const { key, lock, newestCommit = version + 1n, picked } = found;
       last = key;
       if (lock === undefined && picked?.write.kind !== 'put' && newestCommit <= version) run.add(key, newestCommit);
-      else run.endAt(key);
+      else {
+        run.endAt(key);
+        walk.names?.push(keyText(key));
+      }
       yield found;
     }
   } finally {

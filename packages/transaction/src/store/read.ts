@@ -30,11 +30,15 @@ export function snapshotRefusal(version: bigint, safePoint: bigint): kvrpcpb.Key
 }
 
 /** Reads one key in a snapshot. Returns `undefined` for an unblocked key with too many newer versions; the caller then uses `readFarBack`. */
-export function readKey(request: kvrpcpb.WholeGetRequest, scope: RequestScope): kvrpcpb.GetResponse | undefined {
+export function readKey(
+  request: ReaderView & { readonly key: Uint8Array },
+  scope: RequestScope,
+  name?: string,
+): kvrpcpb.GetResponse | undefined {
   const { key, version } = request;
   const refusal = snapshotRefusal(version, scope.safePoint);
   if (refusal !== undefined) return kvrpcpb.GetResponse.create({ error: refusal });
-  const records = scope.records(key);
+  const records = scope.records(key, name);
   const { lock } = records;
   if (lock !== undefined && isBlocking(lock, key, request)) {
     return kvrpcpb.GetResponse.create({ error: lockedError(key, lock) });

@@ -2,6 +2,7 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { expiryOf } from '../entry-value.ts';
 import { type CommitQuestion, CommitSearches } from './commit-searches.ts';
+import { KeyLists } from './key-lists.ts';
 import { KnownKeys } from './known-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { LockWaiters } from './lock-waiters.ts';
@@ -62,6 +63,7 @@ export class RegionSteps {
   readonly latches: Latches = new Latches();
   readonly horizon: ReadHorizon = new ReadHorizon(this.latches);
   readonly knowledge: RegionKnowledge;
+  readonly lists: KeyLists = new KeyLists();
   readonly waiters: LockWaiters;
   /** Hears of each entry that is given an expiry. */
   onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
@@ -162,7 +164,10 @@ export class RegionSteps {
       if (entries.length > 0) this.#propose(context, memory, entries);
       const outcome = await this.storage.write(context, view.value.term, changes, addsData);
       const noteEnd = (): void => {
-        if (addsData === true) memory.dead.cut(held.names);
+        if (addsData === true) {
+          memory.dead.cut(held.names);
+          this.lists.noteWritten(memory, held.names);
+        }
         if (entries.length > 0) memory.recent.settle(entries, outcome.error === undefined);
       };
       this.knowledge.noteWrite(view.value.regionId);
@@ -194,7 +199,7 @@ export class RegionSteps {
   async withSnapshot<Response extends Answer>(
     request: { readonly context: kvrpcpb.Context | undefined },
     create: (fields: Partial<Response>) => Response,
-    read: (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory) => Promise<Response>,
+    read: (snapshot: RecordSnapshot, safePoint: bigint, memory: LeaderMemory, view: RegionView) => Promise<Response>,
   ): Promise<Response> {
     const context = contextOf(request);
     const prepared = await this.prepared(context);
@@ -204,7 +209,12 @@ export class RegionSteps {
     const view = this.withSafePoint(this.storage.view(context));
     try {
       if (view.type === 'refused') return create({ regionError: view.error } as Partial<Response>);
-      return await read(opened.value, this.knowledge.safePoint(view.value), this.knowledge.memory(view.value));
+      return await read(
+        opened.value,
+        this.knowledge.safePoint(view.value),
+        this.knowledge.memory(view.value),
+        view.value,
+      );
     } finally {
       await opened.value.close();
     }

@@ -19,6 +19,8 @@ const maxPassedKeys = 4_096;
 export interface ScanHelp {
   readonly dead: DeadRanges;
   readonly survey: DeadRangeSurvey | undefined;
+  /** Receives the keys for a `KeyList`. */
+  readonly names?: string[] | undefined;
   /** Whether an entry of a collection is left out because it has expired. */
   readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
 }
@@ -43,6 +45,7 @@ export async function scanRegion(
     deadAt: version,
     dead: help?.dead,
     survey: help?.survey,
+    names: help?.names,
   };
   for await (const found of walkLiveKeys(snapshot, walk)) {
     const reading = readWalked(snapshot, found, request);

@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { EntryWriter } from './entry-writer.ts';
+import { isListable, listOf, scanListed } from './listed-scan.ts';
 import { readFarBack, readKey, snapshotRefusal } from './read.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import { scanRegion } from './scan.ts';
@@ -51,16 +52,25 @@ export class SnapshotReads {
     steps.horizon.raise(version);
     await steps.horizon.beforeRange(startKey, endKey, version);
     const view = steps.storage.view(context);
-    const survey = view.type === 'done' ? steps.knowledge.memory(view.value).dead.survey() : undefined;
+    const surveyed = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
+    const survey = surveyed?.dead.survey();
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
     };
     const response = await steps
-      .withSnapshot(request, create, async (snapshot, safePoint, { dead }) => {
+      .withSnapshot(request, create, async (snapshot, safePoint, memory, confirmed) => {
         const error = snapshotRefusal(version, safePoint);
         if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
-        return scanRegion(snapshot, request, { dead, survey, isExpired });
+        const usesLists = !seesExpired && memory === surveyed && isListable(request);
+        const listed = usesLists ? scanListed(request, steps, confirmed, isExpired) : undefined;
+        if (listed !== undefined) return listed;
+        const names = usesLists ? [] : undefined;
+        const scanned = await scanRegion(snapshot, request, { dead: memory.dead, survey, names, isExpired });
+        const written = survey?.written();
+        if (names !== undefined && written !== undefined)
+          steps.lists.add(memory, listOf(request, scanned, names), written);
+        return scanned;
       })
       .finally(() => survey?.end());
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
