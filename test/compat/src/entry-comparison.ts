@@ -39,6 +39,7 @@ export function compareEntries(released: Entries, current: Entries): Incompatibi
 
 /** Libraries, and the language's own declarations, lie in a `node_modules` folder. So do releases and installed packages of Flotilla. */
 function isOwnFile(path: string): boolean {
+  if (path.includes('/flotilla/dist/libraries/')) return false;
   const [, inModules] = /.*\/node_modules\/(.*)/.exec(path) ?? [];
   return inModules === undefined ? !path.startsWith('bundled:') : /^(\.cache|@flotilla|flotilla)\//.test(inModules);
 }
