@@ -18,6 +18,8 @@ export interface WaitingTransaction {
   readonly start: bigint;
   /** `undefined` while it has locked nothing: then nobody can wait for it. */
   readonly primary: Uint8Array | undefined;
+  /** Whether the transaction has failed meanwhile, which ends the wait. */
+  readonly hasLost?: () => boolean;
 }
 
 /** Waits until a lock goes, or a little while; tells whether to look at the key again, or at the lock's transaction. */
@@ -73,6 +75,7 @@ export async function yieldTo(
       isOurs = false;
     }
     do {
+      if (waiter.hasLost?.() === true) return;
       patience.check();
       const fate = await parts.resolver.fateOf(lock, 0n, patience.options);
       if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, patience.options);

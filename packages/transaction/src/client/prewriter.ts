@@ -4,7 +4,7 @@ import { compareKeys } from '@flotilla/region';
 import { laterOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
-import { yieldTo } from './lock-wait.ts';
+import { PartWaits } from './part-waits.ts';
 import type { Patience } from './patience.ts';
 import { type GroupAnswer, type Placed, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
@@ -66,7 +66,7 @@ export class Prewriter {
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
   readonly #parts: ClientParts;
-  #conflict: TransactionError | undefined;
+  readonly #waits: PartWaits;
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
@@ -75,6 +75,7 @@ export class Prewriter {
     this.#plan = plan;
     this.#mode = mode;
     this.#parts = parts;
+    this.#waits = new PartWaits(parts);
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
@@ -157,8 +158,7 @@ export class Prewriter {
     const lost = errors.find(({ conflict }) => conflict !== undefined);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
-      this.#conflict ??= refusalOf(lost);
-      throw this.#conflict;
+      throw this.#waits.lose(refusalOf(lost));
     }
     for (const error of errors) {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
@@ -170,14 +170,13 @@ export class Prewriter {
       // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
       const { key, lockVersion: other } = later;
       this.leftByConflict = 'locks';
-      this.#conflict ??= new TransactionError('conflict', 'another transaction was first with a key', { key, other });
-      throw this.#conflict;
+      throw this.#waits.lose(
+        new TransactionError('conflict', 'another transaction was first with a key', { key, other }),
+      );
     }
     const waiter = { start, primary: mayHaveLocks ? primary : undefined };
     for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
-      // Waiting for this part is useless once another part has met a conflict.
-      if (this.#conflict !== undefined) throw this.#conflict;
-      await yieldTo(locks, waiter, this.#parts, patience);
+      await this.#waits.yieldTo(locks, waiter, patience);
     }
   }
 }

@@ -75,10 +75,14 @@ export function prewrite(
 export function lockToAwait(
   { startVersion, waitMs }: kvrpcpb.WholePrewriteRequest,
   { errors }: kvrpcpb.PrewriteResponse,
+  scope: RequestScope,
 ): kvrpcpb.LockInfo | undefined {
   if (errors.length === 0 || waitMs === 0) return undefined;
   const mayWait = errors.every(
-    ({ locked }) => locked !== undefined && isShortlyBefore(locked.lockVersion, startVersion),
+    ({ locked }) =>
+      locked !== undefined &&
+      isShortlyBefore(locked.lockVersion, startVersion) &&
+      scope.records(locked.key).lock?.kind !== 'pessimistic',
   );
   return mayWait ? errors[0]?.locked : undefined;
 }

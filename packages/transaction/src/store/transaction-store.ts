@@ -42,7 +42,7 @@ export interface TransactionStoreOptions {
 /** Keys that a resolution changes in one go. */
 const keysPerStep = 64;
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
-const maxPrewriteWaitMs = 250;
+const maxPrewriteWaitMs = 100;
 
 /**
  * The store's side of transactions: answers the requests of `tinykvpb.TinyKv` and `flotillapb.Transactions` for the regions that
@@ -107,6 +107,7 @@ export class TransactionStore {
     const request = complete(kvrpcpb.PrewriteRequest, given);
     if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
     let computed = 0n;
+    let lock: kvrpcpb.LockInfo | undefined;
     const keys = request.mutations.map(({ key }) => key);
     const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
       keys,
@@ -114,16 +115,16 @@ export class TransactionStore {
         const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.horizon.maxReadTs : undefined;
         const outcome = prewrite(withExpiries(request, this.#steps.nowMs()), scope, maxReadTs);
         computed = outcome.computed;
+        lock = lockToAwait(request, outcome.response, scope);
         return outcome.response;
       },
       computed: () => computed,
       addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
-      isFinal: (decided) => hasOnlyConflicts(decided) || lockToAwait(request, decided) !== undefined,
+      isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
       needsSafePoint: true,
     });
     this.#counts.prewritten(response);
-    const lock = lockToAwait(request, response);
-    return lock === undefined ? response : this.#prewriteBehind(lock, request);
+    return lock === undefined || response.regionError !== undefined ? response : this.#prewriteBehind(lock, request);
   }
 
   async #prewriteBehind(

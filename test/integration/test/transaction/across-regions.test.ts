@@ -1,3 +1,4 @@
+import { createSeededRandom } from '@flotilla/runtime';
 import { TestCluster } from '@flotilla/test-harness';
 import { clusterKeyOf } from '@flotilla/transaction';
 import { expect, test } from 'vitest';
@@ -58,7 +59,7 @@ test.each([
 );
 
 test.each([
-  { lockedMs: 150, asksAgain: false },
+  { lockedMs: 60, asksAgain: false },
   { lockedMs: 600, asksAgain: true },
 ])('behind a commit that takes $lockedMs ms, a prewrite is sent again: $asksAgain', async ({ asksAgain, lockedMs }) => {
   await using cluster = await twoRegions();
@@ -93,3 +94,26 @@ test.each([
   expect(await cluster.run(written)).toBe(attempts);
   expect(await cluster.run(db.transaction((tx) => tx.getMany(['a', 'z'])))).toEqual(['earlier', 'earlier']);
 });
+
+test.each([0, 1])(
+  'writers of the same keys in three regions, whose closures take %i ms, are not stalled by deadlocks',
+  async (closureMs) => {
+    await using cluster = await twoRegions();
+    await cluster.orders.split(clusterKeyOf(Buffer.from('w')));
+    await cluster.sleep(1_000);
+    const random = createSeededRandom(1);
+    const writers = [...'012345'].map(async (name) => {
+      const db = clientOf(cluster, name, { config: { timeoutMs: 2_000 } });
+      for (let round = 0; round < 10; round += 1) {
+        const keys = [1, 2, 3].map(() => 'abcmnoyz'.charAt(random.integer(0, 8)));
+        await db.transaction(async (tx) => {
+          if (closureMs > 0) await cluster.clock.timers.sleep(closureMs);
+          for (const key of keys) tx.put(key, name);
+        });
+      }
+    });
+    const startMs = cluster.world.nowMs;
+    await cluster.run(Promise.all(writers));
+    expect(cluster.world.nowMs - startMs).toBeLessThan(2_500);
+  },
+);
