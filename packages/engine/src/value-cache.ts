@@ -7,6 +7,8 @@ const headBytes = 4;
 /** For a longer entry, the call into LevelDB costs little beside the bytes. */
 const maxEntryBytes = 4096;
 const bytesPerSlot = 64;
+/** The ring begins this small. V8 counts even untouched memory towards its next full collection, which would slow down each opening. */
+const firstRingBytes = 4096;
 /** A larger batch empties the cache, because looking up its keys would hold up the thread. */
 const maxForgottenKeys = 16_384;
 
@@ -19,22 +21,21 @@ const maxForgottenKeys = 16_384;
  */
 export class ValueCache {
   readonly #integrity: Pick<Integrity, 'damage'>;
-  readonly #memory: ArrayBuffer;
-  readonly #ring: Uint8Array;
+  readonly #maxBytes: number;
+  #memory = new ArrayBuffer(firstRingBytes);
+  #ring = new Uint8Array(this.#memory);
   /** Positions of entries. A position counts all bytes that were ever added or skipped. */
-  readonly #slots: Float64Array;
+  #slots = new Float64Array(firstRingBytes / bytesPerSlot);
   /** Entries before this position are gone. An empty slot holds 0. */
   #start = 1;
   #end = 1;
 
-  /** `bytes` must be a power of two, and at least 4,096. The system provides the memory as it is used. */
-  constructor(bytes: number, integrity: Pick<Integrity, 'damage' | 'onDamage'>) {
+  /** `maxBytes` must be a power of two. */
+  constructor(maxBytes: number, integrity: Pick<Integrity, 'damage' | 'onDamage'>) {
     this.#integrity = integrity;
     // A damaged range is refused as a whole, and may lose keys without a write.
     integrity.onDamage(() => this.#clear());
-    this.#memory = new ArrayBuffer(bytes);
-    this.#ring = new Uint8Array(this.#memory);
-    this.#slots = new Float64Array(bytes / bytesPerSlot);
+    this.#maxBytes = maxBytes;
   }
 
   /** A copy of the key's value, if the cache has that. */
@@ -49,6 +50,7 @@ export class ValueCache {
   set(key: Uint8Array, value: Uint8Array): void {
     const bytes = headBytes + key.length + value.length;
     if (bytes > maxEntryBytes || this.#find(key) >= 0) return;
+    if (this.#end + bytes > this.#ring.length && this.#ring.length < this.#maxBytes) this.#grow();
     const ring = this.#ring;
     const room = ring.length - (this.#end % ring.length);
     const position = bytes > room ? this.#end + room : this.#end;
@@ -75,6 +77,14 @@ export class ValueCache {
       const slot = this.#find(operations[position] as Uint8Array);
       if (slot >= 0) this.#slots[slot] = 0;
     }
+  }
+
+  /** Changes to an empty ring of the full size. */
+  #grow(): void {
+    this.#memory = new ArrayBuffer(this.#maxBytes);
+    this.#ring = new Uint8Array(this.#memory);
+    this.#slots = new Float64Array(this.#maxBytes / bytesPerSlot);
+    this.#clear();
   }
 
   #clear(): void {

@@ -23,9 +23,9 @@ function putting(value: string, otherKeys = 0) {
   return batch;
 }
 
-test('a cache gives the latest value or none, while its ring turns and its keys share slots', () => {
+test('a cache gives the latest value or none, while its ring grows and turns, and its keys share slots', () => {
   const random = createSeededRandom(1);
-  const cache = new ValueCache(4096, new MemoryEngine().integrity);
+  const cache = new ValueCache(8192, new MemoryEngine().integrity);
   const latest = new Map<string, string>();
   let hits = 0;
   for (let step = 0; step < 20_000; step += 1) {
