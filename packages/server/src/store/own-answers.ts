@@ -8,7 +8,9 @@ const { kvCommit, kvGet, kvPrewrite, kvScan, rawScan } = tinykvpb.TinyKv;
 
 /** The fields in which the answers of `frequentPaths` may share bytes with the store. */
 type SharingFields = Partial<
-  Pick<kvrpcpb.PrewriteResponse, 'errors'> & Pick<kvrpcpb.WriteEntryResponse, 'error' | 'present' | 'regionError'>
+  Pick<kvrpcpb.PrewriteResponse, 'errors'> &
+    Pick<kvrpcpb.ScanResponse, 'pairs'> &
+    Pick<kvrpcpb.WriteEntryResponse, 'error' | 'present' | 'regionError'>
 >;
 
 const frequentPaths = new Set(
@@ -18,8 +20,9 @@ const frequentPaths = new Set(
 /** The answer of the method at `path`, with bytes of its own. */
 export function ownAnswer(path: string, answer: unknown): unknown {
   if (!frequentPaths.has(path)) return withOwnBytes(answer);
-  const { error, errors, present, regionError } = answer as SharingFields;
-  return regionError || error || errors?.length || present ? withOwnBytes(answer) : answer;
+  const { error, errors, pairs, present, regionError } = answer as SharingFields;
+  const hasErrors = regionError || error || errors?.length || pairs?.some((pair) => pair.error !== undefined);
+  return hasErrors || present ? withOwnBytes(answer) : answer;
 }
 
 /** The result of a command, with bytes of its own. */
