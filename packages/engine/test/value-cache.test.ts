@@ -1,16 +1,15 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { DamageError, MemoryEngine, openClassicLevelEngine } from '../src/index.ts';
 import { ValueCache } from '../src/value-cache.ts';
 import { OperationBatch } from '../src/write-batch.ts';
+import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 const key = Buffer.from('ship');
 
 async function openOnDisk() {
-  const path = await mkdtemp(join(tmpdir(), 'value-cache-'));
+  const path = await makeTemporaryDirectory();
   const engine = await openClassicLevelEngine({ path, checksums: true });
   onTestFinished(() => engine.close().then(() => rm(path, { recursive: true })));
   return engine;

@@ -8,7 +8,8 @@ import { TransactionError } from './transaction-error.ts';
  * The waits of one prewrite's parts for other transactions.
  *
  * The parts wait one after another, because a store records one wait for each transaction: a second would replace the first, and hide a
- * deadlock. All waits end when one part has lost, since the transaction keeps its locks until every part has ended.
+ * deadlock. All waits end when one part meets a conflict or a deadlock, since the transaction keeps its locks until every
+ * part has ended.
  */
 export class PartWaits {
   readonly #parts: ClientParts;

@@ -11,7 +11,7 @@ import type { ScanHelp } from './scan.ts';
 const maxPassedKeys = 1_024;
 const maxDatabaseReads = 384;
 const maxBytes = 1024 * 1024;
-/** A list with more deleted keys, and more of them than of others, is forgotten. The next scan makes a new one. */
+/** A list is forgotten when a scan has met more deleted keys than this, and more deleted keys than live ones. */
 const maxDeletedKeys = 16;
 const noBytes = new Uint8Array(0);
 

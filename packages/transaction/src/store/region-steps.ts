@@ -26,7 +26,7 @@ interface Change<Response> {
   readonly decide: (scope: RequestScope, view: RegionView) => Response;
   /** The timestamp from which on readers are to wait for the changes; none unless given. */
   readonly computed?: () => bigint;
-  /** Whether every later leader would give this answer too, so that no quorum has to confirm it. */
+  /** Whether no quorum has to confirm this answer: every later leader would give it too, or it never reaches the client. */
   readonly isFinal?: (response: Response) => boolean;
   /** Runs once the keys are latched, before the decision, and may wait. A region error ends the step. */
   readonly whenLatched?: (held: HeldKeys) => Promise<errorpb.Error | undefined> | undefined;
