@@ -4,7 +4,7 @@ import type { CommandOutcome, CommandStream, PendingCommand } from './command-st
 import type { RawClientConfig } from './config.ts';
 import type { LocalStore } from './local-store.ts';
 import { firstChoice, type RegionCache } from './region-cache.ts';
-import type { RegionAnswer, RegionRequest } from './region-request.ts';
+import { type RegionAnswer, type RegionRequest, reportUnknownOutcome } from './region-request.ts';
 import type { StoreChannels } from './store-channels.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
@@ -66,12 +66,12 @@ export class FirstAttempts {
     return new Promise((resolve) => {
       const lose = (): void => {
         if (commands !== undefined) this.#leave(commands, pending as PendingCommand, regionId, peer);
-        request.onDoubt?.();
+        reportUnknownOutcome(request);
         resolve(undefined);
       };
       const take = (response: Response): void => {
         if (!this.#waiting.delete(place)) return;
-        if (response.regionError?.outcomeUnknown !== undefined) request.onDoubt?.();
+        if (response.regionError?.outcomeUnknown !== undefined) reportUnknownOutcome(request);
         resolve(response.regionError === undefined ? { response, region } : undefined);
       };
       const fail = (): void => {

@@ -18,7 +18,7 @@ import type { LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import { describeRefusal, learnFromRefusal } from './region-refusal.ts';
-import type { RegionAnswer, RegionRequest } from './region-request.ts';
+import { type RegionAnswer, type RegionRequest, reportUnknownOutcome } from './region-request.ts';
 import { ReplicaChoice } from './replica-choice.ts';
 import type { StoreChannels } from './store-channels.ts';
 
@@ -169,7 +169,7 @@ export class RegionCaller {
           deadline.ended ?? new UnavailableError(`${request.name}: store ${peer.storeId} cannot be reached`, outcome),
         );
       case 'broken':
-        request.onDoubt?.();
+        reportUnknownOutcome(request);
         if (!request.isWrite && isTooLarge(outcome.cause)) {
           // It would be as large from any other replica.
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
@@ -210,7 +210,7 @@ export class RegionCaller {
           error: new InvalidArgumentError(`${text}: ${regionError.message}`, { cause: refusal }),
         };
       case 'unknown':
-        request.onDoubt?.();
+        reportUnknownOutcome(request);
         return later(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
     }
   }

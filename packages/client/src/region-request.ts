@@ -10,6 +10,8 @@ export interface RegionRequest<Request, Response> {
   /** Whether sending it twice could matter. */
   readonly isWrite: boolean;
   /** Called for each attempt whose outcome is unknown. The attempt may have taken effect, or may yet. */
+  readonly onUnknownOutcome?: (() => void) | undefined;
+  /** @deprecated The former name of `onUnknownOutcome`. */
   readonly onDoubt?: (() => void) | undefined;
   readonly method: MethodDefinition<Request, Response>;
   /** Overrides the configured read preference. */
@@ -22,4 +24,9 @@ export interface RegionRequest<Request, Response> {
 export interface RegionAnswer<Response> {
   readonly response: Response;
   readonly region: metapb.Region;
+}
+
+/** Tells the request's sender that an attempt may have taken effect. */
+export function reportUnknownOutcome(request: Pick<RegionRequest<never, never>, 'onUnknownOutcome' | 'onDoubt'>): void {
+  (request.onUnknownOutcome ?? request.onDoubt)?.();
 }

@@ -37,3 +37,6 @@ export function readTimestamp(bytes: Uint8Array, at: number): bigint {
   for (let index = 0; index < 8; index += 1) scratch.setUint8(index, bytes[at + index] as number);
   return scratch.getBigUint64(0);
 }
+
+/** How a store's `abort` begins when a timestamp lies before the safe point. Clients of every release recognise the error by this text. */
+export const snapshotTooOld = 'the snapshot is too old';

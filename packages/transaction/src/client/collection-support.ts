@@ -1,7 +1,7 @@
 import { metapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
-import { unlessCancelled } from './patience.ts';
+import { unlessCancelled } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** How often a cluster is asked whose first store has not registered yet. */

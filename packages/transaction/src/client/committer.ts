@@ -2,7 +2,6 @@ import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { ClientParts } from './client-parts.ts';
-import { Patience, unlessCancelled } from './patience.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -15,10 +14,11 @@ import {
 } from './prewriter.ts';
 import { type GroupAnswer, type GroupRequest, without } from './region-requests.ts';
 import type { CommittedKey } from './secondary-commits.ts';
+import { TimeBudget, unlessCancelled } from './time-budget.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
-export type Validation = (commit: bigint, round: number, patience: Patience) => Promise<void>;
+export type Validation = (commit: bigint, round: number, budget: TimeBudget) => Promise<void>;
 
 /** The mutations of a transaction, in parts that each fit into a request. */
 type Groups = readonly (readonly PlacedMutation[])[];
@@ -50,19 +50,20 @@ export class Committer {
    * @throws {TransactionError} with code `outcomeUnknown` when nobody could tell; with any other, nothing of it is written, or ever
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
-  async run(patience: Patience): Promise<void> {
+  async run(budget: TimeBudget): Promise<void> {
     const { requests, timestamps } = this.#parts;
-    const { isOneGo, mutations, start } = this.#plan;
-    const parting = requests.partByRegion(mutations, sizeOf, patience.anySignal);
+    const { commitsAtStart, mutations, start } = this.#plan;
+    const parting = requests.partByRegion(mutations, sizeOf, budget.anySignal);
     const groups = parting instanceof Promise ? await parting : parting;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
-    const minCommitTs = isComputed && !isOneGo ? await unlessCancelled(timestamps.next(), patience.signal) : start + 1n;
+    const minCommitTs =
+      isComputed && !commitsAtStart ? await unlessCancelled(timestamps.next(), budget.signal) : start + 1n;
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts);
     try {
-      await prewriter.run(groups, patience);
+      await prewriter.run(groups, budget);
     } catch (error) {
       this.leftByConflict = prewriter.leftByConflict;
       // After a lost answer, another's lock proves nothing: it may have been taken after this transaction's commit.
@@ -78,7 +79,7 @@ export class Committer {
     const { result } = prewriter;
     this.committedAt = result.committedAt ?? 0n;
     if (result.committedAt === undefined)
-      await this.#commitPrimary(groups, patience, isComputed && prewriter.hasLostAnswer);
+      await this.#commitPrimary(groups, budget, isComputed && prewriter.hasLostAnswer);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
   }
 
@@ -96,22 +97,22 @@ export class Committer {
    * Commits the part with the primary key, which decides, and then the others in the background. With `mayBeCommitted`, a prewrite whose
    * answer was lost may have done so at another timestamp, which the answer to a commit does not tell.
    */
-  async #commitPrimary(groups: Groups, patience: Patience, mayBeCommitted: boolean): Promise<void> {
+  async #commitPrimary(groups: Groups, budget: TimeBudget, mayBeCommitted: boolean): Promise<void> {
     const { requests, timestamps } = this.#parts;
     const { primary, start } = this.#plan;
     const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
     const first = groups.find((group) => group.some(isPrimary)) as readonly PlacedMutation[];
     const ordered = [...first.filter(isPrimary), ...first.filter((one) => !isPrimary(one))];
     let hasLostAnswer = false;
-    const onDoubt = (): void => {
+    const onUnknownOutcome = (): void => {
       hasLostAnswer = true;
     };
     for (let round = 1; ; round += 1) {
-      const commit = await unlessCancelled(timestamps.next(), patience.signal);
-      await this.#validate?.(commit, round, patience);
+      const commit = await unlessCancelled(timestamps.next(), budget.signal);
+      await this.#validate?.(commit, round, budget);
       let answer: GroupAnswer<PlacedMutation, kvrpcpb.CommitResponse>;
       try {
-        answer = await requests.group(ordered, { ...this.#commitRequest(commit), onDoubt }, patience.options);
+        answer = await requests.group(ordered, { ...this.#commitRequest(commit), onUnknownOutcome }, budget.options);
       } catch (error) {
         await this.#findOut(groups, error);
         return;
@@ -127,7 +128,7 @@ export class Committer {
         throw refusalOf(response.error);
       }
       // A reader has pushed the transaction ahead of its snapshot.
-      if (patience.remainingMs <= 0) {
+      if (budget.remainingMs <= 0) {
         throw new TransactionError(
           'lockTimeout',
           'readers kept pushing the commit timestamp ahead until the time ran out',
@@ -173,12 +174,12 @@ export class Committer {
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
     const { config, resolver, runtime } = this.#parts;
     const { primary, start } = this.#plan;
-    const patience = new Patience(runtime.clock, config, config.timeoutMs);
+    const budget = new TimeBudget(runtime.clock, config, config.timeoutMs);
     let fate: Awaited<ReturnType<typeof resolver.finish>>;
     try {
-      fate = await resolver.finish(start, primary, patience.options);
+      fate = await resolver.finish(start, primary, budget.options);
       // Below the safe point the record of a commit may have been collected; a read there is refused.
-      if (fate.type !== 'committed') await this.#checkNotCollected(patience);
+      if (fate.type !== 'committed') await this.#checkNotCollected(budget);
     } catch {
       const text = 'the commit was sent and no answer came; it may or may not have been applied';
       throw new TransactionError('outcomeUnknown', text, { cause });
@@ -196,10 +197,10 @@ export class Committer {
     });
   }
 
-  async #checkNotCollected(patience: Patience): Promise<void> {
+  async #checkNotCollected(budget: TimeBudget): Promise<void> {
     const { primary: key, start: version } = this.#plan;
     const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version });
-    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, patience.options);
+    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, budget.options);
     if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
 }

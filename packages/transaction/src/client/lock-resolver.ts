@@ -2,9 +2,9 @@ import type { CallOptions } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
-import { neverAborted, unlessCancelled } from './patience.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
+import { neverAborted, unlessCancelled } from './time-budget.ts';
 
 /** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =

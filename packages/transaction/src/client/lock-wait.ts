@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { isShortlyBefore } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Locks } from './lock-resolver.ts';
-import type { Patience } from './patience.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
@@ -26,11 +26,11 @@ export interface WaitingTransaction {
 export async function awaitUnlock(
   lock: kvrpcpb.LockInfo,
   parts: ClientParts,
-  patience: Patience,
+  budget: TimeBudget,
   mostMs = parts.maxWaitMs,
 ): Promise<boolean> {
   const { key, lockVersion } = lock;
-  const waitMs = Math.ceil(Math.min(mostMs, patience.remainingMs));
+  const waitMs = Math.ceil(Math.min(mostMs, budget.remainingMs));
   if (waitMs === 0) return false;
   const build = (context: kvrpcpb.Context) => {
     return kvrpcpb.AwaitUnlockRequest.create({ context, key, lockVersion, waitMs });
@@ -38,8 +38,8 @@ export async function awaitUnlock(
   const { clock } = parts.runtime;
   const beganMs = clock.monotonicMs();
   // Whether or not it was told, the caller looks again.
-  await parts.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, patience.options).catch(() => {});
-  patience.check();
+  await parts.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, budget.options).catch(() => {});
+  budget.check();
   return clock.monotonicMs() - beganMs < waitMs;
 }
 
@@ -53,7 +53,7 @@ export async function yieldTo(
   locks: Locks,
   waiter: WaitingTransaction,
   parts: ClientParts,
-  patience: Patience,
+  budget: TimeBudget,
 ): Promise<void> {
   const [lock] = locks;
   const { primary, start } = waiter;
@@ -65,29 +65,29 @@ export async function yieldTo(
   const isInCircle = async (): Promise<boolean> => {
     if (primary === undefined) return false;
     isNoted = true;
-    await noteWait({ start, primary }, holder, parts, patience);
-    return waitsFor(holder, start, parts, patience);
+    await noteWait({ start, primary }, holder, parts, budget);
+    return waitsFor(holder, start, parts, budget);
   };
   try {
     const mayGoSoon = (other >= start || isShortlyBefore(other, start)) && !parts.resolver.hasEnded(other);
-    if (mayGoSoon && patience.meetsFirst(other) && !(await isInCircle())) {
-      if (await awaitUnlock(lock, parts, patience, Math.min(briefMs, parts.maxWaitMs))) return;
+    if (mayGoSoon && budget.meetsFirst(other) && !(await isInCircle())) {
+      if (await awaitUnlock(lock, parts, budget, Math.min(briefMs, parts.maxWaitMs))) return;
       isOurs = false;
     }
     do {
       if (waiter.hasLost?.() === true) return;
-      patience.check();
-      const fate = await parts.resolver.fateOf(lock, 0n, patience.options);
-      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, patience.options);
-      if (patience.remainingMs <= 0) throw lockTimeout(lock, parts, patience.spentMs);
+      budget.check();
+      const fate = await parts.resolver.fateOf(lock, 0n, budget.options);
+      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, budget.options);
+      if (budget.remainingMs <= 0) throw lockTimeout(lock, parts, budget.spentMs);
       const isCircle = await isInCircle();
       if (isCircle && isOurs) {
         throw new TransactionError('deadlock', 'transactions wait for each other in a circle', { key, other });
       }
       isOurs = isCircle;
-    } while (!(await awaitUnlock(lock, parts, patience)));
+    } while (!(await awaitUnlock(lock, parts, budget)));
   } finally {
-    if (isNoted) await noteWait({ start, primary: primary as Uint8Array }, nobody, parts, patience).catch(() => {});
+    if (isNoted) await noteWait({ start, primary: primary as Uint8Array }, nobody, parts, budget).catch(() => {});
   }
 }
 
@@ -108,7 +108,7 @@ async function waitsFor(
   from: kvrpcpb.TxnName,
   start: bigint,
   parts: ClientParts,
-  patience: Patience,
+  budget: TimeBudget,
 ): Promise<boolean> {
   let current: kvrpcpb.TxnName | undefined = from;
   for (let length = 0; current !== undefined && length < maxChainLength; length += 1) {
@@ -116,7 +116,7 @@ async function waitsFor(
     const waiter: kvrpcpb.TxnName = current;
     const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter });
     const { kvTxnWait } = Transactions;
-    current = (await parts.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, patience.options)).holder;
+    current = (await parts.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, budget.options)).holder;
   }
   return false;
 }
@@ -125,11 +125,11 @@ async function noteWait(
   { primary, start }: { readonly start: bigint; readonly primary: Uint8Array },
   holder: kvrpcpb.TxnName,
   parts: ClientParts,
-  patience: Patience,
+  budget: TimeBudget,
 ): Promise<void> {
   const waiter = { startVersion: start, primaryLock: primary };
   const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter, holder });
-  await parts.requests.single('txn wait', primary, Transactions.kvTxnWait, build, patience.options);
+  await parts.requests.single('txn wait', primary, Transactions.kvTxnWait, build, budget.options);
 }
 
 const nobody: kvrpcpb.TxnName = kvrpcpb.TxnName.create();

@@ -5,9 +5,9 @@ import { laterOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { PartWaits } from './part-waits.ts';
-import type { Patience } from './patience.ts';
 import { type GroupAnswer, type Placed, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A mutation with its place in the cluster. */
@@ -26,7 +26,7 @@ export interface CommitPlan {
   readonly primary: Uint8Array;
   readonly mutations: readonly PlacedMutation[];
   /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
-  readonly isOneGo: boolean;
+  readonly commitsAtStart: boolean;
   /** Whether the transaction is run again after a conflict. */
   readonly isRepeatable: boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
@@ -79,9 +79,9 @@ export class Prewriter {
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
-  run(groups: readonly (readonly PlacedMutation[])[], patience: Patience): Promise<void> {
-    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[], patience);
-    return eachPart(groups, (group) => this.#prewrite(group, patience), { choose: mostCertain, sizeOf });
+  run(groups: readonly (readonly PlacedMutation[])[], budget: TimeBudget): Promise<void> {
+    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[], budget);
+    return eachPart(groups, (group) => this.#prewrite(group, budget), { choose: mostCertain, sizeOf });
   }
 
   /** The outcome, once `run` has resolved. */
@@ -91,20 +91,19 @@ export class Prewriter {
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
   }
 
-  async #prewrite(group: readonly PlacedMutation[], patience: Patience): Promise<void> {
+  async #prewrite(group: readonly PlacedMutation[], budget: TimeBudget): Promise<void> {
     const { requests } = this.#parts;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
-    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) =>
-      this.#request(items, context, patience);
-    const onDoubt = (): void => {
+    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context, budget);
+    const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
     };
-    const request = { name: 'prewrite', method, build, onDoubt };
+    const request = { name: 'prewrite', method, build, onUnknownOutcome };
     let open = group;
     while (open.length > 0) {
       let answer: GroupAnswer<PlacedMutation, kvrpcpb.WholePrewriteResponse>;
       try {
-        answer = await requests.group(open, request, patience.options);
+        answer = await requests.group(open, request, budget.options);
       } catch (error) {
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
         // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
@@ -114,7 +113,7 @@ export class Prewriter {
       const { items, response } = answer;
       if (response.errors.length > 0) {
         const { mayHaveLocks, mutations } = this.#plan;
-        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, patience);
+        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, budget);
         continue;
       }
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
@@ -124,8 +123,8 @@ export class Prewriter {
     }
   }
 
-  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, patience: Patience): kvrpcpb.PrewriteRequest {
-    const { isOneGo, mutations, primary, start, ttlMs } = this.#plan;
+  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, budget: TimeBudget): kvrpcpb.PrewriteRequest {
+    const { commitsAtStart, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
     for (const { mutation } of items) sent.push(mutation);
@@ -147,14 +146,14 @@ export class Prewriter {
       useAsyncCommit: isAsync,
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
-      waitMs: isOneGo
-        ? Math.floor(Math.min(this.#parts.maxWaitMs, this.#parts.config.requestTimeoutMs / 2, patience.remainingMs))
+      waitMs: commitsAtStart
+        ? Math.floor(Math.min(this.#parts.maxWaitMs, this.#parts.config.requestTimeoutMs / 2, budget.remainingMs))
         : 0,
     });
   }
 
   /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
-  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, patience: Patience): Promise<void> {
+  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, budget: TimeBudget): Promise<void> {
     const lost = errors.find(({ conflict }) => conflict !== undefined);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
@@ -164,9 +163,9 @@ export class Prewriter {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined) throw refusalOf(error);
     }
-    const { isOneGo, isRepeatable, primary, start } = this.#plan;
+    const { commitsAtStart, isRepeatable, primary, start } = this.#plan;
     const later = errors.find(({ locked }) => locked !== undefined && locked.lockVersion > start)?.locked;
-    if (later !== undefined && mayHaveLocks && isOneGo && isRepeatable && !this.hasLostAnswer) {
+    if (later !== undefined && mayHaveLocks && commitsAtStart && isRepeatable && !this.hasLostAnswer) {
       // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
       const { key, lockVersion: other } = later;
       this.leftByConflict = 'locks';
@@ -176,7 +175,7 @@ export class Prewriter {
     }
     const waiter = { start, primary: mayHaveLocks ? primary : undefined };
     for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
-      await this.#waits.yieldTo(locks, waiter, patience);
+      await this.#waits.yieldTo(locks, waiter, budget);
     }
   }
 }

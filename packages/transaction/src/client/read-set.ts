@@ -2,11 +2,11 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
-import type { Patience } from './patience.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
 import { eachPart, sideBySide } from './side-by-side.ts';
 import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** Keys that were read, whether or not they were there; an absent end is open. */
@@ -51,7 +51,7 @@ export class ReadSet {
     start: bigint,
     { commit, round }: { readonly commit: bigint; readonly round: number },
     parts: ClientParts,
-    patience: Patience,
+    budget: TimeBudget,
   ): Promise<void> {
     const reader = new SnapshotReader(commit, parts);
     const check = async (error: kvrpcpb.KeyError | undefined): Promise<boolean> => {
@@ -65,11 +65,11 @@ export class ReadSet {
           other: locked.lockVersion,
         });
       }
-      await reader.settle([error], patience);
+      await reader.settle([error], budget);
       return false;
     };
     const keys = [...this.#keys.values()].map(placed);
-    const signal = patience.anySignal;
+    const signal = budget.anySignal;
     const groups = await parts.requests.partByRegion(keys, ({ key }) => key.length, signal);
     const base = { startVersion: start, version: commit };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
@@ -84,7 +84,7 @@ export class ReadSet {
           });
         };
         const request = { name: 'validate reads', method: Transactions.kvValidateReads, build };
-        const { items, response } = await parts.requests.group(open, request, patience.options);
+        const { items, response } = await parts.requests.group(open, request, budget.options);
         if (await check(response.error)) open = without(open, items);
       }
     };
@@ -98,7 +98,7 @@ export class ReadSet {
         };
         const { kvValidateReads } = Transactions;
         const { requests } = parts;
-        const answer = await requests.byClusterKey('validate reads', from, kvValidateReads, build, patience.options);
+        const answer = await requests.byClusterKey('validate reads', from, kvValidateReads, build, budget.options);
         if (!(await check(answer.response.error))) continue;
         if (answer.region.endKey.length === 0) return;
         from = answer.region.endKey;

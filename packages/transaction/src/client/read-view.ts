@@ -5,10 +5,10 @@ import { shapeOf } from '../collection/collection-shape.ts';
 import { CollectionView } from '../collection/collection-view.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
-import type { Patience } from './patience.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
 import { sideBySide } from './side-by-side.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
@@ -51,7 +51,7 @@ export interface Snapshot<Data> extends ReadView<Data> {
 /** The dependencies of a view. */
 export interface ViewOptions {
   readonly config: TransactionConfig;
-  readonly patience: () => Patience;
+  readonly budget: () => TimeBudget;
   /** The reader's own writes, which it sees. */
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
@@ -155,22 +155,22 @@ export class ViewReader<Data> implements Snapshot<Data> {
   }
 
   #readPair({ key, own }: Lookup): Promise<BytePair | undefined> | BytePair | undefined {
-    const { guard, patience, reads } = this.#options;
+    const { guard, budget, reads } = this.#options;
     if (own !== undefined) return own.value && { key, value: own.value };
     reads?.addKey(key);
-    return guard(() => this.#reader.getPair(key, patience()));
+    return guard(() => this.#reader.getPair(key, budget()));
   }
 
   /** The snapshot's pairs with the own writes in their places. */
   async *#merged(range: ByteRange, limit: number): AsyncGenerator<BytePair> {
-    const { guard, patience, writes } = this.#options;
+    const { guard, budget, writes } = this.#options;
     const own = visibleWrites(writes, range);
     const isBefore = (left: Uint8Array, right: Uint8Array): boolean => {
       const order = compareKeys(left, right);
       return range.isReverse ? order > 0 : order < 0;
     };
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    const pages = this.#reader.scan(range, patience, firstPairs);
+    const pages = this.#reader.scan(range, budget, firstPairs);
     let write = own.next();
     while (true) {
       const page = await guard(() => pages.next());

@@ -17,7 +17,7 @@ export interface GroupRequest<Item, Request, Response> {
   /** The request for those items that one region holds. */
   readonly build: (items: readonly Item[], context: kvrpcpb.Context) => Request;
   /** Called for each attempt whose outcome is unknown. */
-  readonly onDoubt?: () => void;
+  readonly onUnknownOutcome?: () => void;
 }
 
 /** The answer of one region, with the items that it is for. */
@@ -58,9 +58,9 @@ export class RegionRequests {
     method: MethodDefinition<Request, Response>,
     build: (context: kvrpcpb.Context) => Request,
     options: CallOptions,
-    onDoubt?: () => void,
+    onUnknownOutcome?: () => void,
   ): Promise<Response> {
-    return (await this.byClusterKey(name, clusterKeyOf(key), method, build, options, onDoubt)).response;
+    return (await this.byClusterKey(name, clusterKeyOf(key), method, build, options, onUnknownOutcome)).response;
   }
 
   /** Asks the region of a key of the cluster; tells which region answered, too. */
@@ -70,9 +70,12 @@ export class RegionRequests {
     method: MethodDefinition<Request, Response>,
     build: (context: kvrpcpb.Context, region: metapb.Region) => Request,
     options: CallOptions,
-    onDoubt?: () => void,
+    onUnknownOutcome?: () => void,
   ): Promise<{ readonly response: Response; readonly region: metapb.Region }> {
-    return this.#caller.call({ name, key, isWrite: false, readPreference: 'leader', method, build, onDoubt }, options);
+    return this.#caller.call(
+      { name, key, isWrite: false, readPreference: 'leader', method, build, onUnknownOutcome },
+      options,
+    );
   }
 
   /**
@@ -81,7 +84,7 @@ export class RegionRequests {
    */
   group<Item extends Placed, Request, Response extends RegionResponse>(
     items: readonly Item[],
-    { build, method, name, onDoubt }: GroupRequest<Item, Request, Response>,
+    { build, method, name, onUnknownOutcome }: GroupRequest<Item, Request, Response>,
     options: CallOptions,
   ): Promise<GroupAnswer<Item, Response>> {
     let sent: readonly Item[] = [];
@@ -91,10 +94,12 @@ export class RegionRequests {
       sent = items.every(isHere) ? items : items.filter(isHere);
       return build(sent, context);
     };
-    return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onDoubt).then(({ response }) => ({
-      items: sent,
-      response,
-    }));
+    return this.byClusterKey(name, first.clusterKey, method, buildFor, options, onUnknownOutcome).then(
+      ({ response }) => ({
+        items: sent,
+        response,
+      }),
+    );
   }
 
   /** Sends a request for all items of a part, to several regions in a row if the part's region has split. Answers are not looked at. */

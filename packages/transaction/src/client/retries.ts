@@ -1,7 +1,7 @@
 import { onceAborted, retryPauseMs } from '@flotilla/runtime';
 import type { ClientParts } from './client-parts.ts';
-import type { Patience } from './patience.ts';
 import type { RetryTicket } from './retry-queue.ts';
+import type { TimeBudget } from './time-budget.ts';
 
 /** A run of a closure that has met a conflict or a deadlock. */
 export interface LostRun {
@@ -19,13 +19,13 @@ export class Retries {
   keysAhead: readonly Uint8Array[] = [];
   readonly #ticket: RetryTicket;
   readonly #parts: ClientParts;
-  readonly #patience: Patience;
+  readonly #budget: TimeBudget;
   readonly #mayLockAhead: boolean;
 
-  constructor(ticket: RetryTicket, parts: ClientParts, patience: Patience, mayLockAhead: boolean) {
+  constructor(ticket: RetryTicket, parts: ClientParts, budget: TimeBudget, mayLockAhead: boolean) {
     this.#ticket = ticket;
     this.#parts = parts;
-    this.#patience = patience;
+    this.#budget = budget;
     this.#mayLockAhead = mayLockAhead;
   }
 
@@ -38,10 +38,10 @@ export class Retries {
     const keys = ownKeys.length <= maxContendedKeys ? ownKeys : [];
     if (this.#mayLockAhead && attempt >= this.#parts.config.lockAheadAfter) this.keysAhead = keys;
     if (attempt > 1) await this.#backOff(attempt - 1);
-    this.#patience.check();
+    this.#budget.check();
     // Without reads, the second run is too short to be likely to meet another writer.
     if (attempt > 1 || hasRead) await this.#awaitTurn(keys);
-    this.#patience.check();
+    this.#budget.check();
   }
 
   end(): void {
@@ -51,13 +51,13 @@ export class Retries {
   /** Waits longer each time and with jitter, so that transactions of different clients do not collide again. */
   async #backOff(count: number): Promise<void> {
     const { config, runtime } = this.#parts;
-    const { remainingMs, signal } = this.#patience;
+    const { remainingMs, signal } = this.#budget;
     const delayMs = Math.min(remainingMs, retryPauseMs(count, config, runtime.random));
     await runtime.timers.sleep(delayMs, signal).catch(() => {});
   }
 
   async #awaitTurn(keys: readonly Uint8Array[]): Promise<void> {
-    const { remainingMs, signal } = this.#patience;
+    const { remainingMs, signal } = this.#budget;
     const leave = (): void => this.#ticket.leave();
     const timer = Number.isFinite(remainingMs) ? this.#parts.runtime.timers.after(remainingMs, leave) : undefined;
     onceAborted(signal, leave);

@@ -1,8 +1,8 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { nextTurn, type Timers } from '@flotilla/runtime';
-import { neverAborted } from './patience.ts';
 import { type PlacedKey, type RegionRequests, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
+import { neverAborted } from './time-budget.ts';
 
 /** A key that is still locked although its transaction is committed. */
 export interface CommittedKey extends PlacedKey {

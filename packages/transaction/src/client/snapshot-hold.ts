@@ -3,7 +3,7 @@ import { compareKeys, isSnapshotHold, prefixEnd, snapshotHoldPrefix, successorOf
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
-import { Patience } from './patience.ts';
+import { TimeBudget } from './time-budget.ts';
 
 /**
  * The record of a client that keeps old versions from being collected: until when the client lives, and the oldest snapshot that it
@@ -111,13 +111,13 @@ export class SnapshotHold {
 
 /** The holds of all clients, those of dead ones among them. */
 export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
-  const patience = new Patience(parts.runtime.clock, parts.config, 0);
+  const budget = new TimeBudget(parts.runtime.clock, parts.config, 0);
   const holds: Hold[] = [];
   const limit = 1_024;
   for (let startKey: Uint8Array = holdPrefix; ; ) {
     const from = startKey;
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
-    const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, patience.options);
+    const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, budget.options);
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
     for (const { key, value } of ours.filter(isSnapshotHold)) {
       const bytes = Buffer.from(value);

@@ -4,7 +4,7 @@ import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from 
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, type Locks } from './lock-resolver.ts';
 import { awaitUnlock } from './lock-wait.ts';
-import type { Patience } from './patience.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** One pair as bytes. */
@@ -40,34 +40,34 @@ export class SnapshotReader {
   }
 
   /** The value of a key; `undefined` when there is none. */
-  async get(key: Uint8Array, patience: Patience): Promise<Uint8Array | undefined> {
-    return (await this.getPair(key, patience))?.value;
+  async get(key: Uint8Array, budget: TimeBudget): Promise<Uint8Array | undefined> {
+    return (await this.getPair(key, budget))?.value;
   }
 
   /** As `get`, with the timestamps of an entry. */
-  async getPair(key: Uint8Array, patience: Patience): Promise<BytePair | undefined> {
-    if (isReservedKey(key)) await this.#parts.requireCollections(patience.signal);
+  async getPair(key: Uint8Array, budget: TimeBudget): Promise<BytePair | undefined> {
+    if (isReservedKey(key)) await this.#parts.requireCollections(budget.signal);
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...this.#passLocks] });
     };
     while (true) {
-      const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, patience.options);
+      const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, budget.options);
       const { commitTs, error, notFound, startTs, value } = answer;
       if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
-      await this.settle([error], patience);
+      await this.settle([error], budget);
     }
   }
 
   /** Pairs of a range in order, in arrays as the regions answer. `firstPairs` is what the first request asks for. */
-  async *scan(range: ByteRange, patience: () => Patience, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
+  async *scan(range: ByteRange, budget: () => TimeBudget, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    if (isOfCollections) await this.#parts.requireCollections(patience().signal);
+    if (isOfCollections) await this.#parts.requireCollections(budget().signal);
     let start = clusterKeyOf(range.start);
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
     let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
     while (compareKeys(start, end) < 0) {
-      const { pairs, region, last } = await this.#scanRegion(start, end, range, limit, patience());
+      const { pairs, region, last } = await this.#scanRegion(start, end, range, limit, budget());
       if (pairs.length > 0) yield pairs;
       if (last === undefined) {
         const bound = range.isReverse ? region.startKey : region.endKey;
@@ -88,14 +88,14 @@ export class SnapshotReader {
    *
    * @throws {TransactionError} with code `snapshotExpired`, or `lockTimeout` when the time to wait is over.
    */
-  async settle(errors: readonly kvrpcpb.KeyError[], patience: Patience): Promise<void> {
-    patience.check();
+  async settle(errors: readonly kvrpcpb.KeyError[], budget: TimeBudget): Promise<void> {
+    budget.check();
     const refusal = errors.find(({ locked }) => locked === undefined);
     if (refusal !== undefined) {
       throw new TransactionError('snapshotExpired', refusal.abort || 'a store refuses to read the snapshot');
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
-    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, patience)));
+    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, budget)));
   }
 
   /** The locks that do not block, for requests that read in other ways. */
@@ -103,19 +103,19 @@ export class SnapshotReader {
     return [...this.#passLocks];
   }
 
-  async #pass(locks: Locks, patience: Patience): Promise<void> {
+  async #pass(locks: Locks, budget: TimeBudget): Promise<void> {
     const [lock] = locks;
     const { inBackground, resolver } = this.#parts;
     const { key, lockVersion: other } = lock;
-    const fate = await resolver.fateOf(lock, this.version, patience.options);
+    const fate = await resolver.fateOf(lock, this.version, budget.options);
     if (fate.type === 'alive') {
       if (fate.mayPass) this.#passLocks.add(other);
-      else if (patience.remainingMs > 0) await awaitUnlock(lock, this.#parts, patience);
+      else if (budget.remainingMs > 0) await awaitUnlock(lock, this.#parts, budget);
       else throw new TransactionError('lockTimeout', 'a transaction is being committed for too long', { key, other });
       return;
     }
     if (fate.type === 'committed' && fate.commit <= this.version) {
-      await resolver.resolve(locks, fate, patience.options);
+      await resolver.resolve(locks, fate, budget.options);
       return;
     }
     this.#passLocks.add(other);
@@ -128,7 +128,7 @@ export class SnapshotReader {
     end: Uint8Array,
     range: ByteRange,
     limit: number,
-    patience: Patience,
+    budget: TimeBudget,
   ): Promise<{
     readonly pairs: readonly BytePair[];
     readonly region: metapb.Region;
@@ -152,7 +152,7 @@ export class SnapshotReader {
     };
     while (true) {
       const { requests } = this.#parts;
-      const { region, response } = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, patience.options);
+      const { region, response } = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, budget.options);
       if (reverse && region.endKey.length > 0 && compareKeys(region.endKey, end) < 0) {
         routed = region.endKey;
         continue;
@@ -163,7 +163,7 @@ export class SnapshotReader {
         if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
         return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
       }
-      await this.settle(errors, patience);
+      await this.settle(errors, budget);
     }
   }
 }

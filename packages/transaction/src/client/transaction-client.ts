@@ -18,7 +18,6 @@ import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from '
 import { HeartBeats } from './heart-beats.ts';
 import { historyStart } from './history-start.ts';
 import { LockResolver } from './lock-resolver.ts';
-import { Patience, unlessCancelled } from './patience.ts';
 import { type ReadView, type Snapshot, ViewReader } from './read-view.ts';
 import { RegionRequests } from './region-requests.ts';
 import { Retries } from './retries.ts';
@@ -26,6 +25,7 @@ import { RetryQueue } from './retry-queue.ts';
 import { SecondaryCommits } from './secondary-commits.ts';
 import { SnapshotHold } from './snapshot-hold.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
+import { TimeBudget, unlessCancelled } from './time-budget.ts';
 import { ClientTransaction, type CollectionCalls, type Transaction, type TransactionBody } from './transaction.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { type Collection, collectVersions } from './version-collector.ts';
@@ -200,12 +200,12 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
-    const patience = new Patience(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
+    const budget = new TimeBudget(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
     const { isolation, signal } = options;
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
-        const tx = await this.#begin({ isolation, signal, timeoutMs: patience.remainingMs }, attempt, attempts);
+        const tx = await this.#begin({ isolation, signal, timeoutMs: budget.remainingMs }, attempt, attempts);
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
@@ -217,9 +217,9 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(this.#retryQueue.ticket(), this.#parts, patience, isolation !== 'serializable');
+          retries ??= new Retries(this.#retryQueue.ticket(), this.#parts, budget, isolation !== 'serializable');
           await retries.after(tx);
-          if (patience.remainingMs <= 0) throw error;
+          if (budget.remainingMs <= 0) throw error;
         }
       }
     } finally {
@@ -247,9 +247,9 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     const noteUse = this.#hold.followUse(version);
     return new ViewReader(new SnapshotReader(version, this.#parts), this.#codec, {
       config,
-      patience: () => {
+      budget: () => {
         noteUse();
-        return new Patience(runtime.clock, config, config.timeoutMs, signal);
+        return new TimeBudget(runtime.clock, config, config.timeoutMs, signal);
       },
       guard: async (work) => {
         try {

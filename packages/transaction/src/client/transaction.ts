@@ -13,11 +13,11 @@ import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts'
 import { HeartBeat } from './heart-beat.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
-import { Patience, unlessCancelled } from './patience.ts';
 import { type PlacedMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 import { type BytePair, SnapshotReader } from './snapshot-reader.ts';
+import { TimeBudget, unlessCancelled } from './time-budget.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 import { checkKeySize, WriteBuffer } from './write-buffer.ts';
@@ -202,14 +202,14 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     this.#refuseFixed();
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
-    const patience = this.#patience(waitMs);
+    const budget = this.#budget(waitMs);
     let value: Uint8Array | undefined;
     const lockEntry = async () => {
-      await this.#parts.requireCollections(patience.signal);
+      await this.#parts.requireCollections(budget.signal);
       await this.#pendingWrites;
-      return this.#lock(key, isFirst, patience);
+      return this.#lock(key, isFirst, budget);
     };
-    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, patience));
+    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, budget));
     const locking = this.#locking?.then(lock, lock) ?? lock();
     this.#locking = locking;
     try {
@@ -230,7 +230,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     for (const key of keys) this.#locked.set(keyText(key), key);
     this.#primary = keys[0] as Uint8Array;
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
-    await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#patience()));
+    await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#budget()));
     this.#keepAlive(this.#primary);
     this.#version = await this.#guard(() => this.#timestamp());
     this.#reader = undefined;
@@ -246,7 +246,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
       this.#end({ type: 'committed' });
       return;
     }
-    const isOneGo = this.#isOneCall && this.#parts.timestamps.isJustGiven(this.#start);
+    const commitsAtStart = this.#isOneCall && this.#parts.timestamps.isJustGiven(this.#start);
     this.#state = { type: 'committing' };
     const mayHaveLocks = this.#isFixed || this.#locked.size > 0;
     this.#isFixed = true;
@@ -254,26 +254,26 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     const primary = this.#primary ?? (mutations[0] as PlacedMutation).mutation.key;
     this.#primary = primary;
     this.#keepAlive(primary);
-    // What only locked has a place among the others: at its snapshot.
+    // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const start = this.#start;
     const validate =
       reads === undefined
         ? undefined
-        : (commit: bigint, round: number, patience: Patience) =>
-            reads.validate(start, { commit, round }, this.#parts, patience);
+        : (commit: bigint, round: number, budget: TimeBudget) =>
+            reads.validate(start, { commit, round }, this.#parts, budget);
     const plan = {
       start,
       primary,
       mutations,
-      isOneGo,
+      commitsAtStart,
       isRepeatable: this.#isRepeatable,
       mayHaveLocks,
       ttlMs: () => this.#ttlMs(),
     };
     const committer = new Committer(plan, this.#parts, validate);
     try {
-      await committer.run(this.#patience());
+      await committer.run(this.#budget());
       this.committed = { commit: committer.committedAt, start };
       this.#end({ type: 'committed' });
     } catch (cause) {
@@ -327,7 +327,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   get #view(): ViewReader<Data> {
     this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#parts), this.#codec, {
       config: this.#parts.config,
-      patience: () => this.#patience(),
+      budget: () => this.#budget(),
       writes: this.#writes,
       reads: this.#reads,
       guard: (work) => this.#guard(work),
@@ -386,7 +386,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
         const version = this.#writes.size === 0 ? await this.#timestamp() : this.#version;
         const raised = raisedFence(
           fence,
-          await new SnapshotReader(version, this.#parts).get(fence.key, this.#patience()),
+          await new SnapshotReader(version, this.#parts).get(fence.key, this.#budget()),
         );
         if (raised !== undefined) this.#writes.set(fence.key, raised);
         // The holder's transactions only read the fence, so that they do not conflict with each other.
@@ -425,18 +425,18 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     return error;
   }
 
-  #patience(waitMs = this.#options.timeoutMs ?? this.#parts.config.timeoutMs): Patience {
-    return new Patience(this.#parts.runtime.clock, this.#parts.config, waitMs, this.#options.signal);
+  #budget(waitMs = this.#options.timeoutMs ?? this.#parts.config.timeoutMs): TimeBudget {
+    return new TimeBudget(this.#parts.runtime.clock, this.#parts.config, waitMs, this.#options.signal);
   }
 
   /**
    * Locks a key and reads it. A failure after a lost answer ends the transaction: the key may be locked, and a prewrite would take that
    * lock for its own work and write nothing.
    */
-  async #lock(key: Uint8Array, isFirst: boolean, patience: Patience): Promise<Uint8Array | undefined> {
+  async #lock(key: Uint8Array, isFirst: boolean, budget: TimeBudget): Promise<Uint8Array | undefined> {
     let hasLostAnswer = false;
     try {
-      return await this.#acquire(key, isFirst, patience, () => {
+      return await this.#acquire(key, isFirst, budget, () => {
         hasLostAnswer = true;
       });
     } catch (cause) {
@@ -451,8 +451,8 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   async #acquire(
     key: Uint8Array,
     isFirst: boolean,
-    patience: Patience,
-    onDoubt: () => void,
+    budget: TimeBudget,
+    onUnknownOutcome: () => void,
   ): Promise<Uint8Array | undefined> {
     const { inBackground, requests } = this.#parts;
     const { kvPessimisticLock } = flotillapb.Transactions;
@@ -471,7 +471,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
           returnValues: true,
         });
       };
-      const answer = await requests.single('lock', key, kvPessimisticLock, build, patience.options, onDoubt);
+      const answer = await requests.single('lock', key, kvPessimisticLock, build, budget.options, onUnknownOutcome);
       const [error] = answer.errors;
       if (error === undefined) {
         if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
@@ -491,7 +491,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
         if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, patience);
+      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, budget);
     }
   }
 

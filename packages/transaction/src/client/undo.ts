@@ -1,9 +1,9 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
-import { neverAborted, Patience } from './patience.ts';
 import { type PlacedKey, placed } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
+import { neverAborted, TimeBudget } from './time-budget.ts';
 
 /** A transaction that is being rolled back. */
 export interface GivenUp {
@@ -27,7 +27,7 @@ export async function undo(
   parts: ClientParts,
 ): Promise<void> {
   const { config, requests, resolver, runtime } = parts;
-  const { options } = new Patience(runtime.clock, config, config.timeoutMs);
+  const { options } = new TimeBudget(runtime.clock, config, config.timeoutMs);
   if (isPrewritten && !hasConflict) {
     const fate = await resolver.finish(start, primary, options);
     if (fate.type !== 'rolledBack') return;

@@ -5,8 +5,8 @@ import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from 
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
-import { Patience, unlessCancelled } from './patience.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
+import { TimeBudget, unlessCancelled } from './time-budget.ts';
 
 /** A hold or a live lock is respected for this long; then its transaction has to begin anew. */
 const maxHeldMs = 3_600_000;
@@ -41,12 +41,12 @@ export async function collectVersions(
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
   const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
-  const patience = new Patience(parts.runtime.clock, parts.config, 0, signal);
+  const budget = new TimeBudget(parts.runtime.clock, parts.config, 0, signal);
   const unclean: Uint8Array[] = [];
   let skippedRegions = 0;
   let upTo = safePoint;
   for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
-    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, patience);
+    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, budget);
     if (!isClean) unclean.push(start);
     if (live.length > 0) skippedRegions += 1;
     for (const began of live) if (began <= upTo) upTo = began - 1n;
@@ -64,7 +64,7 @@ async function endOldLocks(
   start: Uint8Array,
   { nowMs, safePoint: maxVersion }: { readonly safePoint: bigint; readonly nowMs: number },
   parts: ClientParts,
-  patience: Patience,
+  budget: TimeBudget,
 ): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
   const live: bigint[] = [];
   for (let from = start; ; ) {
@@ -73,15 +73,15 @@ async function endOldLocks(
       return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest });
     };
     const { kvScanLocks } = Transactions;
-    const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, patience.options);
+    const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, budget.options);
     for (const locks of byTransaction(response.locks)) {
       const [{ lockVersion, primaryLock }] = locks;
       const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
       const fate = isOverdue
-        ? await parts.resolver.finish(lockVersion, primaryLock, patience.options)
-        : await parts.resolver.fateOf(locks[0], 0n, patience.options);
+        ? await parts.resolver.finish(lockVersion, primaryLock, budget.options)
+        : await parts.resolver.fateOf(locks[0], 0n, budget.options);
       if (fate.type === 'alive') live.push(lockVersion);
-      else await parts.resolver.resolve(locks, fate, patience.options);
+      else await parts.resolver.resolve(locks, fate, budget.options);
     }
     const last = response.locks.at(-1);
     if (last === undefined || response.locks.length < locksPerRequest)

@@ -1,12 +1,12 @@
 import type { CallOptions } from '@flotilla/client';
 import type { ClientParts } from '../client/client-parts.ts';
-import { Patience, unlessCancelled } from '../client/patience.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
+import { TimeBudget, unlessCancelled } from '../client/time-budget.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
 import type { CollectionCallOptions } from './call-options.ts';
 
-/** The patience of a call whose requests all share its time. */
-export class CallTime extends Patience {
+/** The budget of a call whose requests all share its time. */
+export class CallTime extends TimeBudget {
   constructor({ config, runtime }: ClientParts, { signal, timeoutMs = config.timeoutMs }: CollectionCallOptions = {}) {
     super(runtime.clock, config, timeoutMs, signal);
   }
@@ -70,11 +70,11 @@ async function withinGivenTime<Result>(
 const graceMs = 50;
 
 /** A timestamp that is later than the call. */
-export function freshTimestamp(parts: ClientParts, { signal }: Pick<Patience, 'signal'>): Promise<bigint> {
+export function freshTimestamp(parts: ClientParts, { signal }: Pick<TimeBudget, 'signal'>): Promise<bigint> {
   return unlessCancelled(parts.timestamps.next(), signal);
 }
 
 /** A reader of the cluster as it is now. */
-export async function freshReader(parts: ClientParts, time: Pick<Patience, 'signal'>): Promise<SnapshotReader> {
+export async function freshReader(parts: ClientParts, time: Pick<TimeBudget, 'signal'>): Promise<SnapshotReader> {
   return new SnapshotReader(await freshTimestamp(parts, time), parts);
 }

@@ -1,11 +1,12 @@
-// The two calls on a single key. Each is one request to the key's leader, unless a transaction's lock is in the way.
+// The two calls on a single key. A read is one request to the key's leader; a write asks the scheduler for a timestamp first.
+// Both need further requests when a transaction's lock is in the way.
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { ClientParts } from '../client/client-parts.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
-import { maxTimestamp } from '../timestamp.ts';
+import { maxTimestamp, snapshotTooOld } from '../timestamp.ts';
 import { invalid } from './call-options.ts';
 import { type CallTime, freshReader, freshTimestamp } from './call-time.ts';
 
@@ -36,7 +37,7 @@ export function readEntry(parts: ClientParts, key: Uint8Array, time: CallTime): 
 export async function writeEntry(parts: ClientParts, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   let startTs = 0n;
   let isRepeated = false;
-  const onDoubt = (): void => {
+  const onUnknownOutcome = (): void => {
     isRepeated = true;
   };
   const { hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } = kvrpcpb.WriteEntryRequest.create(write);
@@ -49,7 +50,14 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
     while (true) {
       if (!isRepeated) startTs = await freshTimestamp(parts, time);
       const { kvWriteEntry } = flotillapb.Transactions;
-      const asked = parts.requests.byClusterKey('write', clusterKey, kvWriteEntry, build, time.options, onDoubt);
+      const asked = parts.requests.byClusterKey(
+        'write',
+        clusterKey,
+        kvWriteEntry,
+        build,
+        time.options,
+        onUnknownOutcome,
+      );
       const { response: answer } = await asked;
       const { error } = answer;
       if (error === undefined) return { answer, startTs };
@@ -57,7 +65,7 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
         await yieldTo([error.locked], { start: startTs, primary: undefined }, parts, time);
         continue;
       }
-      if (error.abort.startsWith('the snapshot is too old')) throw new TransactionError('snapshotExpired', error.abort);
+      if (error.abort.startsWith(snapshotTooOld)) throw new TransactionError('snapshotExpired', error.abort);
       isRepeated = false;
       if (error.abort !== '') throw invalid(`increment: ${error.abort}`);
     }

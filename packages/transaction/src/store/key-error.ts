@@ -1,4 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { snapshotTooOld } from '../timestamp.ts';
 import type { Lock } from './lock-record.ts';
 
 /** The key is locked by another transaction. */
@@ -29,5 +30,5 @@ export function abortError(abort: string): kvrpcpb.KeyError {
 
 /** The versions that the request needs lie before the safe point, and may have been collected. */
 export function collectedError(timestamp: bigint, safePoint: bigint): kvrpcpb.KeyError {
-  return abortError(`the snapshot is too old: ${timestamp} is before ${safePoint}, up to which versions are collected`);
+  return abortError(`${snapshotTooOld}: ${timestamp} is before ${safePoint}, up to which versions are collected`);
 }

@@ -17,8 +17,9 @@ export const clientMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'client/region-call',
-        find: 'request.onDoubt?.();\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
-        replace: 'request.onDoubt?.(); return later(brokenError(request, peer.storeId, deadline, outcome.cause)); {',
+        find: 'reportUnknownOutcome(request);\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
+        replace:
+          'reportUnknownOutcome(request); return later(brokenError(request, peer.storeId, deadline, outcome.cause)); {',
       },
     ],
   },

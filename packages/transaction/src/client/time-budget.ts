@@ -7,7 +7,7 @@ import { TransactionError } from './transaction-error.ts';
 export const neverAborted: AbortSignal = new AbortController().signal;
 
 /** How long an operation waits for others' locks, and what its requests are sent with. */
-export class Patience {
+export class TimeBudget {
   readonly signal: AbortSignal | undefined;
   readonly #clock: Clock;
   readonly #startMs: number;
