@@ -35,7 +35,7 @@ export default defineConfig({
     reporters: ['default', ['json', { outputFile: '.reports/vitest.json' }], failureReporter],
     // The files of a package share the modules that one process has loaded: loading them for each file costs more than most tests.
     isolate: false,
-    // The limit only ends tests that hang. One that computes for 20 s takes up to 90 s while four others share two cores with it.
+    // The limit only ends tests that hang. A test takes several times as long as usual on a busy machine.
     testTimeout: 240_000,
     // Hooks start and end processes too, which can take longer than the default 10 s while other tests use the cores.
     hookTimeout: 120_000,

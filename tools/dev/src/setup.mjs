@@ -56,11 +56,11 @@ export function runToEnd(command, args, { quiet = false } = {}) {
   });
 }
 
-/** Runs a command from the root, beside others; resolves with its exit code. */
-export function runBeside(command, args) {
+/** Runs a command from the root, beside others and with further variables in its environment; resolves with its exit code. */
+export function runBeside(command, args, environment = {}) {
   const options = {
     cwd: root,
-    env: quietNx(process.env),
+    env: quietNx({ ...process.env, ...environment }),
     stdio: ['ignore', 'inherit', 'inherit'],
   };
   return new Promise((resolve, reject) => {

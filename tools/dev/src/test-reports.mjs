@@ -1,24 +1,11 @@
-// Adds up what vitest reported for every project that has a given target.
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+// Adds up what vitest reported for some projects.
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
-
-const folders = ['packages', 'apps', 'tools', 'test'];
-
-function projectsWith(root, target) {
-  return folders
-    .filter((folder) => existsSync(join(root, folder)))
-    .flatMap((folder) => readdirSync(join(root, folder)).map((name) => join(root, folder, name)))
-    .filter((directory) => existsSync(join(directory, 'package.json')))
-    .filter((directory) => {
-      const { scripts } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-      return scripts?.[target] !== undefined;
-    });
-}
+import { root } from './setup.mjs';
 
 /** Removes earlier reports, so that a run that writes none cannot pass for one that did; nx restores those it has cached. */
-export function clearTestReports(root, target) {
-  for (const directory of projectsWith(root, target))
-    rmSync(join(directory, '.reports'), { recursive: true, force: true });
+export function clearTestReports(projects) {
+  for (const { directory } of projects) rmSync(join(directory, '.reports'), { recursive: true, force: true });
 }
 
 function readReport(directory, name) {
@@ -27,12 +14,12 @@ function readReport(directory, name) {
 }
 
 /**
- * The numbers of passed, failed and skipped tests, and a text for each failure. A project without a report, or whose report holds no test,
- * counts as one failure.
+ * The numbers of passed, failed and skipped tests, a text for each failure, and the seconds that the tests of each file took. A project
+ * without a report, or whose report holds no test, counts as one failure.
  */
-export function readTestReports(root, target) {
-  const sum = { passed: 0, failed: 0, skipped: 0, failures: [] };
-  for (const directory of projectsWith(root, target)) {
+export function readTestReports(projects) {
+  const sum = { passed: 0, failed: 0, skipped: 0, failures: [], files: [] };
+  for (const { directory } of projects) {
     const report = readReport(directory, 'vitest.json');
     sum.failures.push(...(readReport(directory, 'failures.json') ?? []));
     if (report === undefined || report.numTotalTests === 0) {
@@ -44,6 +31,8 @@ export function readTestReports(root, target) {
     sum.failed += report.numFailedTests;
     sum.skipped += report.numPendingTests + (report.numTodoTests ?? 0);
     if (!report.success && report.numFailedTests === 0) sum.failed += 1;
+    for (const { name, startTime, endTime } of report.testResults)
+      sum.files.push({ file: relative(root, name), seconds: (endTime - startTime) / 1000 });
   }
   return sum;
 }

@@ -1,24 +1,32 @@
-// `npm test`: installs when needed, builds, and runs every check that must hold. Ends with `N passed, M failed`, which
-// adds up the tests of all packages and one for each project's types, the lint and each house rule. `npm test -- --thorough` runs the
-// files named `*.long.test.ts` too, and does harm to a cluster of processes for two minutes, with one verdict more for each check of it.
-// Where the machine allows, it also cuts the power of some file systems. `npm test -- --soak` does all that, runs the files named
-// `*.soak.test.ts`, and gives some tests more data.
+// `npm test`: installs when needed, builds, and runs the checks that fit into five minutes on two cores. `npm test -- --thorough` adds the
+// files named `*.long.test.ts`, all end-to-end tests, and harm to real processes and files. `npm test -- --soak` also runs the files named
+// `*.soak.test.ts`, and gives some tests more data. Every run ends with `N passed, M failed`, which counts each test, each house rule,
+// and the lint, the build and the types as one each.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { availableParallelism } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { checkTypes } from './check-types.mjs';
+import { hasQuickTests, projectsWith } from './projects.mjs';
 import { bin, root, runBeside, runToEnd, setUp } from './setup.mjs';
 import { clearTestReports, readTestReports } from './test-reports.mjs';
+import { summaryOf } from './test-summary.mjs';
 
-const isSoak = process.argv.includes('--soak');
-const isThorough = isSoak || process.argv.includes('--thorough');
+const flags = process.argv.slice(2);
+const unknownFlag = flags.find((flag) => flag !== '--thorough' && flag !== '--soak');
+if (unknownFlag !== undefined) {
+  process.stderr.write(`unknown argument ${unknownFlag}\nusage: npm test [-- --thorough | --soak]\n`);
+  process.exit(64);
+}
+const isSoak = flags.includes('--soak');
+const isThorough = isSoak || flags.includes('--thorough');
 // Tests read these, and nx tells by them the results that it keeps apart.
 process.env.FLOTILLA_THOROUGH = isThorough ? '1' : '0';
 process.env.FLOTILLA_SOAK = isSoak ? '1' : '0';
+/** Further `node` programs on which the installed package has to do its main job, separated as in `PATH`. */
+const otherNodes = (process.env.FLOTILLA_OTHER_NODES ?? '').split(delimiter).filter(Boolean);
 const steps = [];
-/** The end of a run gives the message of so many failures, and only the names of the others. */
-const explainedFailures = 5;
-/** After the build, nx need not copy every `dist` from its cache again, and must not while tests run. */
-const isBuilt = '--excludeTaskDependencies';
 
+/** Runs one step, and returns whether nothing failed in it. */
 async function step(name, action) {
   process.stdout.write(`\n== ${name}\n`);
   const startedAt = performance.now();
@@ -26,6 +34,7 @@ async function step(name, action) {
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   steps.push({ name, seconds, ...outcome });
   process.stdout.write(`-- ${name}: ${outcome.passed} passed, ${outcome.failed} failed (${seconds} s)\n`);
+  return outcome.failed === 0;
 }
 
 /** One check that holds or does not. */
@@ -33,18 +42,44 @@ function single(holds) {
   return holds ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
-async function nx(target, ...rest) {
-  return (
-    (await runBeside(bin('nx'), ['run-many', '-t', target, '--output-style=static', '--nxBail=false', ...rest])) === 0
+function nx(target, args = [], environment = {}) {
+  return runBeside(
+    bin('nx'),
+    ['run-many', '-t', target, '--output-style=static', '--nxBail=false', ...args],
+    environment,
   );
 }
 
-/** Runs a test target and adds up the reports; a project that ended badly without a failed test counts as one failure. */
-async function tests(target, ...rest) {
-  clearTestReports(root, target);
-  const succeeded = await nx(target, ...rest, isBuilt);
-  const sum = readTestReports(root, target);
-  return !succeeded && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
+/** Adds up the reports of a run of tests; a run that ended badly without a failed test counts as one failure. */
+async function reported(projects, run) {
+  clearTestReports(projects);
+  const status = await run();
+  const sum = readTestReports(projects);
+  return status !== 0 && sum.failed === 0 ? { ...sum, failed: 1 } : sum;
+}
+
+function tests(target, { projects = projectsWith(target), parallel = 1, environment } = {}) {
+  const names = projects.map(({ name }) => name).join(',');
+  // After the build, nx need not copy every `dist` from its cache again, and must not while tests run.
+  const args = ['-p', names, `--parallel=${parallel}`, '--excludeTaskDependencies'];
+  return reported(projects, () => nx(target, args, environment));
+}
+
+/** As many workers as there are cores: one project on each. */
+function unitTests() {
+  return tests('test', {
+    projects: projectsWith('test').filter((project) => isThorough || hasQuickTests(project)),
+    parallel: availableParallelism(),
+    environment: { VITEST_MAX_WORKERS: '1' },
+  });
+}
+
+/** Installs the package and runs its main job, all with the given `node` and the npm beside it. */
+function mainJob(node) {
+  const directory = join(root, 'test', 'e2e');
+  const args = [bin('vitest'), 'run', '--root', directory, 'test/main-job.test.ts'];
+  const environment = node === process.execPath ? {} : { PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+  return reported([{ directory }], () => runBeside(node, args, environment));
 }
 
 /** Git for Windows checks the files of the top level out with CRLF. The formatter accepts only LF, so it is then left out. */
@@ -77,38 +112,41 @@ function chaos() {
   return harm('chaos', 'main.js', '--minutes', '1.75', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
-setUp();
-await step('build', async () => single(await nx('build')));
-await step('types', async () => single(await nx('typecheck', isBuilt)));
-await step('lint', lint);
-await step('house rules', houseRules);
-// Side by side: end-to-end tests mostly wait, and the others mostly compute.
-await Promise.all([
-  step('unit and simulation tests', () => tests('test', '--parallel=2')),
-  step('end-to-end tests', () => tests('e2e')),
-]);
-// One after the other, since `npm start` replaces the built files.
-await step('tests that run alone', () => tests('e2e-alone', '--parallel=1'));
-const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
-await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
-if (isThorough && process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
-else if (isThorough) await step('chaos', chaos);
-if (isThorough)
-  await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
-
-// The steps print side by side and at length, and a CI service may keep only the end: so the failures are named once more here.
-const failures = steps.flatMap((entry) => entry.failures ?? []);
-if (failures.length > 0) process.stdout.write('\n== what failed\n');
-for (const [place, failure] of failures.entries())
-  process.stdout.write(`${place < explainedFailures ? failure : failure.split('\n')[0]}\n`);
-
-process.stdout.write('\n');
-for (const { name, seconds, passed, failed, skipped = 0 } of steps) {
-  const skips = skipped > 0 ? `, ${skipped} skipped` : '';
-  process.stdout.write(
-    `${name.padEnd(28)}${`${passed} passed, ${failed} failed${skips}`.padEnd(36)}${seconds.padStart(8)} s\n`,
-  );
+async function quickTests() {
+  await step('unit and simulation tests', unitTests);
+  await step('main job', () => mainJob(process.execPath));
 }
-const total = (field) => steps.reduce((sum, entry) => sum + entry[field], 0);
-process.stdout.write(`\n${total('passed')} passed, ${total('failed')} failed\n`);
-process.exitCode = total('failed') === 0 ? 0 : 1;
+
+async function thoroughTests() {
+  // Side by side: end-to-end tests mostly wait, and the others mostly compute.
+  const endToEnd = async () => {
+    await step('end-to-end tests', () => tests('e2e'));
+    await step('examples in the docs', () => tests('e2e-docs'));
+  };
+  await Promise.all([step('unit and simulation tests', unitTests), endToEnd()]);
+  // One after the other, since `npm start` replaces the built files.
+  await step('tests that run alone', () => tests('e2e-alone'));
+  const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
+  await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
+  if (process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
+  else await step('chaos', chaos);
+  await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
+}
+
+setUp();
+// What takes seconds comes first, and its failure ends the run.
+const isSound =
+  (await step('lint', lint)) &&
+  (await step('build', async () => single((await nx('build')) === 0))) &&
+  (await step('types', () => single(checkTypes()))) &&
+  (await step('house rules', houseRules));
+if (isSound) {
+  await (isThorough ? thoroughTests() : quickTests());
+  for (const node of otherNodes) {
+    const { stdout, error } = runToEnd(node, ['--version'], { quiet: true });
+    if (error === undefined) await step(`main job on Node ${stdout.trim()}`, () => mainJob(node));
+    else await step('main job on another Node', () => ({ ...single(false), failures: [error.message] }));
+  }
+}
+process.stdout.write(summaryOf(steps));
+process.exitCode = steps.every(({ failed }) => failed === 0) ? 0 : 1;

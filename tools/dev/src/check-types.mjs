@@ -1,0 +1,29 @@
+// Checks the types of what the build does not compile: the tests, and the scripts of pages.
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectsWith } from './projects.mjs';
+import { bin, root, runToEnd } from './setup.mjs';
+
+/** All tests as one program, which reads each declaration once: the projects' own `typecheck` scripts take ten times as long together. */
+function writeTestsConfig(projects) {
+  const config = {
+    extends: join(root, 'packages', 'runtime', 'test', 'tsconfig.json'),
+    include: projects.map(({ directory }) => join(directory, 'test')),
+    references: projectsWith('build').map(({ directory }) => ({ path: directory })),
+  };
+  const file = join(root, '.reports', 'tests.tsconfig.json');
+  mkdirSync(join(root, '.reports'), { recursive: true });
+  writeFileSync(file, JSON.stringify(config));
+  return file;
+}
+
+/** Prints every error, and returns whether there is none. The projects have to be built. */
+export function checkTypes() {
+  const projects = projectsWith('typecheck');
+  const pages = projects
+    .flatMap(({ directory }) => ['page', 'pages'].map((folder) => join(directory, folder, 'tsconfig.json')))
+    .filter((file) => existsSync(file));
+  return [writeTestsConfig(projects), ...pages]
+    .map((config) => runToEnd(bin('tsc'), ['-p', config]).status)
+    .every((status) => status === 0);
+}
