@@ -5,7 +5,7 @@ import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';
 import { Database } from './database.ts';
-import { startLocalCollection } from './local-collection.ts';
+import { startLocalGarbageCollection } from './local-garbage-collection.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(directory: string | undefined, timeoutMs: number): Promise<Database> {
@@ -19,21 +19,21 @@ export async function openAlone(directory: string | undefined, timeoutMs: number
   const { schedulerClient, store } = node;
   const transactions = openTransactionStore({ store, schedulerClient, runtime });
   const localStore = createLocalStore(store, undefined, transactions, runtime);
-  let stopCollection: (() => void) | undefined;
+  let stopGarbageCollection: (() => void) | undefined;
   const client = createRawClient({ schedulerClient, runtime, localStore, config: { requestTimeoutMs: timeoutMs } });
   return new Database({
     client,
     transact(encoding) {
       const client = createTransactionClient({ schedulerClient, runtime, localStore, encoding, config: { timeoutMs } });
-      stopCollection ??= startLocalCollection(client, schedulerClient, runtime);
+      stopGarbageCollection ??= startLocalGarbageCollection(client, schedulerClient, runtime);
       return client;
     },
     coordinate: () => coordinatorOver({ runtime, schedulerClient, localStore }),
     cluster: { runtime, schedulerClient },
     async close() {
       // From now on none begins.
-      stopCollection ??= () => {};
-      stopCollection();
+      stopGarbageCollection ??= () => {};
+      stopGarbageCollection();
       transactions.close();
       await node.close();
     },

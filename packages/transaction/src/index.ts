@@ -18,7 +18,7 @@ export {
   type WholeTransactionClient,
 } from './client/transaction-client.ts';
 export { TransactionError, type TransactionErrorCode } from './client/transaction-error.ts';
-export type { Collection } from './client/version-collector.ts';
+export type { Collection, GarbageCollectionResult } from './client/version-collector.ts';
 export type { CollectionCallOptions } from './collection/call-options.ts';
 export type {
   BatchWrite,

@@ -1,7 +1,7 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { CommitList } from '../src/store/commit-list.ts';
-import { EarliestChanges, type RecentChange } from '../src/store/earliest-changes.ts';
+import { CommitList } from '../src/store/watch/commit-list.ts';
+import { EarliestChanges, type RecentChange } from '../src/store/watch/earliest-changes.ts';
 import { timestampOf } from '../src/timestamp.ts';
 
 const nameAt = (at: number, length = 4) => String(at).padStart(length, '0');

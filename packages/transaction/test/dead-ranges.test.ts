@@ -2,8 +2,8 @@ import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { DeadRanges } from '../src/store/dead-ranges.ts';
 import { createEngineRegionStorage } from '../src/store/engine-region-storage.ts';
+import { DeadRanges } from '../src/store/memory/dead-ranges.ts';
 import { TransactionStore } from '../src/store/transaction-store.ts';
 
 const keyOf = (at: number) => Buffer.from(`job/${String(at).padStart(5, '0')}`);

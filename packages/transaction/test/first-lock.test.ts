@@ -24,7 +24,7 @@ test('a lock stays in sight of scans when all versions of its key are collected'
   expect(pairs[0]?.error?.locked?.lockVersion).toBe(30n);
 });
 
-test('a collection leaves nothing of a key that was only locked and given up', async () => {
+test('garbage collection leaves nothing of a key that was only locked and given up', async () => {
   const engine = new MemoryEngine();
   const store = storeOver(engine);
   const request = { keys: [key], primaryLock: key, startVersion: 10n, forUpdateTs: 10n };

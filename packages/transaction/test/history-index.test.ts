@@ -2,11 +2,11 @@ import { keyText } from '@flotilla/region';
 import { createSeededRandom, createSystemTimers } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
-import { EarliestChanges, firstWhere, type RecentChange } from '../src/store/earliest-changes.ts';
-import { HistoryBudget } from '../src/store/history-budget.ts';
-import { HistoryIndex } from '../src/store/history-index.ts';
-import { RecentChanges } from '../src/store/recent-changes.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
+import { EarliestChanges, firstWhere, type RecentChange } from '../src/store/watch/earliest-changes.ts';
+import { HistoryBudget } from '../src/store/watch/history-budget.ts';
+import { HistoryIndex } from '../src/store/watch/history-index.ts';
+import { RecentChanges } from '../src/store/watch/recent-changes.ts';
 
 const none = new Uint8Array(0);
 const range = { from: 'a', to: 'z' };

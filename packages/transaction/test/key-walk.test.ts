@@ -1,11 +1,11 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
-import { deleteCollectable, findCollectable } from '../src/store/collector.ts';
-import { transactionalRange, walkKeys } from '../src/store/key-walk.ts';
-import { encodeLock } from '../src/store/lock-record.ts';
+import { deleteCollectable, findCollectable } from '../src/store/records/collectable-versions.ts';
+import { transactionalRange, walkKeys } from '../src/store/records/key-walk.ts';
+import { encodeLock } from '../src/store/records/lock-record.ts';
+import { encodeNewest, encodeWrite, type WriteKind } from '../src/store/records/write-record.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
-import { encodeNewest, encodeWrite, type WriteKind } from '../src/store/write-record.ts';
 
 const none = new Uint8Array(0);
 const placeOf = (key: string) => clusterKeyOf(Buffer.from(key));
@@ -78,7 +78,7 @@ test.each([false, true])('every key comes once, with its lock and newest version
   }
 });
 
-test('a deleted key stays deleted wherever its collection is interrupted', async () => {
+test('a deleted key stays deleted wherever its garbage collection is interrupted', async () => {
   let records = [version('a', 1), version('a', 2), version('a', 3, 'delete')];
   const found = await findCollectable(snapshotOf(records), 5n, () => {}).next();
   const seen = [];

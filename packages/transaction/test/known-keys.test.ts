@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KnownKeys } from '../src/store/known-keys.ts';
+import { KnownKeys } from '../src/store/memory/known-keys.ts';
 
 const regionTerm = { regionId: 2, term: 6, version: 1 };
 const at = (commit: bigint) => ({ commit, rollback: 0n, lock: undefined });

@@ -5,7 +5,7 @@ import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { storedValue } from '../src/entry-value.ts';
 import { createEngineRegionStorage, TransactionStore } from '../src/store/index.ts';
-import { KeyLists } from '../src/store/key-lists.ts';
+import { KeyLists } from '../src/store/memory/key-lists.ts';
 
 const { Del, Put } = kvrpcpb.Op;
 const keyOf = (at: number) => Buffer.concat([collectionPrefix('ships'), Buffer.from(String(10_000 + at))]);

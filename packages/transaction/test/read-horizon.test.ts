@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Latches } from '../src/store/latches.ts';
-import { ReadHorizon } from '../src/store/read-horizon.ts';
+import { ReadHorizon } from '../src/store/memory/read-horizon.ts';
 
 test('a renewal forgets a read of the future, but not the reads that come while it waits', async () => {
   const horizon = new ReadHorizon(new Latches());

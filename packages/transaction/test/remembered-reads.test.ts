@@ -1,9 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expect, test, vi } from 'vitest';
-import { CommitSearches } from '../src/store/commit-searches.ts';
-import { KnownKeys } from '../src/store/known-keys.ts';
 import { Latches } from '../src/store/latches.ts';
+import { CommitSearches } from '../src/store/memory/commit-searches.ts';
+import { KnownKeys } from '../src/store/memory/known-keys.ts';
 import { readKey } from '../src/store/read.ts';
 import { RequestScope } from '../src/store/request-scope.ts';
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SweepTurns, sweptKeysAtOnce } from '../src/store/sweep-turns.ts';
+import { SweepTurns, sweptKeysAtOnce } from '../src/store/entries/sweep-turns.ts';
 
 test('small steps run side by side, full ones in turn, and one that hangs is passed', async () => {
   const timeouts: (() => void)[] = [];

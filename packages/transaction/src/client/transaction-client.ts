@@ -28,7 +28,7 @@ import { SnapshotReader } from './snapshot-reader.ts';
 import { TimeBudget, unlessCancelled } from './time-budget.ts';
 import { ClientTransaction, type CollectionCalls, type Transaction, type TransactionBody } from './transaction.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
-import { type Collection, collectVersions } from './version-collector.ts';
+import { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions {
@@ -75,7 +75,7 @@ export interface TransactionClient<Data> {
   /**
    * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves.
    */
-  collect(lifetimeMs: number, signal?: AbortSignal): Promise<Collection>;
+  collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult>;
   /** Waits for what goes on in the background, then ends the connections. */
   close(): Promise<void>;
 }
@@ -261,7 +261,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     });
   }
 
-  async collect(lifetimeMs: number, signal?: AbortSignal): Promise<Collection> {
+  async collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
     try {
       return await collectVersions(this.#parts, this.#schedulerClient, lifetimeMs, signal);
     } catch (error) {

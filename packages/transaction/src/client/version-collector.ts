@@ -14,13 +14,16 @@ const locksPerRequest = 256;
 
 const { Transactions } = flotillapb;
 
-/** The outcome of a collection. */
-export interface Collection {
+/** The outcome of a garbage collection. */
+export interface GarbageCollectionResult {
   /** Snapshots before this can no longer be read. */
   readonly safePoint: bigint;
   /** Regions in which old locks of live transactions were in the way. Nothing since the oldest of those transactions was collected. */
   readonly skippedRegions: number;
 }
+
+/** @deprecated Use `GarbageCollectionResult`. The type of a collection of keys is `KeyCollection`. */
+export type Collection = GarbageCollectionResult;
 
 /**
  * Forgets versions that nobody reads any more, in all regions: first the safe point is made known, then locks from before it are ended
@@ -31,7 +34,7 @@ export async function collectVersions(
   schedulerClient: Pick<SchedulerClient, 'updateGcSafePoint'>,
   lifetimeMs: number,
   signal?: AbortSignal,
-): Promise<Collection> {
+): Promise<GarbageCollectionResult> {
   const now = await unlessCancelled(parts.timestamps.next(), signal);
   const nowMs = physicalOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);

@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { abortError, retryableError } from './key-error.ts';
-import type { KeyRecords } from './key-records.ts';
-import type { Lock } from './lock-record.ts';
+import type { KeyRecords } from './records/key-records.ts';
+import type { Lock } from './records/lock-record.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 
 /** Commits the transaction on all keys of a request, or on none. */

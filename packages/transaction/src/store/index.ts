@@ -1,8 +1,17 @@
 export { maxTimestamp } from '../timestamp.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
-export { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
+export type { ClusterTime } from './memory/region-knowledge.ts';
 export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
-export type { ClusterTime } from './region-knowledge.ts';
+export { decodeLock, encodeLock, type Lock, type LockKind } from './records/lock-record.ts';
+export {
+  decodeNewest,
+  decodeWrite,
+  encodeNewest,
+  encodeWrite,
+  type Newest,
+  type Write,
+  type WriteKind,
+} from './records/write-record.ts';
 export type {
   RecordChange,
   RecordRange,
@@ -15,12 +24,3 @@ export type {
 } from './region-storage.ts';
 export type { TransactionFigures } from './transaction-figures.ts';
 export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
-export {
-  decodeNewest,
-  decodeWrite,
-  encodeNewest,
-  encodeWrite,
-  type Newest,
-  type Write,
-  type WriteKind,
-} from './write-record.ts';

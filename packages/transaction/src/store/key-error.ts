@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { snapshotTooOld } from '../timestamp.ts';
-import type { Lock } from './lock-record.ts';
+import type { Lock } from './records/lock-record.ts';
 
 /** The key is locked by another transaction. */
 export function lockedError(key: Uint8Array, { primary, start, ttl }: Lock): kvrpcpb.KeyError {

@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { laterOf } from '../timestamp.ts';
 import { abortError, collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
-import type { KeyRecords } from './key-records.ts';
+import type { KeyRecords } from './records/key-records.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
 
 /** Keeps other writers away from all keys of a request, or from none; readers do not notice. */

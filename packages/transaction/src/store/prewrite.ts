@@ -2,8 +2,8 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { isShortlyBefore, laterOf } from '../timestamp.ts';
 import { collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
-import type { KeyRecords } from './key-records.ts';
-import type { Lock, LockKind } from './lock-record.ts';
+import type { KeyRecords } from './records/key-records.ts';
+import type { Lock, LockKind } from './records/lock-record.ts';
 import { lastOfEach, type RequestScope } from './request-scope.ts';
 
 /** The outcome of a prewrite. */

@@ -3,11 +3,11 @@ import { compareKeys, isEntryKey } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { collectedError, lockedError } from './key-error.ts';
-import type { Lock } from './lock-record.ts';
+import type { Lock } from './records/lock-record.ts';
+import { seekData, valueIn } from './records/version-search.ts';
+import type { Version } from './records/write-record.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
-import { seekData, valueIn } from './version-search.ts';
-import type { Version } from './write-record.ts';
 
 /** A reader: its snapshot, and the transactions of which it knows that they do not concern it. */
 export interface ReaderView {

@@ -1,14 +1,14 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { expiryOf } from '../entry-value.ts';
-import { type CommitQuestion, CommitSearches } from './commit-searches.ts';
-import { KeyLists } from './key-lists.ts';
-import { KnownKeys } from './known-keys.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import { LockWaiters } from './lock-waiters.ts';
-import { ReadHorizon } from './read-horizon.ts';
-import type { EntryEvent } from './record-changes.ts';
-import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './region-knowledge.ts';
+import { type CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
+import { KeyLists } from './memory/key-lists.ts';
+import { KnownKeys } from './memory/known-keys.ts';
+import { ReadHorizon } from './memory/read-horizon.ts';
+import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
+import type { EntryEvent } from './records/record-changes.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
 

@@ -1,9 +1,9 @@
 import { compareKeys, keyText } from '@flotilla/region';
-import type { CommitQuestion, CommitSearches } from './commit-searches.ts';
-import { type Histories, KeyRecords } from './key-records.ts';
-import type { KnownKey, KnownKeys } from './known-keys.ts';
 import type { Latches } from './latches.ts';
-import { RecordChanges } from './record-changes.ts';
+import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
+import type { KnownKey, KnownKeys } from './memory/known-keys.ts';
+import { type Histories, KeyRecords } from './records/key-records.ts';
+import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 
 /** What the requests of one store share. */

@@ -1,13 +1,13 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import type { DeadRangeSurvey, DeadRanges } from './dead-ranges.ts';
 import { conflictError, lockedError } from './key-error.ts';
-import type { WalkedKey } from './key-walk.ts';
-import { walkLiveKeys } from './live-walk.ts';
+import type { DeadRangeSurvey, DeadRanges } from './memory/dead-ranges.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
+import type { WalkedKey } from './records/key-walk.ts';
+import { walkLiveKeys } from './records/live-walk.ts';
+import { valueIn } from './records/version-search.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
-import { valueIn } from './version-search.ts';
 
 /** A scan ends early, and says so, once its pairs are as large as this. */
 const maxScanBytes = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import type { EntryWriter } from './entry-writer.ts';
-import { isListable, listOf, scanListed } from './listed-scan.ts';
+import type { EntryWriter } from './entries/entry-writer.ts';
+import { isListable, listOf, scanListed } from './memory/listed-scan.ts';
 import { readFarBack, readKey, snapshotRefusal } from './read.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 import { scanRegion } from './scan.ts';

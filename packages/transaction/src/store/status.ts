@@ -1,8 +1,8 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import { rollBack } from './commit.ts';
-import type { KeyRecords } from './key-records.ts';
-import type { Lock } from './lock-record.ts';
+import type { KeyRecords } from './records/key-records.ts';
+import type { Lock } from './records/lock-record.ts';
 import type { RequestScope } from './request-scope.ts';
 
 const { Action } = kvrpcpb;

@@ -5,17 +5,17 @@ import type { Runtime } from '@flotilla/runtime';
 import type { LockArbiter } from '../client/lock-arbiter.ts';
 import { stamped } from '../entry-value.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
-import { Collections } from './collections.ts';
 import { commit, commitEach, resolveKey } from './commit.ts';
-import { DeletionSurveys } from './deletion-surveys.ts';
-import { EntryStore } from './entry-store.ts';
-import { EntryWriter } from './entry-writer.ts';
+import { EntryStore } from './entries/entry-store.ts';
+import { EntryWriter } from './entries/entry-writer.ts';
+import { GarbageCollector } from './garbage-collector.ts';
 import { lockedError } from './key-error.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
+import { DeletionSurveys } from './memory/deletion-surveys.ts';
+import type { ClusterTime } from './memory/region-knowledge.ts';
 import { pessimisticLock, pessimisticRollback } from './pessimistic.ts';
 import { lockToAwait, prewrite } from './prewrite.ts';
-import type { ClusterTime } from './region-knowledge.ts';
-import { scanLocks } from './region-locks.ts';
+import { scanLocks } from './records/region-locks.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
@@ -54,7 +54,7 @@ export class TransactionStore {
   /** The calls that only collections have. */
   readonly entries: EntryStore;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
-  readonly #collections: Collections;
+  readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
   readonly #surveys: DeletionSurveys;
@@ -71,7 +71,7 @@ export class TransactionStore {
     this.#surveys = new DeletionSurveys(this.#reads, runtime);
     this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
     this.entries = new EntryStore(this.#steps, writer, this.#reads);
-    this.#collections = new Collections(this.#steps.knowledge, () => this.#counts.add('collectedKeys'));
+    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, () => this.#counts.add('collectedKeys'));
     this.#waits = new WaitTable(runtime.clock);
   }
 
@@ -242,7 +242,7 @@ export class TransactionStore {
     // A transaction that locks after this look commits above the safe point.
     this.#steps.horizon.raise(request.maxVersion);
     const view = this.#steps.storage.view(contextOf(request));
-    if (view.type === 'done' && this.#collections.isClean(view.value)) {
+    if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
       return kvrpcpb.ScanLocksResponse.create({ isClean: true });
     }
     return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
@@ -298,7 +298,7 @@ export class TransactionStore {
   async gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
     const context = contextOf(request);
     const { create } = kvrpcpb.GcResponse;
-    const regionError = await this.#collections.run(context.regionId, request.safePoint, {
+    const regionError = await this.#garbageCollector.run(context.regionId, request.safePoint, {
       view: () => this.#steps.storage.view(context),
       read: async (work) => {
         const read = async (snapshot: RecordSnapshot) => create({ regionError: await work(snapshot) });

@@ -8,13 +8,13 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'watermark-passes-lock',
     description: 'a watch goes past a lock that may still be committed before the watermark',
     profile,
-    edits: [{ module: 'transaction/store/change-reads', find: 'if (errors.length > 0)', replace: 'if (false)' }],
+    edits: [{ module: 'transaction/store/watch/change-reads', find: 'if (errors.length > 0)', replace: 'if (false)' }],
   },
   {
     id: 'change-lost-at-split',
     description: 'after a split or an election a leader takes its own memory for the whole history',
     profile,
-    edits: [{ module: 'transaction/store/change-reads', find: 'after >= began', replace: 'true' }],
+    edits: [{ module: 'transaction/store/watch/change-reads', find: 'after >= began', replace: 'true' }],
   },
   {
     id: 'change-repeated-after-election',
@@ -22,7 +22,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/change-reads',
+        module: 'transaction/store/watch/change-reads',
         find: 'this.#readHistory(request, recent)',
         replace: 'this.#readHistory({ ...request, after: after - (1000n << 18n) }, recent)',
       },
@@ -45,7 +45,9 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'increment-counted-twice',
     description: 'a write whose answer was lost is applied again',
     profile,
-    edits: [{ module: 'transaction/store/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' }],
+    edits: [
+      { module: 'transaction/store/entries/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' },
+    ],
   },
   {
     id: 'expired-key-returned',
@@ -59,7 +61,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/region-sweeper',
+        module: 'transaction/store/entries/region-sweeper',
         find: 'isMarkKey(record.key) ? userKeyOf(record.key) : undefined',
         replace: 'undefined',
       },

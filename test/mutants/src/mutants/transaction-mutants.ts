@@ -34,7 +34,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/read-horizon',
+        module: 'transaction/store/memory/read-horizon',
         find: 'if (timestamp !== maxTimestamp)',
         replace: 'if (false)',
       },
@@ -46,7 +46,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/region-knowledge',
+        module: 'transaction/store/memory/region-knowledge',
         find: 'isComplete: this.#time === undefined,',
         replace: 'isComplete: true,',
       },
@@ -63,14 +63,20 @@ export const transactionMutants: readonly Mutant[] = [
     description: 'a store that leads again takes its own last commit of a key for the newest',
     profile,
     edits: [
-      { module: 'transaction/store/known-keys', find: 'entry?.term !== term', replace: '(entry?.term ?? -1) < 0' },
+      {
+        module: 'transaction/store/memory/known-keys',
+        find: 'entry?.term !== term',
+        replace: '(entry?.term ?? -1) < 0',
+      },
     ],
   },
   {
     id: 'first-lock-unseen-by-scans',
     description: 'a scan misses the lock of a key that was never written',
     profile,
-    edits: [{ module: 'transaction/store/key-records', find: 'this.#putNewest(changes, this.newest);', replace: ';' }],
+    edits: [
+      { module: 'transaction/store/records/key-records', find: 'this.#putNewest(changes, this.newest);', replace: ';' },
+    ],
   },
   {
     id: 'older-commits-not-searched',

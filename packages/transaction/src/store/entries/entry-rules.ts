@@ -1,0 +1,79 @@
+// What each write to an entry of a collection does, given the entry as it is.
+import { kvrpcpb } from '@flotilla/protocol';
+import { contentOf, expiryOf, stamped, storedValue } from '../../entry-value.ts';
+import { abortError } from '../key-error.ts';
+
+/** An entry as it is stored, with the timestamps of the write that made it. */
+export interface StoredEntry {
+  readonly value: Uint8Array;
+  readonly commit: bigint;
+  readonly start: bigint;
+}
+
+/** A write's effect, and its answer apart from the commit timestamp. */
+export interface Ruling {
+  readonly write?: Uint8Array | 'delete' | 'expire' | undefined;
+  readonly answer?: Partial<kvrpcpb.WriteEntryResponse> | undefined;
+}
+
+/** Decides a write. `stored` reads the entry, which may have expired. */
+export type Rule = (stored: () => StoredEntry | undefined, nowMs: number) => Ruling;
+
+const { EntryOp } = kvrpcpb;
+const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+
+/** The rule of a client's request. */
+export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
+  const { hasCondition, ifCommitTs, ifStartTs, key, op, value } = request;
+  return (read, nowMs) => {
+    if (op === EntryOp.PutEntry && !hasCondition) return { write: stamped(value, nowMs) };
+    const stored = read();
+    const live = stored !== undefined && hasExpired(stored, nowMs) ? undefined : stored;
+    const expiry = live === stored ? undefined : 'expire';
+    if (hasCondition && ((live?.commit ?? 0n) !== ifCommitTs || (live?.start ?? 0n) !== ifStartTs)) {
+      const present =
+        live && kvrpcpb.KvPair.create({ key, value: live.value, commitTs: live.commit, startTs: live.start });
+      return { answer: { isConditionFailed: true, present } };
+    }
+    if (op === EntryOp.PutEntry) return { write: stamped(value, nowMs) };
+    if (op === EntryOp.DeleteEntry) return { write: live === undefined ? expiry : 'delete' };
+    const wanted = expiryOf(stamped(value, nowMs));
+    if (op === EntryOp.TouchEntry) return { write: live && storedValue(contentOf(live.value), wanted) };
+    return increment(live, request.increment, live === undefined ? wanted : expiryOf(live.value));
+  };
+}
+
+/** Removes an entry that has expired. */
+export const expiryRule: Rule = (read, nowMs) => {
+  const stored = read();
+  return { write: stored !== undefined && hasExpired(stored, nowMs) ? 'expire' : undefined };
+};
+
+/** Deletes an entry unless it was written after a timestamp, so that a late copy of the request harms nothing. */
+export function clearingRule(upTo: bigint): Rule {
+  return (read) => {
+    const stored = read();
+    return { write: stored !== undefined && stored.commit <= upTo ? 'delete' : undefined };
+  };
+}
+
+/** The number in a stored value; `NaN` for any other value. */
+export function numberIn(value: Uint8Array): number {
+  const content = contentOf(value);
+  const text = content.length > 400 ? '' : Buffer.from(content).toString('latin1');
+  return jsonNumber.test(text) ? Number(text) : Number.NaN;
+}
+
+function increment(live: StoredEntry | undefined, by: number, expiresAtMs: number | undefined): Ruling {
+  const before = live === undefined ? 0 : numberIn(live.value);
+  if (Number.isNaN(before)) return { answer: { error: abortError("the key's value is not a number") } };
+  const number = before + by;
+  if (!(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) {
+    return { answer: { error: abortError('the sum would lie beyond ±(2^53 − 1), where numbers are not exact') } };
+  }
+  return { write: storedValue(String(number), expiresAtMs), answer: { number } };
+}
+
+function hasExpired({ value }: StoredEntry, nowMs: number): boolean {
+  return (expiryOf(value) ?? Number.POSITIVE_INFINITY) <= nowMs;
+}

@@ -1,0 +1,101 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { expiryOf } from '../../entry-value.ts';
+import { laterOf, maxTimestamp } from '../../timestamp.ts';
+import { collectedError, lockedError, retryableError } from '../key-error.ts';
+import type { KeyRecords } from '../records/key-records.ts';
+import type { RequestScope } from '../request-scope.ts';
+import { numberIn, type Rule, type StoredEntry } from './entry-rules.ts';
+
+/** A write to one entry of a collection. */
+export interface EntryWrite {
+  readonly key: Uint8Array;
+  /** The key's `keyText`. */
+  readonly name: string;
+  /** The client's timestamp, which names the write; 0 for a write that may safely be applied twice. */
+  readonly start: bigint;
+  readonly isRepeated: boolean;
+  readonly rule: Rule;
+}
+
+/** What the leader knows when it decides a step. */
+export interface StepFacts {
+  readonly nowMs: number;
+  readonly maxReadTs: bigint;
+  /** A write that began up to this timestamp may have been applied before. */
+  readonly mayBeAppliedUpTo: bigint;
+}
+
+const { create } = kvrpcpb.WriteEntryResponse;
+
+/** Decides the writes of one step in their order. A write sees the earlier ones of the same step. */
+export class EntryStep {
+  readonly #scope: RequestScope;
+  readonly #facts: StepFacts;
+  readonly #written = new Map<string, { readonly records: KeyRecords; readonly entry: StoredEntry | undefined }>();
+
+  constructor(scope: RequestScope, facts: StepFacts) {
+    this.#scope = scope;
+    this.#facts = facts;
+  }
+
+  /**
+   * `stamp` is a timestamp that was fetched while the key was latched. Without one the commit is computed from the write's start;
+   * the result is `undefined` if the key has a commit that late already.
+   */
+  decide(write: EntryWrite, stamp: bigint | undefined): kvrpcpb.WriteEntryResponse | undefined {
+    const { changes } = this.#scope;
+    const earlier = this.#written.get(write.name);
+    const records = earlier?.records ?? this.#scope.records(write.key, write.name);
+    const known = this.#knownOutcomeOf(write);
+    if (known !== undefined) return known;
+    if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
+    const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
+    const { answer, write: effect } = write.rule(read, this.#facts.nowMs);
+    if (effect === undefined) {
+      // The first copy of the request may still arrive, and must not be applied after this answer.
+      if (write.isRepeated) records.undo(changes, write.start);
+      else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
+      return create(answer);
+    }
+    const newest = records.newest.commit;
+    const commit =
+      (stamp === undefined
+        ? laterOf(write.start, this.#facts.maxReadTs)
+        : laterOf(laterOf(stamp, write.start), newest)) + 1n;
+    if (commit <= newest) return undefined;
+    const start = write.start === 0n ? (stamp as bigint) : write.start;
+    records.commitEntry(changes, start, commit, effect);
+    this.#written.set(write.name, {
+      records,
+      entry: typeof effect === 'string' ? undefined : { value: effect, commit, start },
+    });
+    return create({ number: answer?.number ?? 0, commitTs: commit });
+  }
+
+  /** The answer to a write that was decided before. */
+  #knownOutcomeOf({ isRepeated, key, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
+    if (start === 0n) return undefined;
+    const { safePoint } = this.#scope;
+    if (start <= safePoint) return create({ error: collectedError(start, safePoint) });
+    if (!isRepeated && start > this.#facts.mayBeAppliedUpTo) return undefined;
+    const records = this.#scope.records(key);
+    const fate = records.fateOf(start);
+    if (fate.type === 'unknown') return undefined;
+    if (fate.type === 'rolledBack') return create({ error: retryableError('the write was given up') });
+    const record = records.writeAt(fate.commit);
+    const number = record?.kind === 'put' ? numberIn(records.valueOf(record)) : 0;
+    return create({ commitTs: fate.commit, number: Number.isNaN(number) ? 0 : number });
+  }
+
+  #dropStaleMark(records: KeyRecords): void {
+    if (records.markedExpiry === undefined) return;
+    const stored = storedIn(records);
+    if (stored === undefined || expiryOf(stored.value) === undefined) records.deleteMark(this.#scope.changes);
+  }
+}
+
+function storedIn(records: KeyRecords): StoredEntry | undefined {
+  const found = records.newestDataUpTo(maxTimestamp);
+  if (found?.write.kind !== 'put') return undefined;
+  return { value: records.valueOf(found.write), commit: found.at, start: found.write.start };
+}

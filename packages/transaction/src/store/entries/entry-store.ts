@@ -1,0 +1,105 @@
+import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { entriesPrefix, overlap, prefixEnd } from '@flotilla/region';
+import { clusterKeyOf } from '../../key-encoding.ts';
+import type { RegionSteps } from '../region-steps.ts';
+import type { SnapshotReads } from '../snapshot-reads.ts';
+import { ChangeReads } from '../watch/change-reads.ts';
+import { clearingRule } from './entry-rules.ts';
+import type { EntryWriter } from './entry-writer.ts';
+import { RegionSweeper } from './region-sweeper.ts';
+import { SweepTurns } from './sweep-turns.ts';
+
+const entryRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(prefixEnd(entriesPrefix)) };
+const countedPerRequest = 4_096;
+const clearedPerRequest = 1_024;
+
+/** The store's side of what collections have beyond transactions: single writes, counting and clearing, expiry and watches. */
+export class EntryStore {
+  readonly #steps: RegionSteps;
+  readonly #writer: EntryWriter;
+  readonly #reads: SnapshotReads;
+  readonly #changes: ChangeReads;
+  readonly #sweepTurns: SweepTurns;
+  readonly #sweepers = new Map<number, { readonly era: string; readonly sweeper: RegionSweeper }>();
+  #isClosed = false;
+
+  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads) {
+    this.#steps = steps;
+    this.#writer = writer;
+    this.#reads = reads;
+    this.#changes = new ChangeReads(steps);
+    this.#sweepTurns = new SweepTurns(steps.runtime.timers);
+    steps.onExpiry = (regionId, name, atMs) => this.#sweepers.get(regionId)?.sweeper.add(name, atMs);
+  }
+
+  write(request: kvrpcpb.WriteEntryRequest): Promise<kvrpcpb.WriteEntryResponse> {
+    return this.#writer.write(request);
+  }
+
+  async visit({ deletes, ...range }: kvrpcpb.VisitEntriesRequest): Promise<kvrpcpb.VisitEntriesResponse> {
+    const { create } = kvrpcpb.VisitEntriesResponse;
+    const limit = deletes ? clearedPerRequest : countedPerRequest;
+    const scanned = await this.#reads.scan(
+      kvrpcpb.ScanRequest.create({ ...range, limit, keysOnly: true, mayStop: true }),
+    );
+    const { isCut, pairs, regionError } = scanned;
+    const errors = pairs.flatMap(({ error }) => error ?? []);
+    if (regionError !== undefined || errors.length > 0) return create({ regionError, errors });
+    const resumeKey = isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : scanned.resumeKey;
+    if (!deletes) return create({ count: pairs.length, resumeKey });
+    const keys = pairs.map(({ key }) => key);
+    const responses = await this.#writer.removeBy(clearingRule(range.version), range.context as kvrpcpb.Context, keys);
+    return create({
+      regionError: responses.at(-1)?.regionError,
+      errors: responses.flatMap(({ error }) => error ?? []),
+      count: responses.filter(({ commitTs }) => commitTs > 0n).length,
+      resumeKey,
+    });
+  }
+
+  readChanges(request: kvrpcpb.ReadChangesRequest): Promise<kvrpcpb.ReadChangesResponse> {
+    return this.#changes.read(request);
+  }
+
+  awaitChange(request: kvrpcpb.AwaitChangeRequest): Promise<kvrpcpb.AwaitChangeResponse> {
+    return this.#changes.awaitChange(request);
+  }
+
+  /** Takes in that a restore has written records into a region, so that what the leader remembers of it no longer holds. */
+  noteRestored(regionId: number): void {
+    this.#steps.forget(regionId);
+    this.#sweepers.get(regionId)?.sweeper.reload();
+  }
+
+  /**
+   * Takes in the store's regions as they are now, and removes expired entries from those that it leads. A region that refuses its sweeper
+   * calls `lookAgain`, since an epoch can change without an event, as when a merge is rolled back.
+   */
+  sweepIn(regions: readonly flotillapb.RegionStatus[], lookAgain: () => void = () => {}): void {
+    const led = new Set<number>();
+    for (const { peer, region, role, term } of this.#isClosed ? [] : regions) {
+      if (region === undefined || role !== flotillapb.RaftRole.Leader || !overlap(region, entryRange)) continue;
+      const { id: regionId, regionEpoch } = region;
+      const era = `${term} ${regionEpoch?.version}`;
+      const known = this.#sweepers.get(regionId);
+      led.add(regionId);
+      if (known?.era === era) continue;
+      known?.sweeper.close();
+      const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
+      const sweeper = new RegionSweeper(context, this.#steps, this.#writer, this.#sweepTurns, lookAgain);
+      this.#sweepers.set(regionId, { era, sweeper });
+    }
+    for (const [regionId, { sweeper }] of this.#sweepers) {
+      if (led.has(regionId)) continue;
+      sweeper.close();
+      this.#sweepers.delete(regionId);
+      this.#steps.knowledge.forget(regionId);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.sweepIn([]);
+    this.#changes.close();
+  }
+}

@@ -1,0 +1,221 @@
+import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
+import { laterOf, maxTimestamp, timestampOf } from '../../timestamp.ts';
+import type { HeldKeys } from '../latches.ts';
+import { contextOf, type RegionSteps } from '../region-steps.ts';
+import type { RegionView } from '../region-storage.ts';
+import type { RequestScope } from '../request-scope.ts';
+import { expiryRule, type Rule, ruleOf } from './entry-rules.ts';
+import { EntryStep, type EntryWrite } from './entry-step.ts';
+
+type Response = kvrpcpb.WriteEntryResponse;
+
+interface Pending extends EntryWrite {
+  readonly bytes: number;
+  readonly resolve: (response: Response) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Writes to one region that are decided together, and share a raft command. */
+interface Group {
+  readonly context: kvrpcpb.Context;
+  readonly addsData: boolean;
+  readonly writes: Pending[];
+  bytes: number;
+  /** Whether the group has its latches, and takes no more writes. */
+  isClosed: boolean;
+}
+
+const maxGroupWrites = 256;
+const maxGroupBytes = 1024 * 1024;
+/** A commit is computed only this far beyond its start; a read at a timestamp of the future would otherwise hide it for long. */
+const maxComputedLead = timestampOf(3_000, 0);
+
+const { create } = kvrpcpb.WriteEntryResponse;
+const noTimestamps = errorpb.Error.create({
+  message: 'the leader gets no timestamp from the scheduler',
+  serverIsBusy: { reason: 'no timestamp' },
+});
+
+/**
+ * Commits single writes to entries of collections, each as a transaction of one step. The writes of one turn share a command. Those to a
+ * key that is latched wait together and then share one too, so that a hot counter costs a round of raft for all its waiting callers.
+ */
+export class EntryWriter {
+  readonly #steps: RegionSteps;
+  /** The writes of this turn, by region. */
+  readonly #gathering = new Map<string, Group>();
+  /** The writes that wait for a latch, by region and key. */
+  readonly #lines = new Map<string, Group>();
+
+  constructor(steps: RegionSteps) {
+    this.#steps = steps;
+  }
+
+  write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
+    const { isRepeated, key, op, startTs: start, value } = request;
+    const addsData = op !== kvrpcpb.EntryOp.DeleteEntry;
+    return new Promise((resolve, reject) => {
+      // A touch writes a value of unknown size again.
+      const bytes = op === kvrpcpb.EntryOp.TouchEntry ? maxGroupBytes : key.length + value.length;
+      const write = { key, name: keyText(key), start, isRepeated, rule: ruleOf(request), bytes, resolve, reject };
+      // A repetition goes alone, so that it cannot share a step with its first copy.
+      if (isRepeated) void this.#run({ ...groupOf(contextOf(request), addsData), writes: [write] }, true);
+      else this.#gather(contextOf(request), addsData, write);
+    });
+  }
+
+  /** Applies a rule that only removes entries to some keys of a region. */
+  async removeBy(rule: Rule, context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<readonly Response[]> {
+    const responses: Response[] = [];
+    for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += maxGroupWrites) {
+      const group = groupOf(context, false);
+      const answers = keys.slice(from, from + maxGroupWrites).map((key) => {
+        return new Promise<Response>((resolve, reject) => {
+          group.writes.push({ key, name: keyText(key), start: 0n, isRepeated: false, rule, bytes: 0, resolve, reject });
+        });
+      });
+      void this.#run(group, true);
+      responses.push(...(await Promise.all(answers)));
+    }
+    return responses;
+  }
+
+  /** Commits the expiry of entries, except locked ones. Returns the region's refusal, if any. */
+  async expire(context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<errorpb.Error | undefined> {
+    return (await this.removeBy(expiryRule, context, keys)).at(-1)?.regionError;
+  }
+
+  #gather(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
+    const place = placeOf(context, addsData);
+    let group = this.#gathering.get(place);
+    if (group === undefined || !hasRoom(group, write)) {
+      const fresh = groupOf(context, addsData);
+      this.#gathering.set(place, fresh);
+      queueMicrotask(() => {
+        if (this.#gathering.get(place) === fresh) this.#gathering.delete(place);
+        this.#flush(fresh);
+      });
+      group = fresh;
+    }
+    group.writes.push(write);
+    group.bytes += write.bytes;
+  }
+
+  #flush(group: Group): void {
+    const names = new Set<string>();
+    const [free, busy]: [Pending[], Pending[]] = [[], []];
+    for (const write of group.writes) {
+      const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name);
+      (isBusy ? busy : free).push(write);
+      names.add(write.name);
+    }
+    if (free.length > 0) void this.#run({ ...group, writes: free }, false);
+    this.#standInLine(group, busy);
+  }
+
+  /** Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more. */
+  #standInLine({ addsData, context }: Group, writes: readonly Pending[]): void {
+    if (writes.length === 0) return;
+    const region = placeOf(context, addsData);
+    const fresh = groupOf(context, addsData);
+    const places: string[] = [];
+    for (const write of writes) {
+      const place = `${region} ${write.name}`;
+      let line = this.#lines.get(place);
+      if (line === undefined || line.isClosed || !hasRoom(line, write)) {
+        line = fresh;
+        this.#lines.set(place, fresh);
+        places.push(place);
+      }
+      line.writes.push(write);
+      line.bytes += write.bytes;
+    }
+    if (places.length === 0) return;
+    void this.#run(fresh, true).then(() => {
+      for (const place of places) if (this.#lines.get(place) === fresh) this.#lines.delete(place);
+    });
+  }
+
+  /** Runs a group's step and answers its writes. Never rejects. */
+  async #run(group: Group, needsStamps: boolean): Promise<void> {
+    const { addsData, writes } = group;
+    let stamps: readonly bigint[] = [];
+    let responses: (Response | Error | undefined)[] = [];
+    const whenLatched = (held: HeldKeys) => {
+      group.isClosed = true;
+      if (!needsStamps) return undefined;
+      // Readers wait from now on, since one that comes later may have a later timestamp than those that are fetched here.
+      held.visibleFrom = 1n;
+      return this.#fetchStamps(writes.length).then((fetched) => {
+        stamps = fetched ?? [];
+        return fetched === undefined ? noTimestamps : undefined;
+      });
+    };
+    const decide = (scope: RequestScope, view: RegionView) => {
+      responses = this.#decide(writes, stamps, scope, view);
+      return create();
+    };
+    try {
+      const keys = writes.map(({ key }) => key);
+      const step = { keys, addsData, decide, whenLatched, computed: () => 1n, needsSafePoint: true };
+      const { regionError } = await this.#steps.change(group, create, step);
+      group.isClosed = true;
+      const unstamped: Pending[] = [];
+      for (const [at, write] of writes.entries()) {
+        const response = regionError === undefined ? responses[at] : create({ regionError });
+        if (response === undefined) unstamped.push(write);
+        else if (response instanceof Error) write.reject(response);
+        else write.resolve(response);
+      }
+      this.#standInLine(group, unstamped);
+    } catch (error) {
+      group.isClosed = true;
+      for (const { reject } of writes) reject(error);
+    }
+  }
+
+  /** `undefined` stands for a write that needs a timestamp of the scheduler. */
+  #decide(writes: readonly Pending[], stamps: readonly bigint[], scope: RequestScope, view: RegionView) {
+    const { horizon, knowledge } = this.#steps;
+    const memory = knowledge.memory(view);
+    const knowsReads = knowledge.knowsReads(view);
+    const { maxReadTs } = horizon;
+    const mayBeAppliedUpTo = knowsReads ? laterOf(memory.began, memory.repeatedUpTo) : maxTimestamp;
+    const step = new EntryStep(scope, { nowMs: this.#steps.nowMs(), maxReadTs, mayBeAppliedUpTo });
+    return writes.map((write, at) => {
+      if (write.isRepeated) memory.repeatedUpTo = laterOf(memory.repeatedUpTo, write.start);
+      if (stamps.length === 0 && (!knowsReads || maxReadTs > write.start + maxComputedLead)) return undefined;
+      const before = scope.changes.list.length;
+      try {
+        return step.decide(write, stamps[at]);
+      } catch (error) {
+        // A damaged key fails its own write, and not its neighbours'.
+        if (scope.changes.list.length > before || !(error instanceof Error)) throw error;
+        return error;
+      }
+    });
+  }
+
+  async #fetchStamps(count: number): Promise<readonly bigint[] | undefined> {
+    const { horizon, time } = this.#steps;
+    if (time !== undefined)
+      return Promise.all(Array.from({ length: count }, () => time.timestamp())).catch(() => undefined);
+    // A store that is alone knows of every timestamp that was read.
+    const first = horizon.maxReadTs + 1n;
+    horizon.raise(first + BigInt(count));
+    return Array.from({ length: count }, (_, at) => first + BigInt(at));
+  }
+}
+
+function groupOf(context: kvrpcpb.Context, addsData: boolean): Group {
+  return { context, addsData, writes: [], bytes: 0, isClosed: false };
+}
+
+function placeOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boolean): string {
+  return `${regionId} ${regionEpoch?.version} ${peer?.id} ${addsData}`;
+}
+
+function hasRoom({ bytes, writes }: Group, write: Pending): boolean {
+  return writes.length < maxGroupWrites && bytes + write.bytes <= maxGroupBytes;
+}

@@ -1,0 +1,159 @@
+import type { KeyValue } from '@flotilla/engine';
+import type { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, entriesPrefix, keyText, prefixEnd, successorOf } from '@flotilla/region';
+import type { TimerHandle } from '@flotilla/runtime';
+import { userKeyOf } from '../../key-encoding.ts';
+import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
+import { rangeWithin } from '../records/live-walk.ts';
+import type { RegionSteps } from '../region-steps.ts';
+import { expiryRule } from './entry-rules.ts';
+import type { EntryWriter } from './entry-writer.ts';
+import { ExpirySchedule } from './expiry-schedule.ts';
+import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
+
+const marksPerPage = 512;
+/** Entries that expire within this time of each other share a step. */
+const gatherMs = 20;
+/** The pause after a refusal, and before a locked entry is tried again. */
+const retryMs = 1_000;
+/** Timers run by the monotonic clock, and the wall clock may be set meanwhile. */
+const maxSleepMs = 60_000;
+
+/** Commits the expiry of the entries of one region, for one term of its leader and one version of its range. */
+export class RegionSweeper {
+  readonly #context: kvrpcpb.Context;
+  readonly #steps: RegionSteps;
+  readonly #writer: EntryWriter;
+  readonly #turns: SweepTurns;
+  readonly #onRefusal: () => void;
+  readonly #schedule = new ExpirySchedule();
+  #timer: TimerHandle | undefined;
+  #wakesAtMs = Number.POSITIVE_INFINITY;
+  #isBusy = false;
+  #isClosed = false;
+
+  constructor(
+    context: kvrpcpb.Context,
+    steps: RegionSteps,
+    writer: EntryWriter,
+    turns: SweepTurns,
+    onRefusal: () => void,
+  ) {
+    this.#context = context;
+    this.#steps = steps;
+    this.#writer = writer;
+    this.#turns = turns;
+    this.#onRefusal = onRefusal;
+    this.#arm(0);
+  }
+
+  add(name: string, atMs: number): void {
+    this.#schedule.add(name, atMs);
+    if (atMs < this.#wakesAtMs && !this.#isBusy) this.#arm(0);
+  }
+
+  /** Reads the marks again soon, since some were written past this leader. */
+  reload(): void {
+    this.#schedule.reloadAtMs = Number.NEGATIVE_INFINITY;
+    if (!this.#isBusy) this.#arm(retryMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #arm(leastMs: number): void {
+    this.#timer?.cancel();
+    this.#wakesAtMs = this.#schedule.nextMs;
+    if (this.#isClosed || this.#wakesAtMs === Number.POSITIVE_INFINITY) return;
+    const delayMs = Math.min(maxSleepMs, Math.max(leastMs, this.#wakesAtMs - this.#steps.nowMs()) + gatherMs);
+    this.#timer = this.#steps.runtime.timers.after(delayMs, () => void this.#work());
+  }
+
+  async #work(): Promise<void> {
+    this.#isBusy = true;
+    const isDone = await this.#sweep().catch((error: unknown) => {
+      this.#steps.runtime.logger.debug('expired keys could not be removed', {
+        regionId: this.#context.regionId,
+        error,
+      });
+      return undefined;
+    });
+    if (isDone !== true) this.#schedule.reloadAtMs = Number.NEGATIVE_INFINITY;
+    if (isDone === false && !this.#isClosed) this.#onRefusal();
+    this.#isBusy = false;
+    // A failure, unlike a refusal, is damage that will not pass soon.
+    this.#arm(isDone === undefined ? maxSleepMs : isDone ? 0 : retryMs);
+  }
+
+  /** Returns whether the region has taken every request. */
+  async #sweep(): Promise<boolean> {
+    const nowMs = this.#steps.nowMs();
+    if (this.#schedule.reloadAtMs <= nowMs) return this.#load();
+    for (
+      let due = this.#schedule.takeDue(nowMs, keysPerStep);
+      due.length > 0;
+      due = this.#schedule.takeDue(nowMs, keysPerStep)
+    ) {
+      if (!(await this.#expire(due.map((name) => Buffer.from(name, 'latin1'))))) return false;
+    }
+    return true;
+  }
+
+  /** Reads the region's marks. Entries that are due are removed on the way, so that any number of them takes one pass. */
+  async #load(): Promise<boolean> {
+    this.#schedule.beginLoad();
+    // The leader remembers changes from the time at which it prepares. A watch that begins after that needs no pass over the records.
+    await this.#steps.prepared(this.#context);
+    // The writes under way were added before, and the marks have to tell of them instead.
+    await Promise.all(this.#steps.latches.firsts().map((held) => held.released()));
+    for (let after: Uint8Array | undefined; !this.#isClosed; ) {
+      const page = await this.#readMarks(after);
+      if (page === undefined) return false;
+      if (page.length === 0) return true;
+      const due: Uint8Array[] = [];
+      for (const record of page) {
+        const key = isMarkKey(record.key) ? userKeyOf(record.key) : undefined;
+        if (key === undefined) continue;
+        const atMs = decodeMark(record.value);
+        if (atMs > this.#steps.nowMs()) this.#schedule.add(keyText(key), atMs);
+        else due.push(key);
+      }
+      if (!(await this.#expire(due))) return false;
+      after = page.at(-1)?.key;
+    }
+    return false;
+  }
+
+  /** The next records of the lock family; `undefined` if the region refuses. Each page has a snapshot of its own, as an open one slows writes. */
+  async #readMarks(after: Uint8Array | undefined): Promise<readonly KeyValue[] | undefined> {
+    const opened = await this.#steps.storage.snapshot(this.#context);
+    if (opened.type === 'refused') return undefined;
+    try {
+      const { start: first, end } = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
+      const start = after === undefined ? first : successorOf(after);
+      if (compareKeys(start, end) >= 0) return [];
+      return await opened.value.scan('lock', { start, end, limit: marksPerPage, maxBytes: 1024 * 1024 });
+    } finally {
+      await opened.value.close();
+    }
+  }
+
+  async #expire(keys: readonly Uint8Array[]): Promise<boolean> {
+    for (let from = 0; from < keys.length; from += keysPerStep) {
+      const some = keys.slice(from, from + keysPerStep);
+      if (!(await this.#turns.run(some.length, () => this.#step(some)))) return false;
+    }
+    return true;
+  }
+
+  async #step(keys: readonly Uint8Array[]): Promise<boolean> {
+    if (this.#isClosed) return false;
+    const responses = await this.#writer.removeBy(expiryRule, this.#context, keys);
+    for (const { error } of responses) {
+      if (error?.locked !== undefined) this.#schedule.add(keyText(error.locked.key), this.#steps.nowMs() + retryMs);
+    }
+    return responses.at(-1)?.regionError === undefined;
+  }
+}

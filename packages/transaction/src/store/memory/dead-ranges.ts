@@ -1,0 +1,111 @@
+import { laterOf, physicalOf } from '../../timestamp.ts';
+
+/** Keys from `from` to just before `to`, as `keyText`, of which no snapshot from `since` on has any. */
+export interface DeadRange {
+  readonly from: string;
+  readonly to: string;
+  readonly since: bigint;
+}
+
+/** A scan that reports the runs of deleted keys that it passes. */
+export interface DeadRangeSurvey {
+  add(range: DeadRange): void;
+  /** The keys that may have got a value or a lock since the survey began; `undefined` if they were too many. */
+  written(): readonly string[] | undefined;
+  end(): void;
+}
+
+const maxRanges = 2_048;
+/** A survey beside more writes than this learns nothing. */
+const maxWritesBeside = 16_384;
+/** Neighbours become one range once they are this much older than the newest. Until then slightly older snapshots can use the older one. */
+const joinAfterMs = 5_000;
+
+/**
+ * The runs of deleted keys that scans have passed in one region, so that later scans jump over them. Deleted keys stay for as long as
+ * old versions do, and a queue has all of them before its first key. The leader cuts a range at each key that gets a value.
+ */
+export class DeadRanges {
+  /** In key order, without overlaps. */
+  #ranges: DeadRange[] = [];
+  /** For each survey, the keys that got a value since it began. */
+  readonly #surveys = new Set<string[]>();
+
+  get isEmpty(): boolean {
+    return this.#ranges.length === 0;
+  }
+
+  /** The far end of the dead keys that begin at `name`, or in reverse end just before it; `name` itself if there are none. */
+  skip(name: string, version: bigint, isReverse: boolean): string {
+    let edge = name;
+    let at = this.#firstEndingAfter(name);
+    if (isReverse && this.#ranges[at - 1]?.to === name) at -= 1;
+    for (let range = this.#ranges[at]; range !== undefined && range.since <= version; range = this.#ranges[at]) {
+      if (isReverse ? range.to < edge || range.from >= edge : range.from > edge) break;
+      edge = isReverse ? range.from : range.to;
+      at += isReverse ? -1 : 1;
+    }
+    return edge;
+  }
+
+  /** Notes keys that may have got a value or a lock. To be called after the write, and before its latches are released. */
+  cut(names: readonly string[]): void {
+    for (const written of this.#surveys) {
+      for (const name of names) written.push(name);
+      if (written.length > maxWritesBeside) this.#surveys.delete(written);
+    }
+    if (!this.isEmpty) for (const name of names) this.#remove(name, `${name}\0`);
+  }
+
+  /** Begins a survey, which has to come before the snapshot that it reads. */
+  survey(): DeadRangeSurvey {
+    const written: string[] = [];
+    this.#surveys.add(written);
+    return {
+      add: (range) => {
+        if (!this.#surveys.has(written) || range.from >= range.to) return;
+        this.#ranges.splice(this.#remove(range.from, range.to), 0, range);
+        for (const name of written) if (range.from <= name && name < range.to) this.#remove(name, `${name}\0`);
+        this.#join(physicalOf(range.since) - joinAfterMs);
+      },
+      written: () => (this.#surveys.has(written) ? written : undefined),
+      end: () => this.#surveys.delete(written),
+    };
+  }
+
+  /** Takes keys out of the ranges; returns the position of the gap. */
+  #remove(from: string, to: string): number {
+    const first = this.#firstEndingAfter(from);
+    let after = first;
+    while (after < this.#ranges.length && (this.#ranges[after] as DeadRange).from < to) after += 1;
+    if (after === first) return first;
+    const [low, high] = [this.#ranges[first] as DeadRange, this.#ranges[after - 1] as DeadRange];
+    const below = low.from < from ? [{ ...low, to: from }] : [];
+    this.#ranges.splice(first, after - first, ...below, ...(to < high.to ? [{ ...high, from: to }] : []));
+    if (this.#ranges.length <= maxRanges) return first + below.length;
+    this.#ranges = [];
+    return 0;
+  }
+
+  #join(upToMs: number): void {
+    const isCrowded = this.#ranges.length > maxRanges / 2;
+    const joined: DeadRange[] = [];
+    for (const range of this.#ranges) {
+      const last = joined.at(-1);
+      const since = laterOf(last?.since ?? 0n, range.since);
+      if (last?.to !== range.from || !(isCrowded || physicalOf(since) <= upToMs)) joined.push(range);
+      else joined[joined.length - 1] = { from: last.from, to: range.to, since };
+    }
+    this.#ranges = joined.length > maxRanges ? [] : joined;
+  }
+
+  #firstEndingAfter(name: string): number {
+    let [low, high] = [0, this.#ranges.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#ranges[middle] as DeadRange).to > name) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,112 @@
+import { createNameMap, type NameMap } from '../../name-map.ts';
+
+/** The keys from `from` to just before `to`, as `keyText`. No snapshot from `since` on has a key there that `names` lacks. */
+export interface KeyList {
+  readonly from: string;
+  to: string;
+  readonly since: bigint;
+  /** In ascending order. */
+  readonly names: string[];
+}
+
+interface Owner {
+  readonly lists: NameMap<KeyList>;
+  /** What the list counts towards the store's limit. */
+  weight: number;
+}
+
+/** A scan of fewer keys, such as that for the head of a queue, gains nothing. */
+const minNames = 4;
+/** A list that has grown beyond this is forgotten, since each new key moves half of it. */
+const maxNames = 8_192;
+/** What a list weighs besides its names. */
+const listWeight = 8;
+
+/**
+ * The keys that scans have found, so that a later scan can read each key's wanted version directly. In the database a scan has to pass
+ * all versions, and a key that is often written has many. `leader` is an object that stands for one term and one version of a region.
+ */
+export class KeyLists {
+  readonly #maxWeight: number;
+  readonly #byLeader = new WeakMap<object, NameMap<KeyList>>();
+  /** The oldest first. */
+  readonly #owners = new Map<KeyList, Owner>();
+  #weight = 0;
+
+  /** A short key weighs 1. By default the lists have no more keys than `KnownKeys` is sure to hold. */
+  constructor(maxWeight = 65_536) {
+    this.#maxWeight = maxWeight;
+  }
+
+  /** The list that tells which keys come from `name` on, in the snapshot at `version`. */
+  find(leader: object, name: string, version: bigint): KeyList | undefined {
+    const list = listAround(this.#byLeader.get(leader), name);
+    return list !== undefined && list.since <= version ? list : undefined;
+  }
+
+  /** Takes what a scan has found. `written` are the keys that may have got a value or a lock since before the scan's snapshot. */
+  add(leader: object, list: KeyList, written: readonly string[]): void {
+    if (list.names.length < minNames) return;
+    const lists = this.#byLeader.get(leader) ?? createNameMap();
+    this.#byLeader.set(leader, lists);
+    for (const [, overlapped] of lists.getRange(list.from, list.to)) this.forget(overlapped);
+    const before = listAround(lists, list.from);
+    if (before !== undefined) before.to = list.from;
+    lists.set(list.from, list);
+    this.#owners.set(list, { lists, weight: 0 });
+    this.#grow(
+      list,
+      list.names.reduce((sum, name) => sum + weightOf(name), listWeight),
+    );
+    this.noteWritten(leader, written);
+  }
+
+  /** Notes keys that may have got a value or a lock. To be called after the write, and before its latches are released. */
+  noteWritten(leader: object, names: readonly string[]): void {
+    const lists = this.#byLeader.get(leader);
+    if (lists === undefined) return;
+    for (const name of names) {
+      const list = listAround(lists, name);
+      if (list === undefined) continue;
+      const at = positionIn(list, name);
+      if (list.names[at] === name) continue;
+      list.names.splice(at, 0, name);
+      this.#grow(list, weightOf(name));
+    }
+  }
+
+  forget(list: KeyList): void {
+    const owner = this.#owners.get(list);
+    if (owner === undefined) return;
+    this.#owners.delete(list);
+    owner.lists.delete(list.from);
+    this.#weight -= owner.weight;
+  }
+
+  #grow(list: KeyList, weight: number): void {
+    (this.#owners.get(list) as Owner).weight += weight;
+    this.#weight += weight;
+    if (list.names.length > maxNames) this.forget(list);
+    while (this.#weight > this.#maxWeight) this.forget(this.#owners.keys().next().value as KeyList);
+  }
+}
+
+/** The position of the first name that is not before `name`. */
+export function positionIn({ names }: KeyList, name: string): number {
+  let [low, high] = [0, names.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((names[middle] as string) < name) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function listAround(lists: NameMap<KeyList> | undefined, name: string): KeyList | undefined {
+  const list = lists?.getPairOrNextLower(name)?.[1];
+  return list !== undefined && name < list.to ? list : undefined;
+}
+
+function weightOf(name: string): number {
+  return 1 + (name.length >> 6);
+}

@@ -1,0 +1,101 @@
+import { TransientMap } from '@flotilla/runtime';
+import type { Newest } from '../records/write-record.ts';
+import type { RegionView } from '../region-storage.ts';
+import { RecordRing } from './record-ring.ts';
+
+/** A region in one raft term and one version of its range. Meanwhile only that term's leader writes to the range. */
+type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
+
+/** The newest commit and rollback of a key, and its lock record if it has one. */
+export interface KeyState extends Newest {
+  readonly lock: Uint8Array | undefined;
+  /** The write record of the newest commit, where that is at hand. */
+  readonly write?: Uint8Array | undefined;
+}
+
+/** A key's state as it is kept. `KnownKeys.writeOf` gives its write record. */
+export interface KnownKey extends Omit<KeyState, 'write'> {
+  readonly writePosition: number;
+  /** 0 where the record is not kept. */
+  readonly writeBytes: number;
+}
+
+/** Changed in place, so that a commit leaves no object behind for the old generation. A term of -1 marks an entry that is forgotten. */
+type Entry = { -readonly [Field in keyof (RegionTerm & KnownKey)]: (RegionTerm & KnownKey)[Field] };
+
+const maxNameLength = 128;
+const maxLocks = 8_192;
+const maxLockBytes = 2_048;
+
+/**
+ * The state of the keys that this store has locked, committed or read lately, by their `keyText`. Reading that state
+ * from the database is a quarter of a leader's work for a transaction.
+ *
+ * An entry counts only for the region, term and version in which it was made. The holder of a key's latch forgets the key before it writes to it.
+ * Only a restore writes these records without latches, and all keys are forgotten then.
+ */
+export class KnownKeys {
+  readonly #keysPerGeneration: number;
+  #recent = new Map<string, Entry>();
+  #older = new Map<string, Entry>();
+  /** Locked keys are kept apart: they are larger, and stay only until their commit. */
+  readonly #locked = new TransientMap<string, Entry>();
+  readonly #writes: RecordRing;
+
+  /** Holds two generations, at about 200 bytes a key, and the latest `writeBytes` of write records. */
+  constructor(keysPerGeneration = 65_536, writeBytes = 16 * 1024 * 1024) {
+    this.#writes = new RecordRing(writeBytes);
+    this.#keysPerGeneration = keysPerGeneration;
+  }
+
+  get(name: string, { regionId, term, version }: RegionTerm): KnownKey | undefined {
+    const entry = this.#locked.get(name) ?? this.#find(name);
+    if (entry?.term !== term || entry.regionId !== regionId || entry.version !== version) return undefined;
+    return entry;
+  }
+
+  /** The write record of a key's newest commit, if that is still kept. */
+  writeOf({ writeBytes, writePosition }: KnownKey): Uint8Array | undefined {
+    return writeBytes === 0 ? undefined : this.#writes.get(writePosition, writeBytes);
+  }
+
+  forgetAll(): void {
+    for (const entries of [this.#recent, this.#older, this.#locked]) entries.clear();
+  }
+
+  forget(name: string): void {
+    if (this.#locked.size > 0) this.#locked.delete(name);
+    const entry = this.#find(name);
+    if (entry !== undefined) entry.term = -1;
+  }
+
+  /** Notes the state in which an applied write has left a key that was forgotten before the write, or in which a read has found an unlatched key. */
+  note(name: string, { regionId, term, version }: RegionTerm, { commit, lock, rollback, write }: KeyState): void {
+    if (name.length > maxNameLength) return;
+    const writeBytes = write?.length ?? 0;
+    const writePosition = write === undefined ? 0 : this.#writes.add(write);
+    if (lock !== undefined) {
+      if (this.#locked.size >= maxLocks) this.#locked.clear();
+      if (lock.length <= maxLockBytes)
+        this.#locked.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
+      return;
+    }
+    const entry = this.#recent.get(name);
+    if (entry !== undefined) {
+      entry.regionId = regionId;
+      entry.term = term;
+      entry.version = version;
+      entry.commit = commit;
+      entry.rollback = rollback;
+      entry.writePosition = writePosition;
+      entry.writeBytes = writeBytes;
+    } else {
+      if (this.#recent.size >= this.#keysPerGeneration) [this.#older, this.#recent] = [this.#recent, new Map()];
+      this.#recent.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
+    }
+  }
+
+  #find(name: string): Entry | undefined {
+    return this.#recent.get(name) ?? this.#older.get(name);
+  }
+}

@@ -1,0 +1,170 @@
+import type { Logger, Timers } from '@flotilla/runtime';
+import { laterOf } from '../../timestamp.ts';
+import { readSafePoint, recordSafePoint } from '../records/safe-point-record.ts';
+import type { RecordChange, RegionView } from '../region-storage.ts';
+import { RecentChanges } from '../watch/recent-changes.ts';
+import { DeadRanges } from './dead-ranges.ts';
+import type { ReadHorizon } from './read-horizon.ts';
+
+/** Timestamps and the safe point, which are the same for the whole cluster. */
+export interface ClusterTime {
+  /** A timestamp later than all that were given out before the call. */
+  timestamp(): Promise<bigint>;
+  /** Up to where versions may be collected anywhere; 0 for nowhere. */
+  safePoint(): Promise<bigint>;
+}
+
+/** What a leader has seen itself, in one term and one version of its region. */
+export interface LeaderMemory {
+  readonly dead: DeadRanges;
+  readonly recent: RecentChanges;
+  /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
+  began: bigint;
+  /** The latest start timestamp among the writes of entries that came as repetitions. */
+  repeatedUpTo: bigint;
+}
+
+interface Knowledge extends LeaderMemory {
+  readonly term: number;
+  readonly version: number;
+  safePoint: bigint;
+  /** Whether the leader found the safe point of its whole range in the region's data. */
+  readonly isRecorded: boolean;
+  /** Whether the leader knows what its predecessors read and collected. */
+  isComplete: boolean;
+  learning: Promise<void> | undefined;
+  /**
+   * Whether everything collectable has been collected, and nothing was written since. False for a new leader, which
+   * cannot know.
+   */
+  isClean: boolean;
+}
+
+/** The longest that a request waits for the leader to fetch timestamp and safe point. */
+const maxLearningMs = 500;
+
+/**
+ * The state that a leader needs beside its region's data: the safe point, and an upper bound on the timestamps at which
+ * earlier leaders served reads. Learned anew with each term, split and merge: a merged neighbour served its reads
+ * elsewhere.
+ */
+export class RegionKnowledge {
+  readonly #time: ClusterTime | undefined;
+  readonly #horizon: ReadHorizon;
+  readonly #timers: Timers;
+  readonly #logger: Logger;
+  readonly #regions = new Map<number, Knowledge>();
+
+  /** Without a cluster there are no earlier leaders. */
+  constructor(time: ClusterTime | undefined, horizon: ReadHorizon, timers: Timers, logger: Logger) {
+    this.#time = time;
+    this.#horizon = horizon;
+    this.#timers = timers;
+    this.#logger = logger;
+  }
+
+  /** Learns what is not known yet. Resolves without it when the cluster does not tell in time; `undefined` when all is known. */
+  prepare(view: RegionView): Promise<unknown> | undefined {
+    const known = this.#of(view);
+    if (known.isComplete) return undefined;
+    known.learning ??= this.#learn(view.regionId, known).finally(() => {
+      known.learning = undefined;
+    });
+    return Promise.race([known.learning, this.#timers.sleep(maxLearningMs)]);
+  }
+
+  /** Whether a commit that is computed here lies after everything that was ever read of the region. */
+  knowsReads(view: RegionView): boolean {
+    return this.#of(view).isComplete;
+  }
+
+  /** Renews the read horizon in the background if it has reached `future`, the latest commit timestamp that a client accepts. */
+  doubtReadsFrom(future: bigint): void {
+    const time = this.#time;
+    if (time === undefined || this.#horizon.maxReadTs < future) return;
+    this.#horizon
+      .renew(() => time.timestamp())
+      .catch((error: unknown) => this.#logger.debug('the horizon of reads was not renewed', { error }));
+  }
+
+  /** Whether `safePoint` holds for all keys of the region. */
+  knowsSafePoint(view: RegionView): boolean {
+    const { isComplete, isRecorded } = this.#of(view);
+    return isComplete || isRecorded;
+  }
+
+  /** Up to where versions are collected. */
+  safePoint(view: RegionView): bigint {
+    return this.#of(view).safePoint;
+  }
+
+  memory(view: RegionView): LeaderMemory {
+    return this.#of(view);
+  }
+
+  /** Forgets a region. Its next request learns everything anew, as after an election. */
+  forget(regionId: number): void {
+    this.#regions.delete(regionId);
+  }
+
+  isClean(view: RegionView): boolean {
+    return this.#of(view).isClean;
+  }
+
+  /** Takes the region for clean until it is written to, or the returned function is called. */
+  presumeClean(view: RegionView): () => void {
+    const known = this.#of(view);
+    known.isClean = true;
+    return () => {
+      known.isClean = false;
+    };
+  }
+
+  /** Notes that a write has begun or ended. */
+  noteWrite(regionId: number): void {
+    const known = this.#regions.get(regionId);
+    if (known !== undefined) known.isClean = false;
+  }
+
+  /** Moves the safe point forward; the change belongs to the region's data. */
+  raiseSafePoint(view: RegionView, safePoint: bigint): RecordChange | undefined {
+    const known = this.#of(view);
+    known.safePoint = laterOf(known.safePoint, safePoint);
+    return recordSafePoint(view, known.safePoint);
+  }
+
+  #of(view: RegionView): Knowledge {
+    const { regionId, term, version } = view;
+    const known = this.#regions.get(regionId);
+    if (known?.term === term && known.version === version) return known;
+    const { isCurrent, safePoint } = readSafePoint(view);
+    const fresh = {
+      term,
+      version,
+      safePoint,
+      isRecorded: isCurrent,
+      isComplete: this.#time === undefined,
+      learning: undefined,
+      isClean: false,
+      dead: new DeadRanges(),
+      recent: new RecentChanges(),
+      began: 0n,
+      repeatedUpTo: 0n,
+    };
+    this.#regions.set(regionId, fresh);
+    return fresh;
+  }
+
+  async #learn(regionId: number, known: Knowledge): Promise<void> {
+    const time = this.#time as ClusterTime;
+    try {
+      const [timestamp, safePoint] = await Promise.all([time.timestamp(), time.safePoint()]);
+      this.#horizon.raise(timestamp);
+      known.safePoint = laterOf(known.safePoint, safePoint);
+      known.began = timestamp;
+      known.isComplete = true;
+    } catch (error) {
+      this.#logger.debug('a new leader has not learned of earlier reads yet', { regionId, error });
+    }
+  }
+}

@@ -1,0 +1,317 @@
+import { isEntryKey } from '@flotilla/region';
+import { expiryOf } from '../../entry-value.ts';
+import { clusterKeyOf, versionKeyOf } from '../../key-encoding.ts';
+import { laterOf } from '../../timestamp.ts';
+import type { KeyState, KnownKey } from '../memory/known-keys.ts';
+import type { RecordReader } from '../region-storage.ts';
+import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
+import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
+import type { RecordChanges } from './record-changes.ts';
+import {
+  decodeNewest,
+  decodeWrite,
+  encodeNewest,
+  encodeWrite,
+  isData,
+  type Newest,
+  type Version,
+  type Write,
+} from './write-record.ts';
+
+/** The outcome of a transaction on a key. */
+export type Fate =
+  | { readonly type: 'committed'; readonly commit: bigint }
+  | { readonly type: 'rolledBack' }
+  | { readonly type: 'unknown' };
+
+/** How a request finds the versions of keys without reading each. */
+export interface Histories {
+  /** The write record of a known key's newest commit, if the store has that in memory. */
+  knownWrite(known: KnownKey): Uint8Array | undefined;
+  /** The most records of a key that a request reads one by one, which holds up the store's thread. */
+  readonly maxWalkedVersions: number;
+  /** The commit timestamp of the transaction that began at `start`, among the records up to `upTo`; 0 for none. */
+  commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint;
+  /** Hears of a commit that is not the key's newest, which an earlier search may have missed. */
+  noteCommitAmongOlder(clusterKey: Uint8Array, start: bigint): void;
+}
+
+/** Values up to this many bytes live in lock and write records, which saves a record of their own. */
+const maxInlineValueBytes = 1024;
+
+const committedKinds: Readonly<Record<LockKind, Write['kind']>> = {
+  put: 'put',
+  delete: 'delete',
+  lock: 'lock',
+  pessimistic: 'lock',
+};
+
+/** All records of one key, read when they are needed and changed together with those of other keys. Used for one request. */
+export class KeyRecords {
+  /** As the user has it. */
+  readonly key: Uint8Array;
+  /** The key's `keyText`. */
+  readonly name: string;
+  /** Whether the key is an entry of a collection. */
+  readonly isEntry: boolean;
+  #encodedKey: Uint8Array | undefined;
+  readonly #known: KnownKey | undefined;
+  readonly #reader: RecordReader;
+  readonly #histories: Histories;
+  #lock: Lock | undefined | 'unread';
+  #newest: Newest | undefined;
+  /** The write record of the newest commit, if that had to be read from the database. */
+  #loadedWrite: Uint8Array | undefined;
+
+  /** `known` saves reading the lock, the pointer to the newest records, and mostly the newest write record. */
+  constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KnownKey | undefined) {
+    this.name = name;
+    this.#newest = known;
+    this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
+    this.key = key;
+    this.isEntry = isEntryKey(key);
+    this.#known = known;
+    this.#reader = reader;
+    this.#histories = histories;
+  }
+
+  get #clusterKey(): Uint8Array {
+    this.#encodedKey ??= clusterKeyOf(this.key);
+    return this.#encodedKey;
+  }
+
+  /** The state of an unlocked key whose newest version, or whose absence, had to be read from the database. For a request that changes nothing. */
+  get loadedState(): KeyState | undefined {
+    const isLoaded = this.#loadedWrite !== undefined || (this.#known === undefined && this.#newest?.commit === 0n);
+    if (!isLoaded || this.lock !== undefined) return undefined;
+    return { commit: this.newest.commit, rollback: this.newest.rollback, lock: undefined, write: this.#loadedWrite };
+  }
+
+  get lock(): Lock | undefined {
+    if (this.#lock === 'unread') {
+      const record = this.#reader.get('lock', this.#clusterKey);
+      this.#lock = record === undefined ? undefined : decodeLock(record);
+    }
+    return this.#lock;
+  }
+
+  get newest(): Newest {
+    this.#newest ??= decodeNewest(this.#reader.get('write', this.#clusterKey));
+    return this.#newest;
+  }
+
+  /** The transaction's own lock on the key. */
+  lockOf(start: bigint): Lock | undefined {
+    return this.lock?.start === start ? this.lock : undefined;
+  }
+
+  /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
+  writeAt(commit: bigint): Write | undefined {
+    const known = this.#known?.commit === commit ? this.#histories.knownWrite(this.#known) : undefined;
+    if (known !== undefined) return decodeWrite(known);
+    const record = this.#reader.get('write', versionKeyOf(this.#clusterKey, commit));
+    if (commit === this.#newest?.commit) this.#loadedWrite = record;
+    return record === undefined ? undefined : decodeWrite(record);
+  }
+
+  /** The newest put or delete with a commit up to `timestamp`. */
+  newestDataUpTo(timestamp: bigint): Version | undefined {
+    for (let at = this.newest.commit; at > 0n; ) {
+      const write = this.writeAt(at);
+      if (write === undefined) break;
+      if (at <= timestamp && isData(write.kind)) return { at, write };
+      at = write.lastData ?? write.previous;
+    }
+    return undefined;
+  }
+
+  /** Whether so many records are newer than `timestamp` that they should not be read one by one. */
+  isFarBack(timestamp: bigint): boolean {
+    if (this.newest.commit <= timestamp) return false;
+    let walked = 0;
+    for (const _ of this.#writes(timestamp)) {
+      walked += 1;
+      if (walked >= this.#histories.maxWalkedVersions) return true;
+    }
+    return false;
+  }
+
+  fateOf(start: bigint): Fate {
+    // A commit is later than its start.
+    const commit = this.newest.commit > start ? this.#commitOf(start) : 0n;
+    if (commit > 0n) return { type: 'committed', commit };
+    if (this.newest.rollback < start) return { type: 'unknown' };
+    const there = this.writeAt(start);
+    const isRolledBack = there?.hidesRollback === true || there?.kind === 'rollback';
+    return { type: isRolledBack ? 'rolledBack' : 'unknown' };
+  }
+
+  /** The value that a put has written. */
+  valueOf({ start, value }: Pick<Write, 'start' | 'value'>): Uint8Array {
+    return value ?? this.#reader.get('default', versionKeyOf(this.#clusterKey, start)) ?? noBytes;
+  }
+
+  /** Locks the key; the value of a put comes with it. */
+  putLock(changes: RecordChanges, lock: Lock): void {
+    if (this.lock === undefined && this.newest.commit === 0n && this.newest.rollback === 0n) {
+      // Scans find a key by this record, also before its first commit.
+      this.#putNewest(changes, this.newest);
+    }
+    const { value } = lock;
+    const isInline = value === undefined || value.length <= maxInlineValueBytes;
+    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);
+    const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
+    changes.put('lock', this.#clusterKey, record);
+    if (this.isEntry && isData(committedKinds[lock.kind])) {
+      changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
+    }
+    if (this.#newest === undefined) return;
+    const { commit, rollback } = this.#newest;
+    changes.states.push({ name: this.name, commit, rollback, lock: record });
+  }
+
+  /** Ends a lock with a record of the commit. */
+  commitLock(changes: RecordChanges, lock: Lock, commit: bigint): void {
+    this.deleteLock(changes);
+    this.#commit(changes, this.#noteCommit(changes, lock, commit), lock.start, commit, lock.value);
+  }
+
+  /** Commits what was never locked, or only pessimistically. */
+  commitAtOnce(
+    changes: RecordChanges,
+    { kind, start, value }: Pick<Lock, 'kind' | 'start' | 'value'>,
+    commit: bigint,
+  ): void {
+    const isInline = value === undefined || value.length <= maxInlineValueBytes;
+    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), value);
+    const committed = this.#noteCommit(changes, { kind, start, value }, commit);
+    this.#commit(changes, committed, start, commit, isInline ? value : undefined);
+  }
+
+  /**
+   * Commits a write that the leader has decided itself: a value, or a deletion of an entry that is there. Further such writes to
+   * the key may follow in the same step.
+   */
+  commitEntry(changes: RecordChanges, start: bigint, commit: bigint, value: Uint8Array | 'delete' | 'expire'): void {
+    const put = typeof value === 'string' ? undefined : value;
+    const isInline = put === undefined || put.length <= maxInlineValueBytes;
+    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), put);
+    this.#noteEntry(changes, commit, put, value === 'expire');
+    this.#commit(changes, put ? 'put' : 'delete', start, commit, isInline ? put : undefined, value === 'expire');
+    this.#newest = { commit, rollback: this.newest.rollback };
+  }
+
+  /** The expiry that the entry's mark names. */
+  get markedExpiry(): number | undefined {
+    const mark = this.#reader.get('lock', markKeyOf(this.#clusterKey));
+    return mark && decodeMark(mark);
+  }
+
+  deleteMark(changes: RecordChanges): void {
+    changes.delete('lock', markKeyOf(this.#clusterKey));
+  }
+
+  /** The kind of a commit's record. The deletion of an absent entry is no change, and watchers must not hear of one. */
+  #noteCommit(changes: RecordChanges, lock: Pick<Lock, 'kind' | 'start' | 'value'>, commit: bigint): Write['kind'] {
+    const kind = committedKinds[lock.kind];
+    if (!this.isEntry || !isData(kind)) return kind;
+    if (kind === 'delete' && this.newestDataUpTo(commit)?.write.kind !== 'put') return 'lock';
+    this.#noteEntry(changes, commit, kind === 'put' ? this.valueOf(lock) : undefined);
+    return kind;
+  }
+
+  #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined, isExpiry = false): void {
+    const expiresAtMs = value && expiryOf(value);
+    if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.#clusterKey), encodeMark(expiresAtMs));
+    else if (isExpiry || (value === undefined && this.markedExpiry !== undefined)) this.deleteMark(changes);
+    changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs });
+  }
+
+  deleteLock(changes: RecordChanges): void {
+    changes.delete('lock', this.#clusterKey);
+    if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
+  }
+
+  /** Removes what the transaction has left on the key, and keeps it from coming back. */
+  undo(changes: RecordChanges, start: bigint): void {
+    if (this.lockOf(start) !== undefined) this.deleteLock(changes);
+    const valueKey = versionKeyOf(this.#clusterKey, start);
+    if (this.#reader.get('default', valueKey) !== undefined) changes.delete('default', valueKey);
+    const there = this.newest.commit < start ? undefined : this.writeAt(start);
+    const write: Write =
+      there === undefined || there.kind === 'rollback'
+        ? { kind: 'rollback', start, hidesRollback: false, previous: 0n, value: undefined }
+        : { ...there, hidesRollback: true };
+    changes.put('write', versionKeyOf(this.#clusterKey, start), encodeWrite(write));
+    this.#putNewest(changes, { ...this.newest, rollback: laterOf(this.newest.rollback, start) });
+  }
+
+  #commit(
+    changes: RecordChanges,
+    kind: Write['kind'],
+    start: bigint,
+    commit: bigint,
+    value: Uint8Array | undefined,
+    isExpiry = false,
+  ): void {
+    const { newest } = this;
+    // A computed commit timestamp may be the start of another transaction that was rolled back here.
+    const hidesRollback = newest.rollback >= commit && this.writeAt(commit)?.kind === 'rollback';
+    const lastData = kind === 'lock' ? (this.newestDataUpTo(commit - 1n)?.at ?? 0n) : undefined;
+    const previous = commit > newest.commit ? newest.commit : this.#insertAmong(changes, commit, lastData ?? commit);
+    const write = encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry });
+    if (commit < newest.commit) {
+      this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
+    } else {
+      const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined, write };
+      this.#putNewest(changes, committed);
+      changes.states.push(committed);
+    }
+    if (kind === 'delete') changes.deleted.push(this.name);
+    changes.put('write', versionKeyOf(this.#clusterKey, commit), write);
+  }
+
+  /**
+   * Links later records to a commit that comes out of order, which no client of ours sends. `lastData` is the newest put or delete up to that
+   * commit. Returns the commit before it.
+   */
+  #insertAmong(changes: RecordChanges, commit: bigint, lastData: bigint): bigint {
+    let previous = 0n;
+    for (const { at, write } of this.#writes(commit - 1n)) {
+      previous = write.previous;
+      const isJumpingOver = write.lastData !== undefined && write.lastData <= commit;
+      if (at === commit || (previous >= commit && !isJumpingOver)) continue;
+      const linked = { ...write, previous: laterOf(previous, commit), ...(isJumpingOver && { lastData }) };
+      changes.put('write', versionKeyOf(this.#clusterKey, at), encodeWrite(linked));
+    }
+    return previous;
+  }
+
+  #putNewest(changes: RecordChanges, newest: Newest): void {
+    changes.put('write', this.#clusterKey, encodeNewest(newest));
+  }
+
+  /** The commit timestamp of the transaction that began at `start`; 0 for none. */
+  #commitOf(start: bigint): bigint {
+    let walked = 0;
+    for (const { at, write } of this.#writes(start)) {
+      if (write.start === start) return at;
+      walked += 1;
+      if (walked < this.#histories.maxWalkedVersions || write.previous <= start) continue;
+      return this.#histories.commitAmongOlder(this.#clusterKey, start, write.previous);
+    }
+    return 0n;
+  }
+
+  /** Records that are no rollbacks with a commit after `after`, newest first. */
+  *#writes(after: bigint): Generator<Version> {
+    for (let at = this.newest.commit; at > after; ) {
+      const write = this.writeAt(at);
+      if (write === undefined) return;
+      yield { at, write };
+      at = write.previous;
+    }
+  }
+}
+
+const noBytes = new Uint8Array(0);

@@ -1,0 +1,142 @@
+import type { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
+import { clusterKeyOf } from '../../key-encoding.ts';
+import { laterOf } from '../../timestamp.ts';
+import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
+import { transactionalRange, type WalkedKey, walkKeys } from './key-walk.ts';
+
+/** A range of users' keys, and how it is walked. */
+export interface LiveWalk extends kvrpcpb.ReadRange {
+  readonly version: bigint;
+  readonly isReverse: boolean;
+  readonly pagePairs: number;
+  readonly dead: DeadRanges | undefined;
+  /** The dead ranges that are skipped are dead from this timestamp on. */
+  readonly deadAt: bigint;
+  readonly survey?: DeadRangeSurvey | undefined;
+  /** Receives the `keyText` of each passed key that a snapshot from `version` on may have. */
+  readonly names?: string[] | undefined;
+}
+
+/** Shorter runs of deleted keys are not worth remembering. */
+const minDeadKeys = 8;
+
+/**
+ * Walks the keys of a range as far as the region has them. It jumps over known runs of deleted keys, and reports new ones. It jumps over
+ * the keys of collections too, unless the range lies within them.
+ */
+export async function* walkLiveKeys(snapshot: RecordSnapshot, walk: LiveWalk): AsyncGenerator<WalkedKey> {
+  const { dead, deadAt, endKey, isReverse, pagePairs, startKey, survey, version } = walk;
+  const hidesReserved = !isReservedRange(startKey, endKey);
+  const run = new DeadRun(keyText(isReverse ? endKey : startKey), isReverse, survey);
+  const skip = (edge: string): Uint8Array | undefined => {
+    const far = dead?.skip(edge, deadAt, isReverse) ?? edge;
+    if (far === edge) return undefined;
+    run.end(edge, far, true);
+    return Buffer.from(far, 'latin1');
+  };
+  const jump = (key: Uint8Array): Uint8Array | undefined => {
+    if (hidesReserved && isReservedKey(key)) {
+      const far = isReverse ? reservedStart : reservedEnd;
+      run.forget(keyText(far));
+      return clusterKeyOf(far);
+    }
+    const far = dead === undefined || dead.isEmpty ? undefined : skip(edgeBefore(key, isReverse));
+    return far && clusterKeyOf(far);
+  };
+  const range = isReverse
+    ? rangeWithin(snapshot, startKey, (endKey.length > 0 ? skip(keyText(endKey)) : undefined) ?? endKey)
+    : rangeWithin(snapshot, skip(keyText(startKey)) ?? startKey, endKey);
+  let last: Uint8Array | undefined;
+  try {
+    for await (const found of walkKeys(snapshot, { ...range, isReverse, pagePairs, version, jump })) {
+      const { key, lock, newestCommit = version + 1n, picked } = found;
+      last = key;
+      if (lock === undefined && picked?.write.kind !== 'put' && newestCommit <= version) run.add(key, newestCommit);
+      else {
+        run.endAt(key);
+        walk.names?.push(keyText(key));
+      }
+      yield found;
+    }
+  } finally {
+    if (last !== undefined) run.end(edgeBefore(last, !isReverse), '');
+  }
+}
+
+/** A range of users' keys, as far as the region reaches, as keys of the cluster. An empty end is open. */
+export function rangeWithin(
+  snapshot: Pick<RecordSnapshot, 'startKey' | 'endKey'>,
+  startKey: Uint8Array,
+  endKey: Uint8Array,
+): { readonly start: Uint8Array; readonly end: Uint8Array } {
+  const region = transactionalRange(snapshot);
+  const start = clusterKeyOf(startKey);
+  const end = endKey.length === 0 ? region.end : clusterKeyOf(endKey);
+  return {
+    start: compareKeys(start, region.start) > 0 ? start : region.start,
+    end: compareKeys(end, region.end) < 0 ? end : region.end,
+  };
+}
+
+/** The bound of a range at which a walk stands when the key comes next. */
+function edgeBefore(key: Uint8Array, isReverse: boolean): string {
+  return isReverse ? `${keyText(key)}\0` : keyText(key);
+}
+
+/** The deleted keys that a walk has passed since the last key that it could not skip. */
+class DeadRun {
+  readonly #isReverse: boolean;
+  readonly #survey: DeadRangeSurvey | undefined;
+  /** Where the run begins: a bound, or the last live key. */
+  #edge: string | Uint8Array;
+  #keys = 0;
+  #since = 0n;
+
+  constructor(edge: string, isReverse: boolean, survey: DeadRangeSurvey | undefined) {
+    this.#edge = edge;
+    this.#isReverse = isReverse;
+    this.#survey = survey;
+  }
+
+  add(key: Uint8Array, commit: bigint): void {
+    // A reverse walk from the end of all keys has no bound to begin with.
+    if (this.#isReverse && this.#edge === '') this.#edge = edgeBefore(key, true);
+    this.#keys += 1;
+    this.#since = laterOf(this.#since, commit);
+  }
+
+  endAt(live: Uint8Array): void {
+    if (this.#keys >= minDeadKeys) this.end(edgeBefore(live, this.#isReverse), '');
+    this.forget(live);
+  }
+
+  /** Reports the run up to `edge`, and begins the next at `next`. Even an empty run counts if it leads to a known one. */
+  end(edge: string, next: string, leadsOn = false): void {
+    if (this.#keys >= (leadsOn ? 0 : minDeadKeys) && !(this.#isReverse && this.#edge === '')) {
+      const near = typeof this.#edge === 'string' ? this.#edge : edgeBefore(this.#edge, !this.#isReverse);
+      const [from, to] = this.#isReverse ? [edge, near] : [near, edge];
+      for (const range of withoutReserved({ from, to, since: this.#since })) this.#survey?.add(range);
+    }
+    this.forget(next);
+  }
+
+  forget(next: string | Uint8Array): void {
+    this.#edge = next;
+    this.#keys = 0;
+    this.#since = 0n;
+  }
+}
+
+const [reservedFrom, reservedTo] = [keyText(reservedStart), keyText(reservedEnd)];
+
+/** A run of other keys says nothing about the keys of collections between its bounds. */
+function withoutReserved(range: DeadRange): DeadRange[] {
+  const { from, to } = range;
+  if (to <= reservedFrom || from >= reservedTo || (from >= reservedFrom && to <= reservedTo)) return [range];
+  return [
+    { ...range, to: reservedFrom },
+    { ...range, from: reservedTo },
+  ];
+}

@@ -1,0 +1,35 @@
+import type { ColumnFamily } from '@flotilla/engine';
+import type { KeyState } from '../memory/known-keys.ts';
+import type { RecordChange } from '../region-storage.ts';
+
+/** A step in the life of an entry of a collection. `name` is the `keyText`. */
+export type EntryEvent =
+  | { readonly type: 'locked'; readonly name: string; readonly start: bigint }
+  | { readonly type: 'unlocked'; readonly name: string }
+  | {
+      readonly type: 'changed';
+      readonly name: string;
+      readonly commit: bigint;
+      readonly expiresAtMs: number | undefined;
+    };
+
+/** The changes of a request, which take effect together or not at all. */
+export class RecordChanges {
+  readonly list: RecordChange[] = [];
+  /** The state in which the changes leave keys, where it is known without a further read. `name` is the `keyText`. */
+  readonly states: (KeyState & { readonly name: string })[] = [];
+
+  /** What the changes do to entries of collections. */
+  readonly entries: EntryEvent[] = [];
+
+  /** The `keyText` of the keys whose deletion the changes commit. */
+  readonly deleted: string[] = [];
+
+  put(family: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
+    this.list.push({ family, key, value });
+  }
+
+  delete(family: ColumnFamily, key: Uint8Array): void {
+    this.list.push({ family, key, value: undefined });
+  }
+}

@@ -1,0 +1,73 @@
+import type { ColumnFamily, KeyValue } from '@flotilla/engine';
+import { compareKeys, successorOf } from '@flotilla/region';
+import type { RecordSnapshot } from '../region-storage.ts';
+
+const pageBytes = 256 * 1024;
+
+/** Where a cursor goes. */
+export interface CursorRange {
+  readonly start: Uint8Array;
+  /** Excluded. */
+  readonly end: Uint8Array;
+  readonly isReverse: boolean;
+  /** Pairs of the first page; later ones are larger. */
+  readonly pagePairs: number;
+}
+
+/** Reads one family of a snapshot record by record, page by page behind it. */
+export class RecordCursor {
+  readonly #snapshot: RecordSnapshot;
+  readonly #family: ColumnFamily;
+  readonly #isReverse: boolean;
+  #start: Uint8Array;
+  #end: Uint8Array;
+  #pagePairs: number;
+  #page: readonly KeyValue[] = [];
+  #position = 0;
+  #isLast = false;
+
+  constructor(snapshot: RecordSnapshot, family: ColumnFamily, range: CursorRange) {
+    this.#snapshot = snapshot;
+    this.#family = family;
+    this.#isReverse = range.isReverse;
+    this.#start = range.start;
+    this.#end = range.end;
+    this.#pagePairs = range.pagePairs;
+  }
+
+  /** The record at the cursor if it has been read already; else `load` has to be waited for first. */
+  get current(): KeyValue | undefined {
+    return this.#page[this.#position];
+  }
+
+  get needsLoad(): boolean {
+    return this.#position >= this.#page.length && !this.#isLast;
+  }
+
+  advance(): void {
+    this.#position += 1;
+  }
+
+  /** Leaves out the records up to `end`, or in reverse back to `start`, and goes on with a first page of `pagePairs`. */
+  skip({ end, pagePairs, start }: Omit<CursorRange, 'isReverse'>): void {
+    if (this.#isReverse) this.#end = start;
+    else this.#start = end;
+    this.#page = [];
+    this.#isLast = false;
+    this.#pagePairs = pagePairs;
+  }
+
+  async load(): Promise<void> {
+    const last = this.#page.at(-1)?.key;
+    if (last !== undefined && this.#isReverse) this.#end = last;
+    else if (last !== undefined) this.#start = successorOf(last);
+    const limit = this.#pagePairs;
+    this.#pagePairs = Math.min(limit * 2, 1024);
+    const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
+    const isEmpty = compareKeys(this.#start, this.#end) >= 0;
+    this.#page = isEmpty ? [] : await this.#snapshot.scan(this.#family, range);
+    this.#position = 0;
+    const bytes = this.#page.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    this.#isLast = this.#page.length < limit && bytes < pageBytes;
+  }
+}

@@ -1,0 +1,38 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
+import { clusterKeyOf, userKeyOf } from '../../key-encoding.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
+import { isMarkKey } from './expiry-mark.ts';
+import { transactionalRange } from './key-walk.ts';
+import { decodeLock } from './lock-record.ts';
+import { RecordCursor } from './record-cursor.ts';
+
+/** Which locks are wanted: those of one transaction, or of all that began up to `maxVersion`. */
+export interface LockQuery {
+  readonly only?: bigint;
+  readonly maxVersion?: bigint;
+  readonly startKey?: Uint8Array;
+  readonly limit: number;
+}
+
+/** Locks of a region, in the order of their keys. */
+export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Promise<kvrpcpb.ScanLocksResponse> {
+  const { limit, maxVersion = 0n, only, startKey } = query;
+  const range = transactionalRange(snapshot);
+  const from = startKey === undefined ? range.start : clusterKeyOf(startKey);
+  const start = compareKeys(from, range.start) > 0 ? from : range.start;
+  const cursor = new RecordCursor(snapshot, 'lock', { start, end: range.end, isReverse: false, pagePairs: 256 });
+  const locks: kvrpcpb.LockInfo[] = [];
+  while (locks.length < limit) {
+    if (cursor.needsLoad) await cursor.load();
+    const record = cursor.current;
+    if (record === undefined) break;
+    cursor.advance();
+    if (isMarkKey(record.key)) continue;
+    const { primary: primaryLock, start: lockVersion, ttl: lockTtl } = decodeLock(record.value);
+    const isWanted = only === undefined ? lockVersion <= maxVersion : lockVersion === only;
+    const key = isWanted ? userKeyOf(record.key) : undefined;
+    if (key !== undefined) locks.push(kvrpcpb.LockInfo.create({ key, primaryLock, lockVersion, lockTtl }));
+  }
+  return kvrpcpb.ScanLocksResponse.create({ locks });
+}

@@ -1,0 +1,33 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { isData, type Version } from '../records/write-record.ts';
+
+const maxBytes = 2 * 1024 * 1024;
+
+const { EntryChangeKind: Kind } = kvrpcpb;
+
+/** One answer to a request for changes, which are added by key and then by commit. */
+export class ChangePage {
+  readonly #changes: kvrpcpb.EntryChange[] = [];
+  readonly #upTo: bigint;
+  #bytes = 0;
+
+  constructor(upTo: bigint) {
+    this.#upTo = upTo;
+  }
+
+  /** Adds a write record, unless it changes nothing. Returns whether the page is full. */
+  add(key: Uint8Array, { at, write }: Version, value: Uint8Array | undefined): boolean {
+    if (!isData(write.kind)) return false;
+    const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
+    this.#changes.push({ kind, key, value: value ?? noBytes, commitTs: at, startTs: write.start });
+    this.#bytes += key.length + (value?.length ?? 0);
+    return this.#bytes >= maxBytes;
+  }
+
+  /** The answer; with a key and a commit, one that is to go on behind them. */
+  answer(resumeKey: Uint8Array = noBytes, resumeAfter = 0n): kvrpcpb.ReadChangesResponse {
+    return kvrpcpb.ReadChangesResponse.create({ changes: this.#changes, upTo: this.#upTo, resumeKey, resumeAfter });
+  }
+}
+
+const noBytes = new Uint8Array(0);

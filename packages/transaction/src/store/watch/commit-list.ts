@@ -1,0 +1,119 @@
+import { laterOf, timestampOf } from '../../timestamp.ts';
+import {
+  bytesOfCommits,
+  type EarliestChanges,
+  firstWhere,
+  type NameRange,
+  type RecentChange,
+} from './earliest-changes.ts';
+
+interface Placed {
+  /** The latest commit up to here, which rises along the list although commits come out of order. */
+  readonly latest: bigint;
+}
+
+/** Commits that were proposed one after the other, sorted by name. */
+interface Block extends Placed {
+  readonly names: readonly string[];
+  readonly commits: BigUint64Array;
+  readonly earliest: bigint;
+  readonly bytes: number;
+}
+
+const blockCommits = 256;
+const keptUnwatched = 512;
+/** Commits beyond `leastBytes` are kept for a minute, and for ten after a call of `hold`. */
+const keptTime = timestampOf(60_000, 0);
+const heldTime = timestampOf(600_000, 0);
+const leastBytes = 4 * 1024 * 1024;
+const mostBytes = 32 * 1024 * 1024;
+
+/**
+ * The latest commits of a region, in blocks. A question costs a search in each block of its time and the commits that it gets, both for a
+ * watcher that is far behind and for one of a quiet range beside busy keys.
+ */
+export class CommitList {
+  /** No commit that was dropped is later. */
+  forgottenUpTo = 0n;
+  readonly #blocks: Block[] = [];
+  #bytes = 0;
+  /** The commits behind the last block. */
+  #newest: (RecentChange & Placed)[] = [];
+  #latest = 0n;
+  #heldUntil = 0n;
+
+  add(name: string, commit: bigint): void {
+    this.#latest = laterOf(this.#latest, commit);
+    this.#newest.push({ name, commit, latest: this.#latest });
+  }
+
+  /** A watcher passes over the region's records, and has to find here what is committed meanwhile, or pass would follow pass. */
+  hold(now: bigint): void {
+    this.#heldUntil = now + heldTime;
+  }
+
+  /** Drops what no watcher is likely to ask for. */
+  trimWatched(): void {
+    if (this.#newest.length < blockCommits) return;
+    const block = blockOf(this.#newest, this.#latest);
+    this.#newest = [];
+    this.#blocks.push(block);
+    this.#bytes += block.bytes;
+    const isOld = (): boolean =>
+      block.latest > this.#heldUntil && (this.#blocks[0] as Block).latest < block.latest - keptTime;
+    while (this.#bytes > mostBytes || (this.#bytes > leastBytes && isOld())) this.#dropBlock();
+  }
+
+  /** Keeps enough for a watch that is just beginning, and sorts nothing. */
+  trimUnwatched(): void {
+    if (this.#newest.length <= 2 * keptUnwatched) return;
+    while (this.#blocks.length > 0) this.#dropBlock();
+    this.forgottenUpTo = (this.#newest.at(-keptUnwatched - 1) as Placed).latest;
+    this.#newest = this.#newest.slice(-keptUnwatched);
+  }
+
+  /** Adds the commits after a timestamp to `found`. */
+  gather(after: bigint, found: EarliestChanges): void {
+    for (const block of partAfter(this.#blocks, after)) {
+      if (block.earliest <= found.upTo) for (const change of changesIn(block, after, found)) found.add(change);
+    }
+    for (const change of this.#newestIn(after, found)) found.add(change);
+  }
+
+  /** One of the latest commits of a range after a timestamp; 0 if there is none. */
+  anyAfter(after: bigint, range: NameRange): bigint {
+    let found = this.#newestIn(after, range);
+    const blocks = partAfter(this.#blocks, after);
+    while (blocks.length > 0 && found.length === 0) found = changesIn(blocks.pop() as Block, after, range);
+    return found.reduce((latest, { commit }) => laterOf(latest, commit), 0n);
+  }
+
+  #newestIn(after: bigint, { from, to }: NameRange): RecentChange[] {
+    return partAfter(this.#newest, after).filter(({ commit, name }) => from <= name && name < to && commit > after);
+  }
+
+  #dropBlock(): void {
+    const { bytes, latest } = this.#blocks.shift() as Block;
+    this.#bytes -= bytes;
+    this.forgottenUpTo = latest;
+  }
+}
+
+function blockOf(changes: RecentChange[], latest: bigint): Block {
+  const names = changes.sort((left, right) => (left.name < right.name ? -1 : 1)).map(({ name }) => name);
+  const commits = BigUint64Array.from(changes, ({ commit }) => commit);
+  return { names, commits, earliest: commits.toSorted()[0] as bigint, latest, bytes: bytesOfCommits(names) };
+}
+
+function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameRange): RecentChange[] {
+  const found: RecentChange[] = [];
+  for (let at = firstWhere(names, (name) => name >= from); at < names.length && (names[at] as string) < to; at += 1) {
+    const commit = commits[at] as bigint;
+    if (commit > after) found.push({ name: names[at] as string, commit });
+  }
+  return found;
+}
+
+function partAfter<Item extends Placed>(items: readonly Item[], after: bigint): Item[] {
+  return items.slice(firstWhere(items, ({ latest }) => latest > after));
+}

@@ -1,0 +1,91 @@
+import { maxTimestamp } from '../../timestamp.ts';
+import type { EntryEvent } from '../records/record-changes.ts';
+import { CommitList } from './commit-list.ts';
+import type { NameRange } from './earliest-changes.ts';
+import type { HistoryIndex } from './history-index.ts';
+
+interface Waiter extends NameRange {
+  readonly wake: (latest: bigint) => void;
+}
+
+/**
+ * What the leader of one region remembers of its collections for watchers: the keys of the latest commits, and while somebody watches,
+ * the open locks. Older commits are found in the records themselves.
+ */
+export class RecentChanges {
+  /** The start timestamps of locks that may be open, by name; `undefined` while nobody watches. */
+  locks: Map<string, bigint> | undefined;
+  /** Whether `locks` has those too that were open before the watching began. */
+  hasAllLocks = false;
+  /** When the region was last asked for changes, in monotonic milliseconds. */
+  watchedAtMs = 0;
+  readonly commits: CommitList = new CommitList();
+  /** What passes over the records have found. */
+  readonly indexes: Set<HistoryIndex> = new Set();
+  #loading: Promise<void> | undefined;
+  readonly #rangeWaiters = new Set<Waiter>();
+  readonly #keyWaiters = new Map<string, Set<Waiter>>();
+
+  /** Follows locks from now on. `load` gives the earlier ones, or `undefined` if it cannot. */
+  followLocks(load: () => Promise<readonly (readonly [string, bigint])[] | undefined>): Promise<void> | undefined {
+    if (this.hasAllLocks) return undefined;
+    this.locks ??= new Map();
+    const { locks } = this;
+    this.#loading ??= load()
+      .then((earlier) => {
+        for (const [name, start] of earlier ?? []) if (!locks.has(name)) locks.set(name, start);
+        this.hasAllLocks = earlier !== undefined && this.locks === locks;
+      })
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    return this.#loading;
+  }
+
+  /** Stops following locks. */
+  unwatch(): void {
+    this.locks = undefined;
+    this.hasAllLocks = false;
+  }
+
+  /** Notes a write before it is proposed, so that no reader can find it applied and not noted. */
+  propose(events: readonly EntryEvent[]): void {
+    for (const event of events) {
+      if (event.type === 'locked') this.locks?.set(event.name, event.start);
+      if (event.type !== 'changed') continue;
+      this.commits.add(event.name, event.commit);
+      // Such an index was made for a request with a wrong timestamp, and must not mislead other watchers.
+      if (this.indexes.size > 0) for (const index of this.indexes) if (index.covers(event)) this.indexes.delete(index);
+    }
+    if (this.locks === undefined && this.indexes.size === 0) this.commits.trimUnwatched();
+    else this.commits.trimWatched();
+  }
+
+  /** Wakes those who wait for a write that has ended. A lock wakes them too, since locks alone can commit a transaction. */
+  settle(events: readonly EntryEvent[], isApplied: boolean): void {
+    if (this.locks === undefined) return;
+    for (const event of events) {
+      const { name } = event;
+      if (event.type === 'unlocked') {
+        if (isApplied) this.locks.delete(name);
+        continue;
+      }
+      const latest = event.type === 'changed' ? event.commit : maxTimestamp;
+      for (const waiter of this.#keyWaiters.get(name) ?? []) waiter.wake(latest);
+      for (const waiter of this.#rangeWaiters) if (waiter.from <= name && name < waiter.to) waiter.wake(latest);
+    }
+  }
+
+  /** Calls `wake` at each write to the range, until the returned function is called. */
+  listen(range: NameRange, wake: Waiter['wake']): () => void {
+    const { from, to } = range;
+    const waiter = { from, to, wake };
+    const isOneKey = to === `${from}\0`;
+    const waiters = isOneKey ? (this.#keyWaiters.get(from) ?? new Set()) : this.#rangeWaiters;
+    if (isOneKey) this.#keyWaiters.set(from, waiters);
+    waiters.add(waiter);
+    return () => {
+      if (waiters.delete(waiter) && isOneKey && waiters.size === 0) this.#keyWaiters.delete(from);
+    };
+  }
+}
