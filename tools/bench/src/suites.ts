@@ -8,6 +8,7 @@ import { runEtcdSuite } from './etcd/suite.ts';
 import { runFreshSuite } from './fresh/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
+import { runOverviewSuite } from './overview/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
@@ -28,6 +29,7 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['fresh', runFreshSuite],
   ['idle-regions', runIdleRegionsSuite],
   ['large', runLargeSuite],
+  ['overview', runOverviewSuite],
   ['pauses', runPausesSuite],
   ['raft', runRaftSuite],
   ['transactions', runTransactionsSuite],

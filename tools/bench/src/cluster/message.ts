@@ -39,6 +39,7 @@ export interface LoadResult {
 /** The cluster that the load generator connects to. */
 export type LoadTarget =
   | { readonly type: 'etcd'; readonly addresses: readonly string[] }
+  | { readonly type: 'collection'; readonly schedulerAddress: string }
   /** `certs` is the directory of root's certificates, for a cluster that has them. */
   | { readonly type: 'flotilla'; readonly schedulerAddress: string; readonly certs?: string | undefined };
 

@@ -6,9 +6,9 @@ export const systems = ['etcd', 'grpc', 'embedded'] as const;
 const clusterSystems = ['etcd', 'grpc', 'tls', 'embedded'] as const;
 /**
  * The system under test: etcd, the cluster over the network, another cluster over encrypted connections, the cluster
- * with the client in the leader's process, or the cluster driven by etcd's client.
+ * with the client in the leader's process, the cluster driven by etcd's client, or a collection of the cluster.
  */
-export type SystemName = (typeof clusterSystems)[number] | 'etcdClient';
+export type SystemName = (typeof clusterSystems)[number] | 'etcdClient' | 'collection';
 
 /** The operations that clients can run. */
 export const operations = ['put', 'get'] as const;
@@ -78,6 +78,7 @@ export const clusterUsage = `npm run bench -- [cluster] [options]
   --json              print everything that was measured as JSON
 
 npm run bench -- fresh takes --rounds, --only etcd, grpc, tls, and the options from --value-bytes on;
+npm run bench -- overview takes those from --rounds to --keys but --only, and has 300000 keys;
 npm run bench -- etcd takes all of them, with --only etcd, etcdClient, put, get, txn, watch, lease, apiserver;
 npm run bench -- transactions too, with --only etcd, grpc, embedded, put, write1, write4, write16, count1, count4, count16`;
 
@@ -100,6 +101,13 @@ export function parseFreshOptions(args: readonly string[]): ClusterBenchOptions 
   const fixed = args.find((arg) => /^--(seconds|warm-up|clients|connections)\b/.test(arg));
   if (fixed !== undefined) throw new UsageError(`${fixed}: this suite always measures the first puts of one client`);
   return parseOptions(['--clients', '1', ...args], { systems: ['etcd', 'grpc', 'tls'], measures: ['put'] });
+}
+
+/** The same for the README's table, whose keys do not fit into the caches. */
+export function parseOverviewOptions(args: readonly string[]): ClusterBenchOptions {
+  const fixed = args.find((arg) => /^--(only|regions|profile|json)\b/.test(arg));
+  if (fixed !== undefined) throw new UsageError(`${fixed}: this suite always prints the same table`);
+  return parseOptions(['--keys', '300000', ...args], { systems: [], measures: [] });
 }
 
 /** The same for transactions. */

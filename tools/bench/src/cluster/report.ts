@@ -193,6 +193,7 @@ export const systemNames: Readonly<Record<SystemName, string>> = {
   tls: 'Flotilla, TLS',
   embedded: 'Flotilla, embedded',
   etcdClient: 'Flotilla, etcd’s client',
+  collection: 'Flotilla, collection',
 };
 
 function table(head: readonly string[]) {
@@ -201,7 +202,8 @@ function table(head: readonly string[]) {
   return new Table({ head: [...head], chars, colAligns, style: { head: [], border: [] } });
 }
 
-function whole(value: number): string {
+/** A rounded number with commas between its thousands. */
+export function whole(value: number): string {
   return Math.round(value).toLocaleString('en');
 }
 

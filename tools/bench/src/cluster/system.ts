@@ -68,6 +68,8 @@ export async function startSystems(
     note('starting three storage nodes');
     const cluster = await startFlotilla(workshop, timers, options);
     if (wanted.includes('grpc')) systems.push(grpcSystem(cluster, await startGenerator(workshop, 'generator')));
+    if (wanted.includes('collection'))
+      systems.push(collectionSystem(cluster, await startGenerator(workshop, 'collection-generator')));
     if (wanted.includes('embedded')) systems.push(embeddedSystem(cluster));
     if (wanted.includes('etcdClient')) systems.push(etcdClientSystem(cluster, await startEtcdGenerator(parts)));
   }
@@ -114,10 +116,16 @@ function etcdSystem(etcd: EtcdCluster, generator: Child): System {
   };
 }
 
-function grpcSystem(cluster: FlotillaCluster, generator: Child): System {
-  const target = { type: 'flotilla', schedulerAddress: cluster.schedulerAddress } as const;
+/** The cluster as a load generator in another process reaches it. */
+function networkSystem(
+  name: SystemName,
+  cluster: FlotillaCluster,
+  generator: Child,
+  target: LoadTarget,
+  failover?: Failover,
+): System {
   return {
-    name: 'grpc',
+    name,
     driver: generator,
     get servers() {
       return cluster.processes;
@@ -126,39 +134,37 @@ function grpcSystem(cluster: FlotillaCluster, generator: Child): System {
       await cluster.settle();
       return target;
     },
-    failover: { killLeader: cluster.killLeader, restore: cluster.restore, target },
+    failover,
   };
+}
+
+function grpcSystem(cluster: FlotillaCluster, generator: Child): System {
+  const target = { type: 'flotilla', schedulerAddress: cluster.schedulerAddress } as const;
+  return networkSystem('grpc', cluster, generator, target, {
+    killLeader: cluster.killLeader,
+    restore: cluster.restore,
+    target,
+  });
 }
 
 function tlsSystem(cluster: FlotillaCluster, generator: Child, certs: string): System {
-  return {
-    name: 'tls',
-    driver: generator,
-    get servers() {
-      return cluster.processes;
-    },
-    async prepare() {
-      await cluster.settle();
-      return { type: 'flotilla', schedulerAddress: cluster.schedulerAddress, certs };
-    },
-    failover: undefined,
-  };
+  return networkSystem('tls', cluster, generator, {
+    type: 'flotilla',
+    schedulerAddress: cluster.schedulerAddress,
+    certs,
+  });
 }
 
 function etcdClientSystem(cluster: FlotillaCluster, generator: Child): System {
-  return {
-    name: 'etcdClient',
-    driver: generator,
-    get servers() {
-      return cluster.processes;
-    },
-    async prepare() {
-      await cluster.settle();
-      // The leader's, as with etcd.
-      return { type: 'etcd', addresses: cluster.addresses.slice(0, 1) };
-    },
-    failover: undefined,
-  };
+  // The leader's address, as with etcd.
+  return networkSystem('etcdClient', cluster, generator, { type: 'etcd', addresses: cluster.addresses.slice(0, 1) });
+}
+
+function collectionSystem(cluster: FlotillaCluster, generator: Child): System {
+  return networkSystem('collection', cluster, generator, {
+    type: 'collection',
+    schedulerAddress: cluster.schedulerAddress,
+  });
 }
 
 function embeddedSystem(cluster: FlotillaCluster): System {

@@ -1,8 +1,10 @@
+import { connect as connectDatabase } from 'flotilla';
 import { createRawClient } from 'flotilla/client';
 import { createSystemRuntime, silentLogger } from 'flotilla/runtime';
 import { GrpcSchedulerClient } from 'flotilla/scheduler-client';
 import { withCertificates } from 'flotilla/security';
 import { createTransactionClient } from 'flotilla/transaction';
+import { CollectionStore } from '../collection-store.ts';
 import { EtcdStore } from '../etcd-store.ts';
 import { FlotillaStore } from '../flotilla-store.ts';
 import { fill, type LoadedStore, runLoad, runProbe } from '../load.ts';
@@ -41,6 +43,10 @@ process.send?.({ type: 'ready', address: '' });
 
 async function connect(target: LoadTarget, connections: number): Promise<LoadedStore> {
   if (target.type === 'etcd') return new EtcdStore(target.addresses, connections);
+  if (target.type === 'collection') {
+    const databases = Array.from({ length: connections }, () => connectDatabase(target.schedulerAddress));
+    return new CollectionStore(await Promise.all(databases));
+  }
   const { certs, schedulerAddress } = target;
   const runtime = await withCertificates(world, certs === undefined ? undefined : { directory: certs, name: 'root' });
   const schedulerClient = await GrpcSchedulerClient.connect({ endpoints: [schedulerAddress], runtime });
