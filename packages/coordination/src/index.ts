@@ -113,11 +113,11 @@ export {
   type EmbeddedPlace,
   openEmbeddedCoordination,
 } from './embedded/embedded-coordination.ts';
-export { type LocalNode, type LocalNodeOptions, openLocalNode } from './embedded/local-node.ts';
 export { MachineBackend, type MachineBackendOptions } from './embedded/machine-backend.ts';
 export type { MachineCallKind, MachineCallOptions, MachineChannel } from './embedded/machine-channel.ts';
 export { openEtcdBackend } from './etcd/etcd-backend.ts';
 export type { EtcdBackendOptions, EtcdLocation, EtcdTls } from './etcd/etcd-options.ts';
+export { type LocalNode, type LocalNodeOptions, openLocalNode } from './local-node.ts';
 export { AtomicCounter } from './lock/atomic-counter.ts';
 export { Barrier } from './lock/barrier.ts';
 export { type AcquireOptions, DistributedLock, type DistributedLockOptions } from './lock/distributed-lock.ts';

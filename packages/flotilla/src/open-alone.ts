@@ -1,6 +1,7 @@
 import { createRawClient } from '@flotilla/client';
-import { coordinatorOver, createCoordinationMachine, openLocalNode } from '@flotilla/coordination';
+import { coordinatorOver, createCoordinationMachine } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';

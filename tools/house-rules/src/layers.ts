@@ -44,7 +44,6 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'region',
     'raftstore',
     'scheduler-client',
-    'scheduler',
     'client',
     'server',
   ],

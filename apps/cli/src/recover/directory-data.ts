@@ -1,12 +1,12 @@
 // Commands read a stopped node through the real store, which alone knows what open locks and expiries mean. A private copy of the node
 // becomes a cluster of one for that.
 import { createRawClient } from '@flotilla/client';
-import { openLocalNode } from '@flotilla/coordination/local-node';
 import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { embeddedMarkerFields, nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
 import { collectionPrefix, entriesPrefix, type KeyRange, overlap, prefixEnd } from '@flotilla/region';
 import { silentLogger } from '@flotilla/runtime';
 import { timestampAfterLoss } from '@flotilla/scheduler';
+import { openLocalNode } from '@flotilla/server/local-node';
 import { createLocalStore } from '@flotilla/server/local-store';
 import { clusterKeyOf, createTransactionClient } from '@flotilla/transaction';
 import { maxRecordKeyBytes, openTransactionStore } from '@flotilla/transaction/store';

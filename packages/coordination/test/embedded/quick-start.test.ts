@@ -5,8 +5,8 @@ import { basename, dirname, join } from 'node:path';
 import { copyLevelDatabase } from '@flotilla/engine';
 import type { MachineReader, RegionMachineKind } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { openLocalNode } from '@flotilla/server/local-node';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openLocalNode } from '../../src/embedded/local-node.ts';
 import { createCoordinationMachine, machineRange, openEmbeddedCoordination } from '../../src/index.ts';
 
 const patience = { timeout: 60_000 };

@@ -10,7 +10,7 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import { LocalSchedulerClient } from '@flotilla/scheduler';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { createLocalStore, type LocalStoreCalls } from '@flotilla/server/local-store';
+import { createLocalStore, type LocalStoreCalls } from '../store/local-store.ts';
 import { damageAdvice, nameDamage } from './damaged-directory.ts';
 import { openLocalDirectory } from './local-directory.ts';
 import { noAddress, openLocalScheduler } from './local-scheduler.ts';
