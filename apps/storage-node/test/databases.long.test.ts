@@ -148,7 +148,13 @@ test('a directory of format 3 keeps its format while another process has it open
   expect(await readFile(join(root, 'FLOTILLA'), 'utf8')).toBe(marker);
 });
 
-test.for(['e486613', '3a98dc6'])('a node takes over the directory of the release %s', async (release, context) => {
+const samples = [
+  { release: 'e486613', rawKeys: 2_001, orders: 0 },
+  { release: '3a98dc6', rawKeys: 2_002, orders: 0 },
+  { release: '35ecc5bb', rawKeys: 501, orders: 282 },
+];
+
+test.for(samples)('a node takes over the directory of $release', async ({ release, rawKeys, orders }, context) => {
   const archive = fileURLToPath(new URL(`../../../../shared/released/${release}.tgz`, import.meta.url));
   if (!existsSync(archive)) return context.skip('the samples of released builds are not beside the checkout');
   execFileSync('tar', ['xzf', archive, '-C', root]);
@@ -161,6 +167,9 @@ test.for(['e486613', '3a98dc6'])('a node takes over the directory of the release
   cleanup.push('the node', () => client.close().finally(() => node.close()));
   let count = 0;
   for await (const _pair of client.scan({})) count += 1;
-  expect(count).toBeGreaterThan(2_000);
+  expect(count).toBe(rawKeys);
+  const transactions = node.createTransactionClient({ encoding: 'text' });
+  cleanup.push('the transactions', () => transactions.close());
+  if (orders > 0) expect(await transactions.collection('orders').count()).toBe(orders);
   expect(await marker()).toMatchObject({ format: 4, clusterId, storeId });
 });

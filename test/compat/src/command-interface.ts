@@ -76,11 +76,11 @@ async function probeCommand(main: string): Promise<CommandInterface> {
       });
     });
     const { table, variables } = JSON.parse(await readFile(file, 'utf8')) as ProbeResult;
-    if (table === undefined) throw new Error(`${main} ${flag} has made no table of commander:\n${errors}`);
-    return { output, table, variables };
+    return { output, errors, table, variables };
   };
   try {
-    const { output: help, table } = await run('--help');
+    const { output: help, errors, table = tableOfHelp(help) } = await run('--help');
+    if (table.options.length === 0) throw new Error(`${main} --help shows no options:\n${errors}`);
     await run('--no-such-option');
     const isServer = table.options.some(({ flags }) => flags.includes('--print-config'));
     const config = isServer ? await run('--print-config') : undefined;
@@ -91,4 +91,20 @@ async function probeCommand(main: string): Promise<CommandInterface> {
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+/** `flotilla-etcd` reads its flags as Go does, without commander. Its help lists every flag, and the only value that some flags take. */
+function tableOfHelp(help: string): CommandTable {
+  const options = Array.from(
+    help.matchAll(/^ +(--[\w-]+)(?:( <)|=(\S+))?/gm),
+    ([, flag = '', placeholder, onlyValue]): OptionEntry => ({
+      flags: [flag],
+      value: placeholder === undefined ? 'optional' : 'required',
+      isMandatory: false,
+      choices: onlyValue === undefined ? undefined : [onlyValue],
+      variable: undefined,
+      excludes: [],
+    }),
+  );
+  return { names: [], runsAlone: true, options, arguments: [], commands: [] };
 }

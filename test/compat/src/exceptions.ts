@@ -2,7 +2,7 @@ import type { Exception } from './incompatibility.ts';
 import type { ReleasedCommit } from './released-build.ts';
 
 /**
- * The incompatibilities that are accepted, by release. Each exists because the two releases contradict each other, so that no type
+ * The incompatibilities that are accepted, by release. Each exists because two releases contradict each other, so that no type
  * can serve the programs of both. A new change needs no exception: it can keep the old form beside the new one.
  */
 export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> = {
@@ -72,4 +72,5 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
         'not exported.',
     },
   ],
+  '35ecc5bb': [],
 };

@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
 /** The commits that count as released, oldest first. Programs written against them keep working, and their clusters can be upgraded. */
-export const releasedCommits = ['e486613', '3a98dc6'] as const;
+export const releasedCommits = ['e486613', '3a98dc6', '35ecc5bb'] as const;
 
 /** One of the released commits. */
 export type ReleasedCommit = (typeof releasedCommits)[number];
@@ -36,9 +37,41 @@ export async function buildRelease(commit: ReleasedCommit): Promise<Release | un
       process.stderr.write(`skipped: the history of this checkout does not have the release ${commit}\n`);
       return undefined;
     }
-    await buildInto(root, commit);
+    await buildOnce(root, commit);
   }
-  return { root, packages: publicPackages(root) };
+  return { root, packages: shippedPackages(root) };
+}
+
+/** Leaves out the benchmarks and the other tools of development, which no user gets. The command once lay in `tools` too. */
+function shippedPackages(root: string): Package[] {
+  const tools = join(root, 'tools');
+  return publicPackages(root).filter(({ directory, manifest }) => dirname(directory) !== tools || 'bin' in manifest);
+}
+
+/** Test files run side by side. The first process that needs a release builds it, and the others wait while that process lives. */
+async function buildOnce(root: string, commit: ReleasedCommit): Promise<void> {
+  const claim = `${root}.pid`;
+  await mkdir(dirname(root), { recursive: true });
+  while (!existsSync(root)) {
+    try {
+      await writeFile(claim, String(process.pid), { flag: 'wx' });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      await sleep(200);
+      if (await isAbandoned(claim)) await rm(claim, { force: true });
+      continue;
+    }
+    await buildInto(root, commit).finally(() => rm(claim, { force: true }));
+  }
+}
+
+async function isAbandoned(claim: string): Promise<boolean> {
+  try {
+    const pid = Number(await readFile(claim, 'utf8'));
+    return pid === 0 || !process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ENOENT';
+  }
 }
 
 function git(args: readonly string[], env = {}): Promise<unknown> {
@@ -47,14 +80,13 @@ function git(args: readonly string[], env = {}): Promise<unknown> {
 
 /** Builds in a draft folder and renames it, so that no other process sees half a build. */
 async function buildInto(root: string, commit: ReleasedCommit): Promise<void> {
-  await mkdir(dirname(root), { recursive: true });
   const draft = await mkdtemp(`${root}-`);
   try {
     // A separate index leaves the checkout's index as it is.
     const index = { GIT_INDEX_FILE: join(draft, 'index') };
     await git(['read-tree', commit], index);
     await git(['checkout-index', '--all', `--prefix=${draft}/`], index);
-    const packages = publicPackages(draft);
+    const packages = shippedPackages(draft);
     await linkLibraries(draft, packages);
     await linkPackages(draft, packages, draft);
     await build(draft, packages);
@@ -86,7 +118,8 @@ async function build(draft: string, packages: readonly Package[]): Promise<void>
   };
   await runScripts('gen');
   const projects = packages.map(({ directory }) => directory);
-  await run(process.execPath, [compiler, '--build', '--noCheck', ...projects], { cwd: draft });
+  const flags = ['--build', '--noCheck', '--sourceMap', 'false', '--declarationMap', 'false'];
+  await run(process.execPath, [compiler, ...flags, ...projects], { cwd: draft });
   await runScripts('build');
 }
 

@@ -42,6 +42,8 @@ export async function compileExamples(examples: readonly Example[], entries: Ent
     const compilerOptions = {
       ...strictProject.compilerOptions,
       paths,
+      declaration: false,
+      declarationMap: false,
       noUnusedLocals: false,
       noUnusedParameters: false,
     };

@@ -187,6 +187,10 @@ export class TypeComparison {
         isStructured(source) &&
         this.#counterparts.alternative(target, sources, targets) !== source;
       if (isLookalike) target = targets.find((one) => this.#checker.isTypeAssignableTo(source, one));
+      // An intersection with a type parameter cannot be resolved, and has to be written as it was.
+      if (source.isIntersectionType() && !isStructured(source)) {
+        target ??= targets.find((one) => this.#shapes.describe(one) === this.#shapes.describe(source));
+      }
       if (target !== undefined) {
         matched.add(target);
         const [released, current] = directed(pair, source, target);

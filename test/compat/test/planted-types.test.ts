@@ -161,6 +161,12 @@ const plants: readonly Plant[] = [
     'O.c is now required',
   ],
   // Changes that break nothing.
+  [
+    'a new option beside one that narrows a type parameter',
+    'export declare function f<K>(o: { a?: K & string }): void;',
+    'string }',
+    'string; b?: number }',
+  ],
   ['nothing', [klass, variants.replace(' f(', ' g('), generic.replace(' f(', ' h(')].join('\n'), '', ''],
   ['a new optional option', options, 'a: string', 'a: string; c?: 1'],
   ['an option that accepts more', options, 'a: string', 'a?: string | number'],

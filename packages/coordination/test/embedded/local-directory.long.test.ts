@@ -175,7 +175,7 @@ describe('a directory of format 1, whose raft logs are in a LevelDB database,', 
     await expectMigrated(revision + 1n);
   });
 
-  it.for(['e486613', '3a98dc6'])('is migrated as %s wrote it', async (commit, context) => {
+  it.for(['e486613', '3a98dc6', '35ecc5bb'])('opens as %s wrote it', async (commit, context) => {
     const archive = fileURLToPath(new URL(`../../../../../shared/released/${commit}.tgz`, import.meta.url));
     if (!existsSync(archive)) return context.skip('the samples of released builds are not beside the checkout');
     execFileSync('tar', ['xzf', archive, '-C', root]);
