@@ -62,7 +62,10 @@ function adviceOf({ accepted, directory, exported, prognosis }: CheckReport): st
     const renewed =
       "The store and its scheduler were made anew around the data: the cluster has a new id, and the scheduler's settings are the defaults.";
     const kept = `The files as they were are in ${accepted.originals}; delete that folder when you no longer need them.`;
-    return [...(accepted.isNewCluster && directory.kind !== 'embedded' ? [renewed] : []), kept, `${start} as usual.`];
+    const unaware =
+      'Watches of collections will not notice the loss, because the scheduler runs elsewhere. Begin them anew.';
+    const notes = accepted.isNewCluster && directory.kind !== 'embedded' ? [renewed] : [];
+    return [...notes, ...(accepted.keepsHistory ? [unaware] : []), kept, `${start} as usual.`];
   }
   const { reason, remedy } = prognosis;
   const exportAdvice = exported === undefined ? ['--export FILE saves all that is whole as a backup.'] : [];

@@ -3,8 +3,22 @@ import { cp, mkdir, mkdtemp, readdir, readFile, realpath, rm, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRawClient, type RawClient } from '@flotilla/client';
-import { createCoordinationMachine, type LocalNode, openLocalNode } from '@flotilla/coordination';
-import { applyStateKey, type Engine, openClassicLevelEngine, putRegionState, readRegionState } from '@flotilla/engine';
+import {
+  type CoordinationBackend,
+  createCoordinationMachine,
+  type LocalNode,
+  openEmbeddedCoordination,
+  openLocalNode,
+} from '@flotilla/coordination';
+import {
+  applyStateKey,
+  type Engine,
+  nodeFormats,
+  openClassicLevelEngine,
+  putRegionState,
+  readRegionState,
+  writeDirectoryMarker,
+} from '@flotilla/engine';
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { readStoredReplicas } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
@@ -221,6 +235,42 @@ it.each([
     expect(types).toEqual(['reset', 'put', 'current']);
     expect((await orders.put('1042', 'shipped')) > after).toBe(true);
   });
+});
+
+async function withCoordination<T>(work: (backend: CoordinationBackend) => Promise<T>): Promise<T> {
+  await using backend = await openEmbeddedCoordination({ dataDirectory: directory });
+  return await work(backend);
+}
+
+it.each([
+  ['the raft log', () => flip('log', /\.log$/)],
+  ['the manifest', () => flip('kv', /^MANIFEST/)],
+])('gives no revision out twice, and ends the watches of coordination, after the loss of %s', async (_, harm) => {
+  const key = Buffer.from('limit');
+  const put = (backend: CoordinationBackend) => backend.put({ key, value: key });
+  await withCoordination(put);
+  const earlier = await mkdtemp(join(root, 'earlier-'));
+  await cp(directory, earlier, { recursive: true });
+  const lost = await withCoordination(put);
+  // The damage takes the second write.
+  directory = earlier;
+  await harm();
+  expect(await check('--accept-loss')).toMatchObject({ code: 0 });
+  await withCoordination(async (backend) => {
+    expect((await put(backend)).revision).toBeGreaterThan(lost.revision);
+    for await (const { type } of backend.watch({ key, startRevision: lost.revision + 1n })) {
+      if (type !== 'progress') return expect(type).toBe('compacted');
+    }
+    expect.fail('the watch has ended in silence');
+  });
+});
+
+it('tells that watches must begin anew where the scheduler is not in the directory', async () => {
+  await rm(inside('scheduler'), { recursive: true });
+  await writeDirectoryMarker(directory, nodeFormats, {});
+  await flip('log', /\.log$/);
+  const { advice } = await check('--accept-loss');
+  expect(String(advice)).toContain('Watches of collections will not notice the loss');
 });
 
 it('gives up nothing of a store whose regions have replicas elsewhere', async () => {
