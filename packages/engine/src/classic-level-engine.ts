@@ -133,6 +133,10 @@ export class ClassicLevelEngine implements Engine {
     return this.#readOnly ? undefined : this.#database.engine.space;
   }
 
+  get valueCacheHits(): number | undefined {
+    return this.#database.engine.valueCacheHits;
+  }
+
   getSync(key: Uint8Array): Uint8Array | undefined {
     return this.#engine().getSync(key);
   }

@@ -96,6 +96,8 @@ export interface Engine extends EngineReader {
   readonly flow?: WriteFlow | undefined;
   /** Absent where deleted keys take no space, as in memory, and in a thread that has joined another thread's database. */
   readonly space?: Space | undefined;
+  /** Reads that the value cache has answered. Absent where there is no such cache. */
+  readonly valueCacheHits?: number | undefined;
   batch(): WriteBatch;
   /**
    * Applies a batch atomically; batches apply in the order of the calls on one engine object. An empty batch with `sync` still waits for earlier

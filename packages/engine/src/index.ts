@@ -27,6 +27,7 @@ export type {
   WriteOptions,
 } from './engine.ts';
 export { EngineError, type EngineErrorCode } from './engine-error.ts';
+export type { EngineLimits } from './engine-limits.ts';
 export { DebtMeter } from './flow/debt-meter.ts';
 export type { LevelSizes, LevelSource } from './flow/level-sizes.ts';
 export { type CompactionDebt, type FlowController, operationOverheadBytes, type WriteFlow } from './flow/write-flow.ts';

@@ -1,8 +1,10 @@
 import { copyToBuffer } from '@flotilla/runtime';
 import type { KeyRange, WriteBatch, WriteOptions } from './engine.ts';
 import { checkKey, EngineError } from './engine-error.ts';
+import type { EngineLimits } from './engine-limits.ts';
 import type { DebtMeter } from './flow/debt-meter.ts';
 import { DamageError } from './integrity/damage.ts';
+import type { Integrity } from './integrity/integrity.ts';
 import type { ValueKeeper } from './kept-values.ts';
 import type { Level, LevelFiles } from './level.ts';
 import { toEngineError } from './level-failure.ts';
@@ -14,12 +16,9 @@ import type { ReclaimFiles } from './reclaim/reclaim-files.ts';
 import type { Space } from './reclaim/space.ts';
 import { SpaceReclaimer } from './reclaim/space-reclaimer.ts';
 import { SnapshotEpochs } from './snapshot-epochs.ts';
-import type { ValueCache } from './value-cache.ts';
+import { ValueCache } from './value-cache.ts';
 import { ViewEngine } from './view-engine.ts';
 import { OperationBatch } from './write-batch.ts';
-
-/** The values that are read for keepers at once, so that a large write does not hold up the thread. */
-const keptAtOnce = 2_048;
 
 /**
  * An engine over LevelDB or its simulated twin, in which no read is older than the last write.
@@ -41,9 +40,11 @@ export class LevelEngine extends ViewEngine {
   #removals: Promise<unknown> | undefined;
   #isClosing = false;
 
-  constructor(level: Level, files: LevelFiles, flow?: DebtMeter, cache?: ValueCache) {
-    super(level);
-    this.#cache = cache;
+  /** Only an engine that hears of damage through `integrity` has a value cache. */
+  constructor(level: Level, files: LevelFiles, flow?: DebtMeter, integrity?: Integrity, limits?: EngineLimits) {
+    super(level, limits);
+    const { valueCacheBytes } = this.limits;
+    this.#cache = integrity && valueCacheBytes > 0 ? new ValueCache(valueCacheBytes, integrity) : undefined;
     this.flow = flow;
     this.#reader = new LevelReader(level, this.epochs);
     this.#queue = new LevelWriteQueue(level, files, {
@@ -61,6 +62,10 @@ export class LevelEngine extends ViewEngine {
 
   get space(): Space | undefined {
     return this.#space;
+  }
+
+  get valueCacheHits(): number {
+    return this.#cache?.hits ?? 0;
   }
 
   /** Notes deletes from now on, so that {@link space} can give their space back. */
@@ -130,7 +135,7 @@ export class LevelEngine extends ViewEngine {
   }
 
   protected override openView(ranges: readonly KeyRange[]): LevelView {
-    return this.addKeeper(ranges, (pending) => new LevelView(this.#reader, ranges, pending));
+    return this.addKeeper(ranges, (pending) => new LevelView(this.#reader, ranges, pending, this.limits));
   }
 
   protected override closeView(view: LevelView): void {
@@ -150,7 +155,7 @@ export class LevelEngine extends ViewEngine {
         if (needing.length === 0) continue;
         keys.push(Buffer.from(key));
         keepers.push(needing);
-        if (keys.length < keptAtOnce) continue;
+        if (keys.length < this.limits.valuesKeptAtOnce) continue;
         await this.#keep(keys.splice(0), keepers.splice(0));
         open = open.filter((keeper) => this.#keepers.has(keeper));
       }

@@ -3,6 +3,7 @@ import { assert, copyToBuffer } from '@flotilla/runtime';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { EngineReader, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { checkKey, type EngineError } from './engine-error.ts';
+import { defaultEngineLimits } from './engine-limits.ts';
 import { KeptValues, type ValueKeeper } from './kept-values.ts';
 import { toEngineError } from './level-failure.ts';
 import type { PendingOperation } from './pending-writes.ts';
@@ -33,8 +34,6 @@ export interface CurrentReader {
   readSlice(options: SliceOptions, limit: SliceLimit): Promise<Slice>;
 }
 
-/** Pairs that one call of a scan reads at most. */
-const scanSlicePairs = 1024;
 /** Bytes after which a slice ends early. LevelDB's default of 16 KiB makes a scan of 1 KiB values twelve times slower. */
 const sliceBytes = 1024 * 1024;
 /** An iteration keeps so much in memory, and the rest on the disk. */
@@ -48,6 +47,7 @@ const maxIterationBytes = 4 * 1024 * 1024;
 export class LevelView implements EngineReader, ValueKeeper {
   readonly #current: CurrentReader;
   readonly #kept: KeptValues;
+  readonly #pairsPerSlice: number;
   /** Why the view no longer knows what some key was. */
   #loss: EngineError | undefined;
   /** Whether the view is read once and forwards, which alone looks into the spill. */
@@ -56,7 +56,13 @@ export class LevelView implements EngineReader, ValueKeeper {
   #spilling: Promise<void> | undefined;
 
   /** `ranges` are all that will be read; `pending` is what was still to be written to them. */
-  constructor(current: CurrentReader, ranges: readonly KeyRange[], pending: readonly PendingOperation[]) {
+  constructor(
+    current: CurrentReader,
+    ranges: readonly KeyRange[],
+    pending: readonly PendingOperation[],
+    limits = defaultEngineLimits,
+  ) {
+    this.#pairsPerSlice = limits.pairsPerSlice;
     this.#current = current;
     this.#kept = new KeptValues(ranges);
     // Copies: a caller may use the memory of its batch again once that is written.
@@ -126,7 +132,7 @@ export class LevelView implements EngineReader, ValueKeeper {
     const found: KeyValue[] = [];
     let bytes = 0;
     if (limit < 1) return found;
-    for await (const pairs of this.#slices(options, Math.min(limit, scanSlicePairs), maxBytes)) {
+    for await (const pairs of this.#slices(options, Math.min(limit, this.#pairsPerSlice), maxBytes)) {
       for (const pair of pairs) {
         found.push(pair);
         bytes += pair.key.length + pair.value.length;

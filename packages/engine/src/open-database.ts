@@ -17,10 +17,7 @@ import {
 import { LevelEngine } from './level-engine.ts';
 import { openReclaimFiles } from './reclaim/reclaim-files.ts';
 import { claimHost, hostOf, releaseHost } from './shared-databases.ts';
-import { ValueCache } from './value-cache.ts';
 import { spillFolder } from './value-spill.ts';
-
-const valueCacheBytes = 16 * 1024 * 1024;
 
 /** The databases that this thread has open. */
 const databases = new Map<string, Promise<OpenDatabase>>();
@@ -133,8 +130,7 @@ async function openAsHost(path: string, options: CheckedLevelOptions): Promise<O
     unlock = await lockDirectory(path);
     await rm(join(path, spillFolder), { recursive: true, force: true });
     const checked = await openCheckedLevel(path, options);
-    const cache = new ValueCache(valueCacheBytes, checked.integrity);
-    const engine = new LevelEngine(checked.level, checked.files, checked.flow, cache);
+    const engine = new LevelEngine(checked.level, checked.files, checked.flow, checked.integrity);
     engine.trackDeletes(await openReclaimFiles(path, checked.levels));
     return new OpenDatabase(path, engine, { host: new DatabaseHost(path, engine), checked, unlock });
   } catch (error) {

@@ -2,6 +2,7 @@ import type { ByteMap } from './byte-map.ts';
 import { createByteMap } from './byte-map.ts';
 import type { EngineSnapshot, IterateOptions, KeyRange, KeyValue, ScanOptions } from './engine.ts';
 import { EngineError } from './engine-error.ts';
+import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import { MemoryIntegrity } from './integrity/memory-integrity.ts';
 import type { Level, LevelBatch, LevelIteratorOptions } from './level.ts';
 import { LevelEngine } from './level-engine.ts';
@@ -190,10 +191,12 @@ class SimulatedLevel implements Level {
 export class SimulatedEngine extends LevelEngine {
   readonly integrity: MemoryIntegrity;
 
-  constructor(disk: MemoryDisk) {
+  constructor(disk: MemoryDisk, limits?: Partial<EngineLimits>) {
     const level = new SimulatedLevel(disk);
-    super(level, { syncOlderLogs: () => disk.syncOlderLog() });
-    this.integrity = new MemoryIntegrity(disk, () => level.checkOpen());
+    const integrity = new MemoryIntegrity(disk, () => level.checkOpen());
+    const files = { syncOlderLogs: () => disk.syncOlderLog() };
+    super(level, files, undefined, integrity, { ...defaultEngineLimits, ...limits });
+    this.integrity = integrity;
   }
 
   override getSync(key: Uint8Array): Uint8Array | undefined {

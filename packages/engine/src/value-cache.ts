@@ -1,4 +1,4 @@
-import { copyToBuffer } from '@flotilla/runtime';
+import { ByteRing } from '@flotilla/runtime';
 import type { Integrity } from './integrity/integrity.ts';
 import type { OperationBatch } from './write-batch.ts';
 
@@ -16,45 +16,44 @@ const maxForgottenKeys = 16_384;
  * The values that single reads have lately found in LevelDB. Even from LevelDB's own cache, a read costs a call into the addon, a new
  * `ArrayBuffer` and a checksum.
  *
- * Entries lie in a ring, where the newest overwrite the oldest, and a key's hash names the two slots that may point to its entry. So the
- * garbage collector has nothing to trace, and a write makes no string of its key.
+ * Entries lie in a ring, and a key's hash names the two slots that may point to its entry. So a write makes no string of its key.
  */
 export class ValueCache {
+  /** Reads that were answered. */
+  hits = 0;
   readonly #integrity: Pick<Integrity, 'damage'>;
   readonly #maxBytes: number;
-  #memory = new ArrayBuffer(firstRingBytes);
-  #ring = new Uint8Array(this.#memory);
-  /** Positions of entries. A position counts all bytes that were ever added or skipped. */
-  #slots = new Float64Array(firstRingBytes / bytesPerSlot);
-  /** Entries before this position are gone. An empty slot holds 0. */
-  #start = 1;
-  #end = 1;
+  #ring: ByteRing;
+  /** Positions of entries; 0 in an empty slot. */
+  #slots: Float64Array;
 
   /** `maxBytes` must be a power of two. */
   constructor(maxBytes: number, integrity: Pick<Integrity, 'damage' | 'onDamage'>) {
     this.#integrity = integrity;
     // A damaged range is refused as a whole, and may lose keys without a write.
-    integrity.onDamage(() => this.#clear());
+    integrity.onDamage(() => this.#ring.clear());
     this.#maxBytes = maxBytes;
+    this.#ring = new ByteRing(Math.min(firstRingBytes, maxBytes));
+    this.#slots = new Float64Array(this.#ring.bytes.length / bytesPerSlot);
   }
 
   /** A copy of the key's value, if the cache has that. */
   get(key: Uint8Array): Uint8Array | undefined {
     const slot = this.#find(key);
     if (slot < 0 || this.#integrity.damage.length > 0) return undefined;
-    const at = this.#offsetOf(slot);
-    return copyToBuffer(new Uint8Array(this.#memory, at + headBytes + key.length, this.#lengthAt(at + 2)));
+    const position = this.#slots[slot] as number;
+    this.hits += 1;
+    return this.#ring.copy(position + headBytes + key.length, this.#lengthAt(this.#ring.offsetOf(position) + 2));
   }
 
   /** Keeps a copy of a value. No write to the key may be under way. */
   set(key: Uint8Array, value: Uint8Array): void {
     const bytes = headBytes + key.length + value.length;
-    if (bytes > maxEntryBytes || this.#find(key) >= 0) return;
-    if (this.#end + bytes > this.#ring.length && this.#ring.length < this.#maxBytes) this.#grow();
-    const ring = this.#ring;
-    const room = ring.length - (this.#end % ring.length);
-    const position = bytes > room ? this.#end + room : this.#end;
-    const at = position % ring.length;
+    if (bytes > Math.min(maxEntryBytes, this.#maxBytes) || this.#find(key) >= 0) return;
+    if (this.#ring.bytes.length < this.#maxBytes && !this.#ring.fitsBeforeEnd(bytes)) this.#grow();
+    const position = this.#ring.reserve(bytes);
+    const at = this.#ring.offsetOf(position);
+    const ring = this.#ring.bytes;
     ring[at] = key.length >>> 8;
     ring[at + 1] = key.length;
     ring[at + 2] = value.length >>> 8;
@@ -65,14 +64,12 @@ export class ValueCache {
     const first = this.#slotOf(key);
     const older = (slots[first] as number) <= (slots[first ^ 1] as number) ? first : first ^ 1;
     slots[older] = position;
-    this.#end = position + bytes;
-    this.#start = Math.max(this.#start, this.#end - ring.length);
   }
 
   /** Forgets the keys that a batch changes. */
   forget({ count, operations }: OperationBatch): void {
-    if (count > maxForgottenKeys) this.#clear();
-    if (this.#start === this.#end) return;
+    if (count > maxForgottenKeys) this.#ring.clear();
+    if (this.#ring.isEmpty) return;
     for (let position = 0; position < operations.length; position += 2) {
       const slot = this.#find(operations[position] as Uint8Array);
       if (slot >= 0) this.#slots[slot] = 0;
@@ -81,14 +78,8 @@ export class ValueCache {
 
   /** Changes to an empty ring of the full size. */
   #grow(): void {
-    this.#memory = new ArrayBuffer(this.#maxBytes);
-    this.#ring = new Uint8Array(this.#memory);
+    this.#ring = new ByteRing(this.#maxBytes);
     this.#slots = new Float64Array(this.#maxBytes / bytesPerSlot);
-    this.#clear();
-  }
-
-  #clear(): void {
-    this.#start = this.#end;
   }
 
   /** The slot that points to the key's entry, or -1. */
@@ -99,21 +90,18 @@ export class ValueCache {
   }
 
   #holds(slot: number, key: Uint8Array): boolean {
-    if ((this.#slots[slot] as number) < this.#start) return false;
-    const ring = this.#ring;
-    const at = this.#offsetOf(slot);
+    const position = this.#slots[slot] as number;
+    if (!this.#ring.has(position)) return false;
+    const ring = this.#ring.bytes;
+    const at = this.#ring.offsetOf(position);
     if (this.#lengthAt(at) !== key.length) return false;
     let index = key.length - 1;
     while (index >= 0 && ring[at + headBytes + index] === key[index]) index -= 1;
     return index < 0;
   }
 
-  #offsetOf(slot: number): number {
-    return (this.#slots[slot] as number) & (this.#ring.length - 1);
-  }
-
   #lengthAt(at: number): number {
-    return ((this.#ring[at] as number) << 8) | (this.#ring[at + 1] as number);
+    return ((this.#ring.bytes[at] as number) << 8) | (this.#ring.bytes[at + 1] as number);
   }
 
   /** By the hash FNV-1a. */

@@ -9,14 +9,13 @@ import type {
   WriteBatch,
   WriteOptions,
 } from './engine.ts';
+import { defaultEngineLimits, type EngineLimits } from './engine-limits.ts';
 import type { Level } from './level.ts';
 import { toEngineError } from './level-failure.ts';
 import { LevelSnapshot } from './level-snapshot.ts';
 import type { LevelView, SliceOptions } from './level-view.ts';
 import { OperationBatch } from './write-batch.ts';
 
-/** Deletes that `deleteRange` puts into one batch. */
-const deleteBatchSize = 4096;
 /** No key of the layout begins with this many 0xff bytes; LevelDB wants an end where the key space has none. */
 export const keySpaceEnd: Uint8Array = new Uint8Array(64).fill(0xff);
 const everything: readonly KeyRange[] = [{ start: new Uint8Array(0) }];
@@ -24,8 +23,10 @@ const everything: readonly KeyRange[] = [{ start: new Uint8Array(0) }];
 /** The common part of engines over LevelDB. Reads of more than one key go through a {@link LevelView}. */
 export abstract class ViewEngine implements Engine {
   protected readonly level: Level;
+  protected readonly limits: EngineLimits;
 
-  constructor(level: Level) {
+  constructor(level: Level, limits: EngineLimits = defaultEngineLimits) {
+    this.limits = limits;
     this.level = level;
   }
 
@@ -70,7 +71,7 @@ export abstract class ViewEngine implements Engine {
 
   async deleteRange({ start, end }: KeyRange): Promise<void> {
     for (let next = start; ; ) {
-      const pairs = await this.#scan({ start: next, end, limit: deleteBatchSize, keysOnly: true });
+      const pairs = await this.#scan({ start: next, end, limit: this.limits.deletesPerBatch, keysOnly: true });
       const last = pairs.at(-1);
       if (last === undefined) return;
       const batch = this.batch();

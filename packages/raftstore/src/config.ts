@@ -87,6 +87,9 @@ export interface RaftStoreConfig {
   readonly maxCommitWaitMs: number;
   /** Read commands of one region that may be under way. */
   readonly maxPendingReads: number;
+  /** Gets that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
+  readonly soleReadsPerBurst?: number;
+  readonly soleReadBurstMs?: number;
   /** Bytes of committed entries waiting for the apply worker above which no command is proposed. As many may be on their way to the kv database. */
   readonly maxApplyQueueBytes: number;
   /** Bytes after which the apply worker closes a write batch. */
@@ -200,6 +203,8 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxRegionSnapshots: 1024,
   regionSnapshotMaxAgeMs: 300_000,
   maxPendingReads: 8192,
+  soleReadsPerBurst: 256,
+  soleReadBurstMs: 1,
   maxApplyQueueBytes: 64 * mib,
   maxApplyBatchBytes: 4 * mib,
   applySyncBytes: 32 * mib,
@@ -261,6 +266,7 @@ const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
   'minFreeDiskBytes',
   'scrubBytesPerSecond',
   'hibernateAfterMs',
+  'soleReadsPerBurst',
 ]);
 
 function fieldViolation(name: string, value: unknown): string | undefined {

@@ -7,6 +7,10 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly proposals: number;
   readonly refusedProposals: number;
   readonly reads: number;
+  /** Reads that a region's only replica answered at once. */
+  readonly soleReplicaReads?: number;
+  /** Reads of the kv database that its value cache answered. */
+  readonly valueCacheHits?: number;
   readonly raftMessagesReceived: number;
   readonly raftMessagesSent: number;
   /** Raft messages that the transport or a full mailbox did not take; the core sends them again. */
@@ -109,6 +113,7 @@ type Gauge =
   | 'damagedReplicas'
   | 'scrubbedBytes'
   | 'scrubPasses'
+  | 'valueCacheHits'
   | 'deletedBytes'
   | 'reclaimedBytes'
   | 'reclaimCompactions'
@@ -149,6 +154,7 @@ export class StoreMetrics {
   readonly append: LatencyHistogram = new LatencyHistogram();
   readonly commit: LatencyHistogram = new LatencyHistogram();
   readonly apply: LatencyHistogram = new LatencyHistogram();
+  #soleReplicaReads = 0;
   #logBytes = 0;
   #logAppends = 0;
   #appliedOperations = 0;
@@ -164,6 +170,11 @@ export class StoreMetrics {
 
   readDone(ms: number): void {
     this.#read.record(ms);
+  }
+
+  soleReadDone(): void {
+    this.#soleReplicaReads += 1;
+    this.#read.record(0);
   }
 
   /** Reads and written keys since the store was opened. */
@@ -192,6 +203,7 @@ export class StoreMetrics {
       proposals: this.proposals,
       refusedProposals: this.refusedProposals,
       reads: read.count,
+      soleReplicaReads: this.#soleReplicaReads,
       raftMessagesReceived: this.raftMessagesReceived,
       raftMessagesSent: this.raftMessagesSent,
       raftMessagesDropped: this.raftMessagesDropped,

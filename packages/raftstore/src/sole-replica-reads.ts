@@ -8,16 +8,12 @@ import type { Peer } from './peer/peer.ts';
 import { runRead } from './peer/read-command.ts';
 
 /**
- * Reads are answered at once only for this long after a turn of the event loop, and only so many. The next one goes through the mailbox,
- * which lets the loop turn. A caller that reads in a loop would otherwise starve all I/O, and the engine would not hear that another
- * program has written to one of its tables.
- */
-const burstMs = 1;
-const burstReads = 256;
-
-/**
  * Answers gets of a region that has no other replica at once, without the mailbox and a ReadIndex round. No other store can lead such a
  * region or have applied more of it, and a write is acknowledged only when the engine shows it.
+ *
+ * Reads are answered at once only for a short time after a turn of the event loop, and only so many. The next one goes through the mailbox,
+ * which lets the loop turn. A caller that reads in a loop would otherwise starve all I/O, and the engine would not hear that another
+ * program has written to one of its tables.
  */
 export class SoleReplicaReads {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
@@ -32,7 +28,7 @@ export class SoleReplicaReads {
   /** Returns `undefined` for a command that has to go through the mailbox, which also words the refusals and handles the failures. */
   run(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest): CommandResult | undefined {
     if (peer === undefined || request.requests[0]?.cmdType !== raft_cmdpb.CmdType.Get) return undefined;
-    if (!isServingAlone(peer) || !this.#takeFromBurst()) return undefined;
+    if (!isServingAlone(peer) || !this.#takeFromBurst(peer)) return undefined;
     const { config, machines, metrics } = peer.context;
     const command = parseCommand(request, config);
     if (command.type !== 'read' || command.operations.length > 1) return undefined;
@@ -41,7 +37,7 @@ export class SoleReplicaReads {
     try {
       const result = runRead({ request, operations }, peer);
       peer.idleness.noteUse();
-      metrics.readDone(0);
+      metrics.soleReadDone();
       return result;
     } catch {
       return undefined;
@@ -50,14 +46,14 @@ export class SoleReplicaReads {
 
   /** Whether a read of the peer's data may be answered now, without a round. */
   admits(peer: Peer): boolean {
-    if (!isServingAlone(peer) || !this.#takeFromBurst()) return false;
+    if (!isServingAlone(peer) || !this.#takeFromBurst(peer)) return false;
     peer.idleness.noteUse();
     peer.flow.noteRead(0, 1);
-    peer.context.metrics.readDone(0);
+    peer.context.metrics.soleReadDone();
     return true;
   }
 
-  #takeFromBurst(): boolean {
+  #takeFromBurst({ context: { config } }: Peer): boolean {
     const { clock, timers } = this.#runtime;
     if (this.#awaitsTurn) return false;
     this.#readsLeft -= 1;
@@ -65,8 +61,8 @@ export class SoleReplicaReads {
     this.#awaitsTurn = true;
     timers.defer(() => {
       this.#awaitsTurn = false;
-      this.#readsLeft = burstReads;
-      this.#burstEndsMs = clock.monotonicMs() + burstMs;
+      this.#readsLeft = config.soleReadsPerBurst ?? 0;
+      this.#burstEndsMs = clock.monotonicMs() + (config.soleReadBurstMs ?? 0);
     });
     return false;
   }

@@ -203,6 +203,7 @@ export class StoreWiring {
       diskFull: this.disk.isFull ? 1 : 0,
       ...this.damage.figures,
       damagedReplicas: peers.filter((peer) => peer.isDamaged).length,
+      valueCacheHits: this.#options.kvEngine.valueCacheHits ?? 0,
       deletedBytes: space?.deletedBytes ?? 0,
       reclaimedBytes: space?.reclaimedBytes ?? 0,
       reclaimCompactions: space?.compactions ?? 0,

@@ -1,5 +1,6 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
 export { type BackoffBounds, backoffMs, retryPauseMs } from './backoff.ts';
+export { ByteRing } from './byte-ring.ts';
 export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
 export {
   type CheckedFile,

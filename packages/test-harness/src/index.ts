@@ -40,6 +40,7 @@ export { awaitEqualReplicas, replicaHashes } from './cluster/replica-data.ts';
 export { SchedulerLink } from './cluster/scheduler-link.ts';
 export { SimulatedClient, type TextPair } from './cluster/simulated-client.ts';
 export { storedPeers } from './cluster/stored-peers.ts';
+export type { Counts } from './cluster/tally.ts';
 export { type TaskFate, TaskLife } from './cluster/task-life.ts';
 export {
   type CrashOptions,

@@ -1,5 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { CommitList } from '../src/store/watch/commit-list.ts';
 import { EarliestChanges, type RecentChange } from '../src/store/watch/earliest-changes.ts';
 import { timestampOf } from '../src/timestamp.ts';
@@ -9,7 +10,7 @@ const sorted = (changes: readonly RecentChange[]) => changes.map(({ commit, name
 
 test('gives the commits that a plain filter finds, for narrow and wide ranges, near and far back', () => {
   const random = createSeededRandom(1);
-  const list = new CommitList();
+  const list = new CommitList(limits);
   const all: RecentChange[] = [];
   for (let step = 20; step < 8_000; step += 1) {
     const added = { name: nameAt(random.integer(0, 500)), commit: BigInt(step + random.integer(-10, 10)) };
@@ -34,7 +35,7 @@ test('gives the commits that a plain filter finds, for narrow and wide ranges, n
 });
 
 test('gives a large transaction in parts, by name', () => {
-  const list = new CommitList();
+  const list = new CommitList(limits);
   const all = Array.from({ length: 3_000 }, (_, at) => ({ name: nameAt((at * 7) % 3_000), commit: 5n }));
   for (const { commit, name } of all) {
     list.add(name, commit);
@@ -51,7 +52,7 @@ test('gives a large transaction in parts, by name', () => {
   expect(Math.max(...parts.map(({ length }) => length))).toBeLessThanOrEqual(200);
 });
 
-function listOf(count: number, perMs: number, nameLength: number, list = new CommitList()): CommitList {
+function listOf(count: number, perMs: number, nameLength: number, list = new CommitList(limits)): CommitList {
   for (let at = 0; at < count; at += 1) {
     list.add(nameAt(at, nameLength), timestampOf(1 + Math.floor(at / perMs), at % perMs));
     list.trimWatched();
@@ -60,7 +61,7 @@ function listOf(count: number, perMs: number, nameLength: number, list = new Com
 }
 
 test('keeps what a busy region commits while a watcher passes over its records', () => {
-  const list = new CommitList();
+  const list = new CommitList(limits);
   list.hold(1n);
   expect(listOf(200_000, 1, 30, list).forgottenUpTo).toBe(0n);
 });

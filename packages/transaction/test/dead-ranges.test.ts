@@ -3,7 +3,9 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { createEngineRegionStorage } from '../src/store/engine-region-storage.ts';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { DeadRanges } from '../src/store/memory/dead-ranges.ts';
+import { createShortcutHits } from '../src/store/transaction-figures.ts';
 import { TransactionStore } from '../src/store/transaction-store.ts';
 
 const keyOf = (at: number) => Buffer.from(`job/${String(at).padStart(5, '0')}`);
@@ -59,7 +61,7 @@ test.each([false, true])(
 );
 
 test('a key that is written while a scan is under way is not taken for deleted', () => {
-  const dead = new DeadRanges();
+  const dead = new DeadRanges(limits, createShortcutHits());
   const survey = dead.survey();
   dead.cut(['m']);
   survey.add({ from: 'a', to: 'z', since: 1n });

@@ -2,6 +2,7 @@ import { keyText } from '@flotilla/region';
 import { createSeededRandom, createSystemTimers } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
 import { EarliestChanges, firstWhere, type RecentChange } from '../src/store/watch/earliest-changes.ts';
 import { HistoryBudget } from '../src/store/watch/history-budget.ts';
@@ -36,7 +37,8 @@ async function complete(index: HistoryIndex, afterStep = () => {}): Promise<numb
       return page;
     },
   };
-  for (; !index.isComplete; afterStep()) await Promise.all([index.extend(snapshot), index.extend(snapshot)]);
+  for (; !index.isComplete; afterStep())
+    await Promise.all([index.extend(snapshot, limits), index.extend(snapshot, limits)]);
   return read;
 }
 
@@ -69,7 +71,7 @@ test('an index beyond the budget keeps all of its earliest commits', async () =>
 });
 
 test('an index is dropped by a commit that it should have had', () => {
-  const recent = new RecentChanges();
+  const recent = new RecentChanges(limits);
   const [right, wrong] = [new HistoryIndex(range, 0n, 9n), new HistoryIndex(range, 0n, 10n)];
   recent.indexes.add(right).add(wrong);
   recent.propose([{ type: 'changed', name: 'key', commit: 10n, expiresAtMs: undefined }]);

@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { KnownKeys } from '../src/store/memory/known-keys.ts';
 
 const regionTerm = { regionId: 2, term: 6, version: 1 };
 const at = (commit: bigint) => ({ commit, rollback: 0n, lock: undefined });
 
 test('a commit is known only in the region, term and version in which it was made', () => {
-  const keys = new KnownKeys();
+  const keys = new KnownKeys(limits);
   keys.note('a', regionTerm, at(5n));
   expect(keys.get('a', regionTerm)).toMatchObject(at(5n));
   for (const field of Object.keys(regionTerm)) expect(keys.get('a', { ...regionTerm, [field]: 9 })).toBeUndefined();
 });
 
 test('the older generation never brings a former commit back, and goes in the end', () => {
-  const keys = new KnownKeys(2);
+  const keys = new KnownKeys({ ...limits, knownKeys: 2 });
   for (const name of ['a', 'b', 'c']) keys.note(name, regionTerm, at(5n));
   expect(keys.get('b', regionTerm)).toMatchObject(at(5n));
   keys.note('a', regionTerm, at(7n));
@@ -24,7 +25,7 @@ test('the older generation never brings a former commit back, and goes in the en
 });
 
 test('a lock is known until its key is written again, and too many locks are forgotten', () => {
-  const keys = new KnownKeys();
+  const keys = new KnownKeys(limits);
   const locked = { ...at(5n), lock: Buffer.from('lock') };
   const write = (name: string, state: Parameters<KnownKeys['note']>[2]) => {
     keys.forget(name);
@@ -40,7 +41,7 @@ test('a lock is known until its key is written again, and too many locks are for
 });
 
 test('a write record is given as it was noted until newer ones have overwritten it, and never changed', () => {
-  const keys = new KnownKeys(100, 32);
+  const keys = new KnownKeys({ ...limits, knownWriteBytes: 32 });
   const records = Array.from({ length: 40 }, (_, number) => Buffer.alloc(1 + ((number * 7) % 13), number));
   const kept = (number: number) => keys.writeOf(keys.get(String(number), regionTerm)!);
   for (const [number, write] of records.entries()) {

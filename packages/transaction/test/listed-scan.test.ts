@@ -5,6 +5,7 @@ import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { storedValue } from '../src/entry-value.ts';
 import { createEngineRegionStorage, TransactionStore } from '../src/store/index.ts';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { KeyLists } from '../src/store/memory/key-lists.ts';
 
 const { Del, Put } = kvrpcpb.Op;
@@ -25,7 +26,7 @@ function createStore() {
     return { type: 'done', value: { ...opened.value, scan } };
   };
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  const store = new TransactionStore({ storage: { ...inner, snapshot }, runtime, maxWalkedVersions: 4 });
+  const store = new TransactionStore({ storage: { ...inner, snapshot }, runtime, limits: { walkedVersions: 4 } });
   const write = (startVersion: bigint, op: kvrpcpb.Op, keys: number[], tryOnePc = true) => {
     const value = storedValue(String(startVersion), undefined);
     const mutations = keys.map((at) => kvrpcpb.Mutation.create({ op, key: keyOf(at), value }));
@@ -77,7 +78,7 @@ test.each([1, 2, 3, 4])('scans of any range and age find by lists what they find
 });
 
 test('the oldest list goes when the lists of all regions have too many keys', () => {
-  const lists = new KeyLists(24);
+  const lists = new KeyLists({ ...limits, listedKeys: 24 });
   const leaders = [{}, {}] as const;
   const kept = () => leaders.map((leader) => lists.find(leader, 'b', 1n)?.names.join(''));
   for (const leader of leaders) lists.add(leader, { from: 'a', to: 'z', since: 1n, names: [...'abde'] }, []);

@@ -2,10 +2,12 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expect, test, vi } from 'vitest';
 import { Latches } from '../src/store/latches.ts';
+import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { CommitSearches } from '../src/store/memory/commit-searches.ts';
 import { KnownKeys } from '../src/store/memory/known-keys.ts';
 import { readKey } from '../src/store/read.ts';
 import { RequestScope } from '../src/store/request-scope.ts';
+import { createShortcutHits } from '../src/store/transaction-figures.ts';
 
 const key = Buffer.from('ship');
 
@@ -14,7 +16,13 @@ function createRegion() {
   const get = vi.fn((family: string, at: Uint8Array) => records.get(family + keyText(at)));
   const view = { regionId: 2, term: 6, version: 1, startKey: Buffer.of(), endKey: Buffer.of(), get };
   const latches = new Latches();
-  const shared = { known: new KnownKeys(), latches, searches: new CommitSearches(), maxWalkedVersions: 128 };
+  const shared = {
+    known: new KnownKeys(limits),
+    latches,
+    searches: new CommitSearches(),
+    limits,
+    hits: createShortcutHits(),
+  };
   const write = (value: string, commit: bigint) => {
     const scope = new RequestScope(view, 0n, shared);
     scope

@@ -12,6 +12,7 @@ import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
 import { schedulingMutants } from './mutants/scheduling-mutants.ts';
+import { shortcutMutants } from './mutants/shortcut-mutants.ts';
 import { storageMutants } from './mutants/storage-mutants.ts';
 import { transactionMutants } from './mutants/transaction-mutants.ts';
 
@@ -29,6 +30,7 @@ export const mutants: readonly Mutant[] = [
   ...schedulingMutants,
   ...transactionMutants,
   ...collectionMutants,
+  ...shortcutMutants,
   ...memberMutants,
   ...clientMutants,
   ...recoveryMutants,

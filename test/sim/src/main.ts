@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import { CoverageReport } from './coverage-report.ts';
 import { parseSimOptions, type SimOptions, SimOptionsError, usage } from './options.ts';
 import { describeSeed, playSeed } from './play-seed.ts';
 import { playSeeds } from './seed-pool.ts';
@@ -12,17 +13,14 @@ async function runSeeds(options: SimOptions): Promise<number> {
   let operations = 0;
   const played = new Set<number>();
   const failed: number[] = [];
-  const counts = new Map<string, { total: number; seeds: number }>();
+  const coverage = new CoverageReport();
   const interruption = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => interruption.abort());
   await playSeeds(options, interruption.signal, (outcome) => {
     virtualMs += outcome.virtualMs;
     operations += outcome.operations;
     played.add(outcome.seed);
-    for (const [name, count] of Object.entries(outcome.counts ?? {})) {
-      const sum = counts.get(name) ?? { total: 0, seeds: 0 };
-      counts.set(name, { total: sum.total + count, seeds: sum.seeds + Math.sign(count) });
-    }
+    coverage.add(outcome);
     if (outcome.failure !== undefined) {
       failed.push(outcome.seed);
       printFailure(outcome, profile);
@@ -30,7 +28,7 @@ async function runSeeds(options: SimOptions): Promise<number> {
     if (played.size % 25 === 0)
       print(`${played.size} of ${seeds} seeds, ${failed.length} failed, ${speed(virtualMs, startedAt)}`);
   });
-  for (const [name, sum] of counts) print(`${name}: ${sum.total}, in ${sum.seeds} of ${played.size} seeds`);
+  coverage.lines.forEach(print);
   print(`${operations} operations, ${speed(virtualMs, startedAt)}`);
   if (failed.length > 1) print(`failed: ${failed.sort((a, b) => a - b).join(', ')}`);
   const isInterrupted = played.size < seeds;
@@ -70,9 +68,10 @@ function firstMissing(played: ReadonlySet<number>, from: number): number {
   return seed;
 }
 
-function printFailure({ seed, failure, traceHash }: SimulationOutcome, profile: string): void {
+function printFailure({ seed, failure, limits, traceHash }: SimulationOutcome, profile: string): void {
   if (failure === undefined) return;
   print(`seed ${seed} failed: ${describeSeed(seed, profile)}`);
+  if (limits !== undefined) print(`limits that are not at their defaults: ${limits}`);
   for (const line of failure.tail) print(`  ${line}`);
   print(failure.message);
   print(`trace hash ${traceHash}; replay with: npm run sim -- --seed ${seed} --profile ${profile}`);

@@ -78,8 +78,6 @@ export interface SimulationPlan {
   readonly clients: number;
   /** Clients of transactions; some seeds have none. */
   readonly txnClients: number;
-  /** Small in some seeds, so that stores search the short histories of a simulation as they search long ones. */
-  readonly maxWalkedVersions?: number | undefined;
   /** Whether leaders remove expired keys of collections. */
   readonly sweepsExpiredKeys?: boolean | undefined;
   /** How slow the cluster's own time is: ticks of 100 ms, elections of a second, and all else, times this. */
@@ -121,7 +119,6 @@ export function drawPlan(
     clients: random.integer(2, 5),
     txnClients:
       profile === 'transactions' ? 4 : ([0, 2, 3][createSeededRandom(seed).fork('transactions').integer(0, 3)] ?? 0),
-    maxWalkedVersions: [1, 3, undefined][createSeededRandom(seed).fork('histories').integer(0, 3)],
     timeScale,
     busyMs: random.integer(40_000, 80_000) * timeScale,
     meanPauseMs: random.integer(300, 1_500) * timeScale,

@@ -14,7 +14,6 @@ import {
   isPassed,
   type Json,
   RaftMessageChecker,
-  TestCluster,
   type TestNode,
   type Verdict,
 } from '@flotilla/test-harness';
@@ -27,6 +26,7 @@ import { EventTrace } from './event-trace.ts';
 import type { FaultContext } from './fault-context.ts';
 import { calm, disturb } from './faults.ts';
 import { probeSuffix, textOf } from './key-space.ts';
+import { type Coverage, DrawnCluster } from './limits.ts';
 import { describePlan, type SimulationPlan } from './plan.ts';
 import { letValueRot } from './silent-rot.ts';
 import { type Histories, SimClient } from './sim-client.ts';
@@ -43,14 +43,12 @@ const electionsToProgress = 10;
 const convergenceMs = 120_000;
 
 /** How a simulation ended. */
-export interface SimulationOutcome {
+export interface SimulationOutcome extends Partial<Coverage> {
   readonly seed: number;
   readonly traceHash: string;
   readonly virtualMs: number;
   readonly operations: number;
   readonly regions: number;
-  /** How often the things happened that a profile is there for. */
-  readonly counts?: Readonly<Record<string, number>>;
   /** The first violation, with the end of the trace; `undefined` when all held. */
   readonly failure: { readonly message: string; readonly tail: readonly string[] } | undefined;
   /** The history of all clients, as NDJSON; `undefined` unless it was asked for. */
@@ -93,7 +91,7 @@ export async function simulate(
 
 class Simulation {
   readonly #plan: SimulationPlan;
-  readonly #cluster: TestCluster;
+  readonly #cluster: DrawnCluster;
   readonly #trace: EventTrace;
   readonly #messages = new RaftMessageChecker();
   readonly #histories: Histories;
@@ -106,7 +104,7 @@ class Simulation {
   #ambushes: Ambushes | undefined;
   #isOver = false;
 
-  private constructor(plan: SimulationPlan, cluster: TestCluster) {
+  private constructor(plan: SimulationPlan, cluster: DrawnCluster) {
     this.#plan = plan;
     this.#cluster = cluster;
     this.#trace = new EventTrace(() => cluster.world.nowMs);
@@ -127,19 +125,9 @@ class Simulation {
   }
 
   static async create(plan: SimulationPlan): Promise<Simulation> {
-    const { seed, config, maxWalkedVersions, sweepsExpiredKeys, syncMs } = plan;
-    return new Simulation(
-      plan,
-      new TestCluster({
-        seed,
-        config,
-        maxWalkedVersions,
-        sweepsExpiredKeys,
-        syncMs,
-        marksDatabases: true,
-        slowReads: true,
-      }),
-    );
+    const { seed, config, sweepsExpiredKeys, syncMs } = plan;
+    const options = { seed, config, sweepsExpiredKeys, syncMs, marksDatabases: true, slowReads: true };
+    return new Simulation(plan, new DrawnCluster(options));
   }
 
   outcome(message: string | undefined, keepsHistory: boolean, added: HistoryRecorder | undefined): SimulationOutcome {
@@ -147,6 +135,7 @@ class Simulation {
     const histories = keepsHistory ? all : undefined;
     const counts = this.#clients.map(({ tally }) => tally.ok + tally.fail + tally.info);
     return {
+      ...this.#cluster.coverage,
       seed: this.#plan.seed,
       traceHash: this.#trace.hash,
       virtualMs: this.#cluster.world.nowMs,

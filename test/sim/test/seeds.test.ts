@@ -8,13 +8,17 @@ import { playSeed } from '../dist/play-seed.js';
 import { setbacks } from '../dist/recovery/recovery-simulation.js';
 import { profiles } from '../src/plan.ts';
 
-const seedsOf = (profile: string): number =>
-  ({
+const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
+
+function seedsOf(profile: string): number {
+  const thorough: Record<string, number> = {
     collections: 8,
     swarm: process.env['FLOTILLA_SOAK'] === '1' ? 20 : 8,
     recovery: setbacks.length,
     life: lifeActions.length,
-  })[profile] ?? 2;
+  };
+  return isThorough ? (thorough[profile] ?? 2) : 1;
+}
 
 describe('whole clusters under faults hold', () => {
   for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {
@@ -28,7 +32,7 @@ describe('whole clusters under faults hold', () => {
   }
 });
 
-// These seeds take as long as all others together, and mostly run when the other tests have ended. So they get both cores.
+// In a thorough run these seeds take as long as all others together, so they get both cores.
 it(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`, {
   timeout: 1_800_000,
 }, async () => {
@@ -36,5 +40,6 @@ it(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two thre
   const args = [program, '--profile', 'swarm', '--seeds', String(seedsOf('swarm')), '--jobs', '2'];
   // A failure's message has the program's output, which names the seed.
   const { stdout } = await promisify(execFile)(process.execPath, args).catch((error) => error);
+  expect(stdout).toMatch(/^shortcut valueCache: \d+, in \d+ of \d+ seeds$/m);
   expect(stdout).toMatch(new RegExp(`\\n${seedsOf('swarm')} passed, 0 failed\\n$`));
 });

@@ -36,6 +36,8 @@ export const storeCounters: readonly StoreFigure<CounterField>[] = figures<Count
   proposals: 'Commands that were proposed.',
   refusedProposals: 'Commands that were refused before they reached the log.',
   reads: 'Read commands.',
+  soleReplicaReads: 'Reads that the only replica of a region answered at once.',
+  valueCacheHits: 'Reads of the kv database that its value cache answered.',
   raftMessagesReceived: 'Raft messages from other stores.',
   raftMessagesSent: 'Raft messages to other stores.',
   raftMessagesDropped: 'Raft messages that no queue had room for.',

@@ -14,7 +14,7 @@ const counters = {
 const gauges = {
   latchedKeys: 'Keys that requests of transactions work on or wait for.',
   waitingClients: 'Clients that wait for a lock to go.',
-} satisfies Record<Exclude<keyof TransactionFigures, keyof typeof counters>, string>;
+} satisfies Record<Exclude<keyof TransactionFigures, keyof typeof counters | 'shortcutHits'>, string>;
 
 /** Adds the figures of a store's transactions to `registry`; they are read at each scrape. */
 export function registerTransactionMetrics(registry: Registry, transactions: Pick<TransactionStore, 'figures'>): void {
@@ -30,6 +30,17 @@ export function registerTransactionMetrics(registry: Registry, transactions: Pic
       },
     });
   }
+  const hits: Counter = new Counter({
+    name: 'flotilla_transactions_shortcut_hits_total',
+    help: 'Times that a leader took each of its shortcuts for reads, scans and watches.',
+    labelNames: ['shortcut'],
+    registers,
+    collect: () => {
+      hits.reset();
+      for (const [shortcut, count] of Object.entries(transactions.figures().shortcutHits ?? {}))
+        hits.inc({ shortcut: snakeCase(shortcut) }, count);
+    },
+  });
   for (const [field, help] of entriesOf(gauges)) {
     const metric: Gauge = new Gauge({
       name: `flotilla_transactions_${snakeCase(field)}`,

@@ -1,6 +1,7 @@
 import { createMachineClient, type MachineClient, type RawClientConfig, type StoreChannels } from '@flotilla/client';
 import {
   checkDatabaseMark,
+  type EngineLimits,
   LogEngine,
   type LogSizes,
   MemoryDisk,
@@ -26,7 +27,7 @@ import {
   type TransactionConfig,
   type WholeTransactionClient,
 } from '@flotilla/transaction';
-import { openTransactionStore } from '@flotilla/transaction/store';
+import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';
 import { withClockRate } from './drifting-runtime.ts';
@@ -36,6 +37,7 @@ import { NodeRun } from './node-run.ts';
 import { RegionOrders } from './region-orders.ts';
 import { SchedulerLink } from './scheduler-link.ts';
 import { SimulatedClient } from './simulated-client.ts';
+import { Tally } from './tally.ts';
 import { TaskLife } from './task-life.ts';
 import type { TestNode } from './test-node.ts';
 import { WorldDriver } from './world-driver.ts';
@@ -58,7 +60,10 @@ export interface TestClusterOptions {
   readonly machines?: readonly RegionMachineKind[] | undefined;
   /** Whether databases are marked, and checked for their marks, as a storage node does; not unless given. */
   readonly marksDatabases?: boolean | undefined;
-  /** The most versions of a key that a transaction's request reads one by one; a small number makes short histories count as long ones. */
+  /** Other sizes of the caches and pages of the stores' engines, and of their transactions, than the defaults. */
+  readonly engineLimits?: Partial<EngineLimits> | undefined;
+  readonly transactionLimits?: Partial<TransactionLimits> | undefined;
+  /** @deprecated Use `transactionLimits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
   /** Whether leaders remove expired keys of collections in the background, as storage nodes do; false unless given. */
   readonly sweepsExpiredKeys?: boolean | undefined;
@@ -101,11 +106,17 @@ export class TestCluster implements AsyncDisposable {
   readonly nodes: TestNode[] = [];
   /** Orders to regions: members, leaders, splits. */
   readonly orders: RegionOrders<TestNode>;
+  /** How often each cache and fast path was used, by all stores and clients that the cluster has had. */
+  readonly shortcuts: Tally = new Tally();
+  /** The splits and the garbage collection of all stores. */
+  readonly upkeep: Tally = new Tally();
   readonly #config: Partial<RaftStoreConfig>;
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
-  readonly #maxWalkedVersions: number | undefined;
+  readonly #limits: Pick<TestClusterOptions, 'engineLimits' | 'transactionLimits' | 'maxWalkedVersions'>;
+  /** For each running store, what ends its place in the tallies. */
+  readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
   readonly #sweepsExpiredKeys: boolean;
   readonly #slowReads: boolean;
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
@@ -124,7 +135,7 @@ export class TestCluster implements AsyncDisposable {
     this.#syncMs = options.syncMs;
     this.#machines = options.machines ?? [];
     this.#marksDatabases = options.marksDatabases === true;
-    this.#maxWalkedVersions = options.maxWalkedVersions;
+    this.#limits = options;
     this.#sweepsExpiredKeys = options.sweepsExpiredKeys ?? false;
     this.#slowReads = options.slowReads === true;
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
@@ -188,7 +199,7 @@ export class TestCluster implements AsyncDisposable {
       snapshots: new MemorySnapshotDirectory(runtime.clock),
       logger: createMemoryLogger(),
       runtime,
-      kvEngine: new SimulatedEngine(kvDisk),
+      kvEngine: new SimulatedEngine(kvDisk, this.#limits.engineLimits),
       raftEngine: new LogEngine(raftDisk, logSizes),
       store: undefined,
       calls: undefined,
@@ -220,14 +231,25 @@ export class TestCluster implements AsyncDisposable {
       store,
       schedulerClient: node.schedulerLink,
       runtime,
-      maxWalkedVersions: this.#maxWalkedVersions,
+      limits: this.#limits.transactionLimits,
+      maxWalkedVersions: this.#limits.maxWalkedVersions,
       sweeps: this.#sweepsExpiredKeys,
     });
     node.calls = run.calls(createLocalStore(store, undefined, transactions, node.runtime));
+    this.#tally(node, store, transactions);
     node.ledger = new CallLedger();
     node.storeId = store.storeId;
     this.network.attach(store);
     return store;
+  }
+
+  #tally(node: TestNode, store: RaftStore, transactions: TransactionStore): void {
+    const hits = () => {
+      const { soleReplicaReads = 0, valueCacheHits = 0 } = store.metrics();
+      return { valueCache: valueCacheHits, soleReplicaReads, ...transactions.figures().shortcutHits };
+    };
+    const upkeep = () => ({ splits: store.metrics().splits, 'collected keys': transactions.figures().collectedKeys });
+    this.#tallied.set(node, [this.shortcuts.follow(hits), this.upkeep.follow(upkeep)]);
   }
 
   async #openStore(node: TestNode, run: NodeRun, schedulerClient: SchedulerLink): Promise<RaftStore> {
@@ -327,7 +349,7 @@ export class TestCluster implements AsyncDisposable {
   async restart(node: TestNode): Promise<RaftStore> {
     this.#restarts += 1;
     node.runtime = this.world.createRuntime(`${node.name} run ${this.#restarts}`);
-    node.kvEngine = new SimulatedEngine(node.kvDisk);
+    node.kvEngine = new SimulatedEngine(node.kvDisk, this.#limits.engineLimits);
     node.raftEngine = new LogEngine(node.raftDisk, logSizes);
     return this.open(node);
   }
@@ -502,6 +524,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   #forget(node: TestNode): void {
+    for (const end of this.#tallied.get(node) ?? []) end();
+    this.#tallied.delete(node);
     this.network.detach(node.storeId);
     node.store = undefined;
     node.calls = undefined;

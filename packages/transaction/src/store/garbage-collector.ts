@@ -1,4 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
+import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
 import {
   type CollectableKey,
@@ -18,18 +19,18 @@ export interface CollectedRegion {
   change(keys: readonly Uint8Array[], changesOf: (view: RegionView) => readonly RecordChange[]): Promise<Refusal>;
 }
 
-/** A step ends with this many keys or versions. */
-const keysPerStep = 128;
+/** A step ends early with this many versions. */
 const versionsPerStep = 4_096;
-const changesPerWrite = 512;
 
 /** Collects the old versions in the regions that a store leads, with one run at a time in each region. */
 export class GarbageCollector {
   readonly #knowledge: RegionKnowledge;
+  readonly #limits: TransactionLimits;
   readonly #onCollectedKey: () => void;
   readonly #running = new Map<number, { readonly safePoint: bigint; readonly ended: Promise<Refusal> }>();
 
-  constructor(knowledge: RegionKnowledge, onCollectedKey: () => void) {
+  constructor(knowledge: RegionKnowledge, limits: TransactionLimits, onCollectedKey: () => void) {
+    this.#limits = limits;
     this.#knowledge = knowledge;
     this.#onCollectedKey = onCollectedKey;
   }
@@ -74,7 +75,8 @@ export class GarbageCollector {
   }
 
   async #sweep(found: AsyncIterable<CollectableKey>, safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
-    for await (const step of inSteps(found)) {
+    const { collectedKeysPerStep, collectedRecordsPerWrite: changesPerWrite } = this.#limits;
+    for await (const step of inSteps(found, collectedKeysPerStep)) {
       const keys = step.map(({ key }) => key);
       let refusal = await region.change(keys, (view) => step.flatMap((one) => unlinkCollectable(one, safePoint, view)));
       // No reader of single keys reaches these records any more, so that they need no latches.
@@ -89,7 +91,10 @@ export class GarbageCollector {
   }
 }
 
-async function* inSteps(found: AsyncIterable<CollectableKey>): AsyncGenerator<readonly CollectableKey[]> {
+async function* inSteps(
+  found: AsyncIterable<CollectableKey>,
+  keysPerStep: number,
+): AsyncGenerator<readonly CollectableKey[]> {
   let step: CollectableKey[] = [];
   let versions = 0;
   for await (const one of found) {

@@ -1,5 +1,6 @@
 export { maxTimestamp } from '../timestamp.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
+export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';
 export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
 export { decodeLock, encodeLock, type Lock, type LockKind } from './records/lock-record.ts';

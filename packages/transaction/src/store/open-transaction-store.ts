@@ -8,7 +8,7 @@ import { createRaftRegionStorage } from './raft-region-storage.ts';
 import { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 
 /** The dependencies of serving a store's transactions. */
-export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOptions, 'maxWalkedVersions'> {
+export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOptions, 'limits' | 'maxWalkedVersions'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -19,10 +19,11 @@ export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOption
 
 /** The transactions of a store, one object for all who ask it. */
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
-  const { maxWalkedVersions, runtime, schedulerClient, store } = options;
+  const { limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
   const transactions = new TransactionStore({
     arbiter: new LockArbiter(schedulerClient, timestamps, runtime),
+    limits,
     maxWalkedVersions,
     runtime,
     storage: createRaftRegionStorage(store, runtime.timers),

@@ -2,15 +2,16 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { expiryOf } from '../entry-value.ts';
 import { type HeldKeys, Latches } from './latches.ts';
+import type { TransactionLimits } from './limits.ts';
 import { LockWaiters } from './lock-waiters.ts';
-import { type CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
-import { KeyLists } from './memory/key-lists.ts';
-import { KnownKeys } from './memory/known-keys.ts';
+import type { CommitQuestion } from './memory/commit-searches.ts';
+import { LeaderCaches } from './memory/leader-caches.ts';
 import { ReadHorizon } from './memory/read-horizon.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent } from './records/record-changes.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
+import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
 /** Every answer can tell that the region refused the request. */
 interface Answer {
@@ -43,7 +44,7 @@ interface RegionStepsOptions {
   readonly storage: RegionStorage;
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
-  readonly maxWalkedVersions: number;
+  readonly limits: TransactionLimits;
 }
 
 /** A region counts as watched for this long after a watcher's last request. */
@@ -63,7 +64,9 @@ export class RegionSteps {
   readonly latches: Latches = new Latches();
   readonly horizon: ReadHorizon = new ReadHorizon(this.latches);
   readonly knowledge: RegionKnowledge;
-  readonly lists: KeyLists = new KeyLists();
+  readonly caches: LeaderCaches;
+  readonly limits: TransactionLimits;
+  readonly hits: ShortcutHits = createShortcutHits();
   readonly waiters: LockWaiters;
   /** Hears of each entry that is given an expiry. */
   onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
@@ -71,12 +74,15 @@ export class RegionSteps {
   onDeleted: (context: kvrpcpb.Context, names: readonly string[]) => void = () => {};
   readonly #shared: SharedState;
 
-  constructor({ maxWalkedVersions, runtime, storage, time }: RegionStepsOptions) {
+  constructor({ limits, runtime, storage, time }: RegionStepsOptions) {
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
-    this.#shared = { known: new KnownKeys(), latches: this.latches, searches: new CommitSearches(), maxWalkedVersions };
-    this.knowledge = new RegionKnowledge(time, this.horizon, runtime.timers, runtime.logger);
+    this.limits = limits;
+    const { hits, latches } = this;
+    this.knowledge = new RegionKnowledge(time, this.horizon, runtime, limits, hits);
+    this.caches = new LeaderCaches(this.knowledge, limits);
+    this.#shared = { known: this.caches.known, searches: this.caches.searches, hits, latches, limits };
     this.waiters = new LockWaiters(runtime.timers);
   }
 
@@ -89,12 +95,6 @@ export class RegionSteps {
   hasExpired(value: Uint8Array): boolean {
     const expiresAtMs = expiryOf(value);
     return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
-  }
-
-  /** Forgets a region whose records were written without latches. */
-  forget(regionId: number): void {
-    this.knowledge.forget(regionId);
-    this.#shared.known.forgetAll();
   }
 
   scopeOf(view: RegionView): RequestScope {
@@ -154,28 +154,15 @@ export class RegionSteps {
         // Not awaited here, so that the latches are free meanwhile: refusals on a busy key would each hold it for a round trip.
         return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
-      this.knowledge.noteWrite(view.value.regionId);
-      for (const name of held.names) this.#shared.known.forget(name);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
-      const memory = this.knowledge.memory(view.value);
-      const { entries } = scope.changes;
-      const { addsData } = change;
-      if (entries.length > 0) this.#propose(context, memory, entries);
+      const { addsData = false } = change;
+      if (scope.changes.entries.length > 0) this.#noteEntries(view.value, scope.changes.entries);
+      const endWrite = this.caches.beginWrite(view.value, { names: held.names, changes: scope.changes, addsData });
       const outcome = await this.storage.write(context, view.value.term, changes, addsData);
-      const noteEnd = (): void => {
-        if (addsData === true) {
-          memory.dead.cut(held.names);
-          this.lists.noteWritten(memory, held.names);
-        }
-        if (entries.length > 0) memory.recent.settle(entries, outcome.error === undefined);
-      };
-      this.knowledge.noteWrite(view.value.regionId);
-      settled = outcome.settled?.then(noteEnd);
-      if (settled === undefined) noteEnd();
+      settled = endWrite(outcome);
       if (outcome.error !== undefined) return refuse(outcome.error);
       if (scope.changes.deleted.length > 0) this.onDeleted(context, scope.changes.deleted);
-      for (const state of scope.changes.states) this.#shared.known.note(state.name, view.value, state);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.waiters.wake(key);
       return response;
@@ -189,7 +176,7 @@ export class RegionSteps {
     const opened = await this.storage.snapshot(context);
     if (opened.type === 'refused') return opened;
     try {
-      await this.#shared.searches.search(opened.value, questions);
+      await this.caches.searches.search(opened.value, questions);
     } finally {
       await opened.value.close();
     }
@@ -220,14 +207,14 @@ export class RegionSteps {
     }
   }
 
-  #propose({ regionId }: kvrpcpb.Context, { recent }: LeaderMemory, events: readonly EntryEvent[]): void {
+  #noteEntries(view: RegionView, events: readonly EntryEvent[]): void {
+    const { recent } = this.knowledge.memory(view);
     if (recent.locks !== undefined && this.runtime.clock.monotonicMs() - recent.watchedAtMs > watchedForMs) {
       recent.unwatch();
     }
-    recent.propose(events);
     for (const event of events) {
       if (event.type === 'changed' && event.expiresAtMs !== undefined)
-        this.onExpiry(regionId, event.name, event.expiresAtMs);
+        this.onExpiry(view.regionId, event.name, event.expiresAtMs);
     }
   }
 }

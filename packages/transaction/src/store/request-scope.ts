@@ -1,17 +1,20 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import type { Latches } from './latches.ts';
+import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
 import type { KnownKey, KnownKeys } from './memory/known-keys.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
+import type { ShortcutHits } from './transaction-figures.ts';
 
 /** What the requests of one store share. */
 export interface SharedState {
   readonly known: KnownKeys;
   readonly latches: Latches;
   readonly searches: CommitSearches;
-  readonly maxWalkedVersions: number;
+  readonly limits: TransactionLimits;
+  readonly hits: ShortcutHits;
 }
 
 /** The records that one request reads and changes. Its keys are latched, so that nobody else changes them meanwhile. */
@@ -31,15 +34,19 @@ export class RequestScope implements Histories {
   }
 
   get maxWalkedVersions(): number {
-    return this.#shared.maxWalkedVersions;
+    return this.#shared.limits.walkedVersions;
   }
 
   records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
-    return new KeyRecords(key, name, this.#view, this, this.#shared.known.get(name, this.#view));
+    const known = this.#shared.known.get(name, this.#view);
+    if (known !== undefined) this.#shared.hits.knownKeys += 1;
+    return new KeyRecords(key, name, this.#view, this, known);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {
-    return this.#shared.known.writeOf(known);
+    const write = this.#shared.known.writeOf(known);
+    if (write !== undefined) this.#shared.hits.knownWrites += 1;
+    return write;
   }
 
   /** Keeps for later requests what a read has loaded, unless a write to the key may be under way. */

@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import { conflictError, lockedError } from './key-error.ts';
+import type { TransactionLimits } from './limits.ts';
 import type { DeadRangeSurvey, DeadRanges } from './memory/dead-ranges.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 import type { WalkedKey } from './records/key-walk.ts';
@@ -9,14 +10,9 @@ import { valueIn } from './records/version-search.ts';
 import type { RecordSnapshot } from './region-storage.ts';
 import type { RequestScope } from './request-scope.ts';
 
-/** A scan ends early, and says so, once its pairs are as large as this. */
-const maxScanBytes = 4 * 1024 * 1024;
-
-/** A scan that may stop does so after passing this many keys, whether they are there or deleted. */
-const maxPassedKeys = 4_096;
-
 /** What a scan needs of its leader. */
 export interface ScanHelp {
+  readonly limits: TransactionLimits;
   readonly dead: DeadRanges;
   readonly survey: DeadRangeSurvey | undefined;
   /** Receives the keys for a `KeyList`. */
@@ -29,35 +25,26 @@ export interface ScanHelp {
 export async function scanRegion(
   snapshot: RecordSnapshot,
   request: kvrpcpb.WholeScanRequest,
-  help?: ScanHelp,
+  help: ScanHelp,
 ): Promise<kvrpcpb.WholeScanResponse> {
   const { endKey, keysOnly, limit, mayStop, reverse: isReverse, startKey, version } = request;
   const pairs: kvrpcpb.KvPair[] = [];
   if (limit === 0) return kvrpcpb.ScanResponse.create();
   let [bytes, passed] = [0, 0];
-  const pagePairs = Math.min(1024, limit * 3 + 8);
-  const walk = {
-    startKey,
-    endKey,
-    isReverse,
-    pagePairs,
-    version,
-    deadAt: version,
-    dead: help?.dead,
-    survey: help?.survey,
-    names: help?.names,
-  };
+  const { dead, limits, names, survey } = help;
+  const pagePairs = Math.min(limits.firstPageRecords, limit * 3 + 8);
+  const walk = { startKey, endKey, isReverse, pagePairs, version, deadAt: version, dead, survey, names };
   for await (const found of walkLiveKeys(snapshot, walk)) {
     const reading = readWalked(snapshot, found, request);
     const pair = reading instanceof Promise ? await reading : reading;
-    if (pair !== undefined && help?.isExpired(pair.key, pair.value) !== true) {
+    if (pair !== undefined && !help.isExpired(pair.key, pair.value)) {
       pairs.push(keysOnly ? { ...pair, value: noBytes } : pair);
       bytes += pair.key.length + pair.value.length;
       if (pairs.length >= limit) break;
-      if (bytes >= maxScanBytes) return kvrpcpb.ScanResponse.create({ pairs, isCut: true });
+      if (bytes >= limits.bytesPerScan) return kvrpcpb.ScanResponse.create({ pairs, isCut: true });
     }
     passed += 1;
-    if (mayStop && passed >= maxPassedKeys) return kvrpcpb.ScanResponse.create({ pairs, resumeKey: found.key });
+    if (mayStop && passed >= limits.keysPerScan) return kvrpcpb.ScanResponse.create({ pairs, resumeKey: found.key });
   }
   return kvrpcpb.ScanResponse.create({ pairs });
 }

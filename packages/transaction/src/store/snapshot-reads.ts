@@ -64,12 +64,16 @@ export class SnapshotReads {
         if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
         const usesLists = !seesExpired && memory === surveyed && isListable(request);
         const listed = usesLists ? scanListed(request, steps, confirmed, isExpired) : undefined;
-        if (listed !== undefined) return listed;
+        if (listed !== undefined) {
+          steps.hits.keyLists += 1;
+          return listed;
+        }
         const names = usesLists ? [] : undefined;
-        const scanned = await scanRegion(snapshot, request, { dead: memory.dead, survey, names, isExpired });
+        const help = { limits: steps.limits, dead: memory.dead, survey, names, isExpired };
+        const scanned = await scanRegion(snapshot, request, help);
         const written = survey?.written();
         if (names !== undefined && written !== undefined)
-          steps.lists.add(memory, listOf(request, scanned, names), written);
+          steps.caches.lists.add(memory, listOf(request, scanned, names), written);
         return scanned;
       })
       .finally(() => survey?.end());

@@ -20,9 +20,34 @@ export interface TransactionFigures {
   readonly latchedKeys: number;
   /** Clients that wait for a lock to go, at the moment. */
   readonly waitingClients: number;
+  /** How often each shortcut was taken. */
+  readonly shortcutHits?: Readonly<ShortcutHits>;
 }
 
-type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients'>;
+/** A counter at 0 for each shortcut. */
+export function createShortcutHits() {
+  return {
+    /** Keys whose state came from `KnownKeys`, and write records that did. */
+    knownKeys: 0,
+    knownWrites: 0,
+    /** Scans that `KeyLists` answered. */
+    keyLists: 0,
+    /** Jumps over `DeadRanges`. */
+    deadRanges: 0,
+    /** Scans that `DeletionSurveys` began. */
+    deletionSurveys: 0,
+    /** Requests of watches that a `CommitList` answered, and that a `HistoryIndex` did. */
+    commitList: 0,
+    historyIndex: 0,
+    /** Those of these answers that `EarliestChanges` shortened. */
+    earliestChanges: 0,
+  };
+}
+
+/** How often a store has taken each shortcut. */
+export type ShortcutHits = ReturnType<typeof createShortcutHits>;
+
+type Counter = Exclude<keyof TransactionFigures, 'latchedKeys' | 'waitingClients' | 'shortcutHits'>;
 
 const { Action } = kvrpcpb;
 

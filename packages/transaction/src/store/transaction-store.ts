@@ -10,6 +10,7 @@ import { EntryStore } from './entries/entry-store.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import { lockedError } from './key-error.ts';
+import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { DeletionSurveys } from './memory/deletion-surveys.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
@@ -33,14 +34,14 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
-  /** The most versions of a key that a request reads one by one, 128 unless given. Older ones are searched for without holding up the thread. */
+  /** Other sizes of caches and pages than the defaults. */
+  readonly limits?: Partial<TransactionLimits> | undefined;
+  /** @deprecated Use `limits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
   /** Asks other stores about a transaction, for `verified`. Closed with the store. */
   readonly arbiter?: Pick<LockArbiter, 'close' | 'fateOf'> | undefined;
 }
 
-/** Keys that a resolution changes in one go. */
-const keysPerStep = 64;
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
 const maxPrewriteWaitMs = 100;
 
@@ -62,16 +63,20 @@ export class TransactionStore {
   readonly #counts = new TransactionCounts();
   #isClosed = false;
 
-  constructor({ arbiter, maxWalkedVersions = 128, runtime, storage, time }: TransactionStoreOptions) {
+  constructor({ arbiter, limits: given, maxWalkedVersions, runtime, storage, time }: TransactionStoreOptions) {
+    const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
+    const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
     this.#arbiter = arbiter;
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
-    this.#steps = new RegionSteps({ maxWalkedVersions, runtime, storage, time });
+    this.#steps = new RegionSteps({ limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
-    this.#surveys = new DeletionSurveys(this.#reads, runtime);
+    this.#surveys = new DeletionSurveys(this.#reads, this.#steps);
     this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
     this.entries = new EntryStore(this.#steps, writer, this.#reads);
-    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, () => this.#counts.add('collectedKeys'));
+    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, () =>
+      this.#counts.add('collectedKeys'),
+    );
     this.#waits = new WaitTable(runtime.clock);
   }
 
@@ -85,7 +90,8 @@ export class TransactionStore {
   }
 
   figures(): TransactionFigures {
-    return { ...this.#counts.all, latchedKeys: this.#steps.latches.size, waitingClients: this.#steps.waiters.size };
+    const { hits, latches, waiters } = this.#steps;
+    return { ...this.#counts.all, latchedKeys: latches.size, waitingClients: waiters.size, shortcutHits: { ...hits } };
   }
 
   /** The region error with which to answer a request that has rejected with `error`; `undefined` unless the request has met damage. */
@@ -172,6 +178,7 @@ export class TransactionStore {
       if (found.regionError !== undefined) return answer({ regionError: found.regionError });
       keys = found.locks.map(({ key }) => key);
     }
+    const keysPerStep = this.#steps.limits.resolvedKeysPerStep;
     for (let from = 0; from < keys.length; from += keysPerStep) {
       const some = keys.slice(from, from + keysPerStep);
       const response = await this.#steps.change(request, answer, {

@@ -56,7 +56,7 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'locked-key-remembered-as-free',
     description: 'a leader keeps the cached state of a key after a later write to it',
     profile,
-    edits: [{ module: 'transaction/store/region-steps', find: 'this.#shared.known.forget(name);', replace: ';' }],
+    edits: [{ module: 'transaction/store/memory/leader-caches', find: 'this.known.forget(name);', replace: ';' }],
   },
   {
     id: 'commits-of-an-earlier-term-remembered',

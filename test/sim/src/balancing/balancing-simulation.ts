@@ -11,13 +11,14 @@ import {
   HistoryRecorder,
   isPassed,
   RaftMessageChecker,
-  TestCluster,
+  type TestCluster,
   type Verdict,
 } from '@flotilla/test-harness';
 import { createFaultContext } from '../create-fault-context.ts';
 import { EventTrace } from '../event-trace.ts';
 import type { FaultContext } from '../fault-context.ts';
 import { calmStores, disturb } from '../faults.ts';
+import { DrawnCluster } from '../limits.ts';
 import { describePlan } from '../plan.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
@@ -65,7 +66,7 @@ export async function simulateBalancing(
 class BalancingSimulation {
   readonly #plan: BalancingPlan;
   readonly #options: BalancingOptions;
-  readonly #cluster: TestCluster;
+  readonly #cluster: DrawnCluster;
   readonly #scheduler: SchedulerProcess;
   readonly #context: FaultContext;
   readonly #fleet: FleetFaults;
@@ -78,7 +79,7 @@ class BalancingSimulation {
   constructor(plan: BalancingPlan, options: BalancingOptions) {
     this.#plan = plan;
     this.#options = options;
-    const cluster = new TestCluster({
+    const cluster = new DrawnCluster({
       seed: plan.seed,
       config: plan.config,
       syncMs: plan.syncMs,
@@ -111,6 +112,7 @@ class BalancingSimulation {
     const { trace } = this.#context;
     const finished = this.#scheduler.operators().filter(({ status }) => status === schedulerpb.OperatorStatus.SUCCESS);
     return {
+      ...this.#cluster.coverage,
       seed: this.#plan.seed,
       traceHash: trace.hash,
       virtualMs: this.#cluster.world.nowMs,

@@ -36,7 +36,7 @@ export function drawCollectionsPlan(seed: number): SimulationPlan {
     clients: 0,
     txnClients: 0,
     sweepsExpiredKeys: true,
-    busyMs: random.integer(5_000, 8_000),
+    busyMs: random.integer(7_000, 10_000),
     meanPauseMs: random.integer(100, 400),
     gapMs: random.integer(1_000, 3_000),
     config: {
@@ -52,7 +52,10 @@ export function drawCollectionsPlan(seed: number): SimulationPlan {
 export async function simulateCollections(seed: number, keepsHistory = false): Promise<SimulationOutcome> {
   const users = new CollectionUsers();
   const outcome = await simulate(drawCollectionsPlan(seed), { extension: users, keepsHistory });
-  return { ...outcome, counts: users.counts };
+  return {
+    ...outcome,
+    counts: { ...users.counts, 'keys collected under watches': outcome.counts?.['collected keys'] ?? 0 },
+  };
 }
 
 /** Three clients that write, of which one keeps dying, and two watchers. */
@@ -138,11 +141,11 @@ class CollectionUsers implements SimulationExtension {
     await Promise.race([Promise.all(loops), this.#watching]);
   }
 
-  /** A client that dies leaves its locks in the way of watches. In every third seed it also collects old versions, which resets watches. */
+  /** A client that dies leaves its locks in the way of watches. In two of three seeds it also collects old versions, which resets watches. */
   async #actOrDie(cluster: TestCluster, { seed }: SimulationPlan, random: Random): Promise<void> {
     const life = this.#life;
     if (random.fraction() < 0.1) life.dieAfter(random.integer(1, 8));
-    const collects = seed % 3 === 0 && random.fraction() < 0.15;
+    const collects = seed % 3 !== 1 && random.fraction() < 0.15;
     const acting = collects
       ? life.client.collect(random.integer(0, 2_000)).catch(() => {})
       : this.#workload.act(itemsOf(life.client), random);

@@ -75,10 +75,10 @@ export class CollectionWorkload {
     else if (dice < 0.3) await this.#record('write', [key], { value }, () => items.put(key, stored(value)));
     else if (dice < 0.38) await this.#record('remove', [key], null, () => items.delete(key).then(() => null));
     else if (dice < 0.46) await this.#swap(items, key, value);
-    else if (dice < 0.68) await this.#batch(items, [key, other], value);
-    else if (dice < 0.82) await this.#count(items, random);
-    else if (dice < 0.9) await this.#outlive(items, value, random);
-    else if (dice < 0.96) await this.#read(items, mortalKey(this.#lastMortal));
+    else if (dice < 0.62) await this.#batch(items, [key, other], value);
+    else if (dice < 0.74) await this.#count(items, random);
+    else if (dice < 0.82) await this.#outlive(items, value, random);
+    else if (dice < 0.88) await this.#read(items, mortalKey(this.#lastMortal));
     else await this.#scan(items, this.#actions < actionsOfSmallCollection ? '' : random.integer(0, 16).toString(16));
   }
 

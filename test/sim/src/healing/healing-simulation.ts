@@ -1,6 +1,6 @@
 import { defaultRaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom } from '@flotilla/runtime';
-import { TestCluster } from '@flotilla/test-harness';
+import { DrawnCluster } from '../limits.ts';
 import { type Disturbance, drawPlan, type SimulationPlan } from '../plan.ts';
 import { type SimulationOutcome, simulate } from '../simulation.ts';
 import { ViolationError } from '../violation-error.ts';
@@ -30,7 +30,7 @@ export function drawHealingPlan(seed: number): SimulationPlan {
 async function playScene(seed: number): Promise<string | undefined> {
   const [name, play] = seed % 2 === 1 ? ['in a dispute', playDispute] : ['with a lost leader', playLostLeader];
   const config = { ...defaultRaftStoreConfig, allowBlankSecondVoter: true, regionHeartbeatIntervalMs: 1_000 };
-  const cluster = new TestCluster({ seed, config });
+  const cluster = new DrawnCluster({ seed, config });
   try {
     await play(cluster);
     await cluster.close();

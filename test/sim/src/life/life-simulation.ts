@@ -25,6 +25,7 @@ export async function simulateLife(seed: number, driver = new SimulatedDriver(se
   };
   const message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);
   return {
+    ...cluster.coverage,
     seed,
     traceHash: trace.hash,
     virtualMs: cluster.world.nowMs,

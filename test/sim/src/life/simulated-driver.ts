@@ -1,13 +1,12 @@
-import { createCoordinationMachine } from '@flotilla/coordination';
 import { metapb } from '@flotilla/protocol';
 import { defaultRaftStoreConfig, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { KeyRange } from '@flotilla/region';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import { isSchedulerError } from '@flotilla/scheduler-client';
-import { TestCluster } from '@flotilla/test-harness';
 import { timestampOf } from '@flotilla/transaction';
 import { SchedulerConnection } from '../balancing/scheduler-connection.ts';
+import { DrawnCluster } from '../limits.ts';
 import { connectCoordination } from '../turnover/long-lived-client.ts';
 import { ViolationError } from '../violation-error.ts';
 import { type ClusterLook, type LifeClient, type LifeDriver, places } from './life-driver.ts';
@@ -33,7 +32,7 @@ const startLimitMs = 240_000;
 
 /** Real stores and real members of the scheduler in virtual time. Its calls settle while the cluster's world is run. */
 export class SimulatedDriver implements LifeDriver, NodeWorld {
-  readonly cluster: TestCluster;
+  readonly cluster: DrawnCluster;
   readonly scheduler = new ReplicatedScheduler();
   readonly #nodes = new Map<number, SimulatedNode>();
   readonly #moved = new Set<number>();
@@ -41,10 +40,10 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
   #commands = 0;
 
   constructor(seed: number) {
-    this.cluster = new TestCluster({
+    this.cluster = new DrawnCluster({
       seed,
       config,
-      machines: [createCoordinationMachine()],
+      coordinates: true,
       syncMs: { min: 0.1, max: 4 },
       connectScheduler: (runtime) => new SchedulerConnection(this.scheduler, runtime, () => {}),
     });

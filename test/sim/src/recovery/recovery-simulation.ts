@@ -42,6 +42,7 @@ export async function simulateRecovery(seed: number): Promise<SimulationOutcome>
     message = describeFailure(error);
   }
   return {
+    ...cluster.coverage,
     seed,
     traceHash: trace.hash,
     virtualMs: cluster.world.nowMs,

@@ -1,14 +1,14 @@
-import { createCoordinationMachine } from '@flotilla/coordination';
 import { type metapb, schedulerpb } from '@flotilla/protocol';
 import { defaultRaftStoreConfig, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { Random } from '@flotilla/runtime';
 import type { RegionOrder } from '@flotilla/scheduler';
 import type { OperatorRecord } from '@flotilla/scheduler-client';
-import { type SimulatedClient, TestCluster, type TestNode } from '@flotilla/test-harness';
+import type { SimulatedClient, TestNode } from '@flotilla/test-harness';
 import { findFlaw, unrestUnder } from '../balancing/rest.ts';
 import { SchedulerConnection } from '../balancing/scheduler-connection.ts';
 import { SchedulerProcess } from '../balancing/scheduler-process.ts';
 import { EventTrace } from '../event-trace.ts';
+import { DrawnCluster } from '../limits.ts';
 import { awaitNoUnrest, restWithinMs } from '../unrest.ts';
 import { ViolationError } from '../violation-error.ts';
 
@@ -27,7 +27,7 @@ const syncMs = { min: 0.1, max: 4 };
 
 /** Real stores with coordination under the real scheduler, all at the pace of their defaults. The scheduler repairs, and does not balance. */
 export class Stage {
-  readonly cluster: TestCluster;
+  readonly cluster: DrawnCluster;
   readonly scheduler: SchedulerProcess;
   readonly trace: EventTrace;
   readonly random: Random;
@@ -35,10 +35,10 @@ export class Stage {
   readonly #replicas: number;
 
   constructor(seed: number, { config, replicas = 3 }: Setback) {
-    const cluster = new TestCluster({
+    const cluster = new DrawnCluster({
       seed,
       config: { ...defaultRaftStoreConfig, hibernateAfterMs: seed % 2 === 0 ? 5_000 : 0, ...config },
-      machines: [createCoordinationMachine()],
+      coordinates: true,
       syncMs,
       connectScheduler: (runtime) => new SchedulerConnection(this.scheduler, runtime, () => {}),
     });

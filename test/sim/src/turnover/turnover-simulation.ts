@@ -1,11 +1,12 @@
 // Replaces every node of a cluster under clients that were there from its first minute. The other profiles keep a known replica within
 // reach of each client, so they cannot show a client that never reloads what it has cached.
-import { createCoordinationMachine } from '@flotilla/coordination';
+
 import type { metapb } from '@flotilla/protocol';
 import { defaultRaftStoreConfig, type RaftStoreConfig } from '@flotilla/raftstore';
 import { createSeededRandom, type Random } from '@flotilla/runtime';
-import { TestCluster, type TestNode } from '@flotilla/test-harness';
+import type { TestNode } from '@flotilla/test-harness';
 import { EventTrace } from '../event-trace.ts';
+import { DrawnCluster } from '../limits.ts';
 import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { LongLivedClient, type WorkKind, workKinds } from './long-lived-client.ts';
@@ -71,7 +72,7 @@ export async function simulateTurnover(seed: number): Promise<SimulationOutcome>
 
 class TurnoverSimulation {
   readonly #seed: number;
-  readonly #cluster: TestCluster;
+  readonly #cluster: DrawnCluster;
   readonly #trace: EventTrace;
   readonly #random: Random;
   /** Works after every change of the cluster. */
@@ -84,10 +85,10 @@ class TurnoverSimulation {
 
   constructor(seed: number) {
     this.#seed = seed;
-    const cluster = new TestCluster({
+    const cluster = new DrawnCluster({
       seed,
       config,
-      machines: [createCoordinationMachine()],
+      coordinates: true,
       syncMs: { min: 0.1, max: 4 },
     });
     const trace = new EventTrace(() => cluster.world.nowMs);
@@ -105,6 +106,7 @@ class TurnoverSimulation {
 
   outcome(message: string | undefined): SimulationOutcome {
     return {
+      ...this.#cluster.coverage,
       seed: this.#seed,
       traceHash: this.#trace.hash,
       virtualMs: this.#cluster.world.nowMs,

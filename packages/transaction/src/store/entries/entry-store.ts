@@ -67,7 +67,7 @@ export class EntryStore {
 
   /** Takes in that a restore has written records into a region, so that what the leader remembers of it no longer holds. */
   noteRestored(regionId: number): void {
-    this.#steps.forget(regionId);
+    this.#steps.caches.forget(regionId);
     this.#sweepers.get(regionId)?.sweeper.reload();
   }
 

@@ -26,7 +26,6 @@ interface Group {
   isClosed: boolean;
 }
 
-const maxGroupWrites = 256;
 const maxGroupBytes = 1024 * 1024;
 /** A commit is computed only this far beyond its start; a read at a timestamp of the future would otherwise hide it for long. */
 const maxComputedLead = timestampOf(3_000, 0);
@@ -67,10 +66,11 @@ export class EntryWriter {
 
   /** Applies a rule that only removes entries to some keys of a region. */
   async removeBy(rule: Rule, context: kvrpcpb.Context, keys: readonly Uint8Array[]): Promise<readonly Response[]> {
+    const { writesPerGroup } = this.#steps.limits;
     const responses: Response[] = [];
-    for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += maxGroupWrites) {
+    for (let from = 0; from < keys.length && responses.at(-1)?.regionError === undefined; from += writesPerGroup) {
       const group = groupOf(context, false);
-      const answers = keys.slice(from, from + maxGroupWrites).map((key) => {
+      const answers = keys.slice(from, from + writesPerGroup).map((key) => {
         return new Promise<Response>((resolve, reject) => {
           group.writes.push({ key, name: keyText(key), start: 0n, isRepeated: false, rule, bytes: 0, resolve, reject });
         });
@@ -89,7 +89,7 @@ export class EntryWriter {
   #gather(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
     const place = placeOf(context, addsData);
     let group = this.#gathering.get(place);
-    if (group === undefined || !hasRoom(group, write)) {
+    if (group === undefined || !hasRoom(group, write, this.#steps)) {
       const fresh = groupOf(context, addsData);
       this.#gathering.set(place, fresh);
       queueMicrotask(() => {
@@ -123,7 +123,7 @@ export class EntryWriter {
     for (const write of writes) {
       const place = `${region} ${write.name}`;
       let line = this.#lines.get(place);
-      if (line === undefined || line.isClosed || !hasRoom(line, write)) {
+      if (line === undefined || line.isClosed || !hasRoom(line, write, this.#steps)) {
         line = fresh;
         this.#lines.set(place, fresh);
         places.push(place);
@@ -216,6 +216,6 @@ function placeOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boo
   return `${regionId} ${regionEpoch?.version} ${peer?.id} ${addsData}`;
 }
 
-function hasRoom({ bytes, writes }: Group, write: Pending): boolean {
-  return writes.length < maxGroupWrites && bytes + write.bytes <= maxGroupBytes;
+function hasRoom({ bytes, writes }: Group, write: Pending, { limits }: RegionSteps): boolean {
+  return writes.length < limits.writesPerGroup && bytes + write.bytes <= maxGroupBytes;
 }

@@ -15,7 +15,7 @@ export class ExpirySchedule {
   readonly #capacity: number;
   #queue = new TinyQueue<Due>([], byTime);
 
-  constructor(capacity = 65_536) {
+  constructor(capacity: number) {
     this.#capacity = capacity;
   }
 

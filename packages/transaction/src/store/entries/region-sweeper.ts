@@ -11,7 +11,6 @@ import type { EntryWriter } from './entry-writer.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
 import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
 
-const marksPerPage = 512;
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
 /** The pause after a refusal, and before a locked entry is tried again. */
@@ -26,7 +25,7 @@ export class RegionSweeper {
   readonly #writer: EntryWriter;
   readonly #turns: SweepTurns;
   readonly #onRefusal: () => void;
-  readonly #schedule = new ExpirySchedule();
+  readonly #schedule: ExpirySchedule;
   #timer: TimerHandle | undefined;
   #wakesAtMs = Number.POSITIVE_INFINITY;
   #isBusy = false;
@@ -43,6 +42,7 @@ export class RegionSweeper {
     this.#steps = steps;
     this.#writer = writer;
     this.#turns = turns;
+    this.#schedule = new ExpirySchedule(steps.limits.scheduledExpiries);
     this.#onRefusal = onRefusal;
     this.#arm(0);
   }
@@ -134,7 +134,12 @@ export class RegionSweeper {
       const { start: first, end } = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
       const start = after === undefined ? first : successorOf(after);
       if (compareKeys(start, end) >= 0) return [];
-      return await opened.value.scan('lock', { start, end, limit: marksPerPage, maxBytes: 1024 * 1024 });
+      return await opened.value.scan('lock', {
+        start,
+        end,
+        limit: this.#steps.limits.expiryMarksPerPage,
+        maxBytes: 1024 * 1024,
+      });
     } finally {
       await opened.value.close();
     }

@@ -1,4 +1,6 @@
 import { laterOf, physicalOf } from '../../timestamp.ts';
+import type { TransactionLimits } from '../limits.ts';
+import type { ShortcutHits } from '../transaction-figures.ts';
 
 /** Keys from `from` to just before `to`, as `keyText`, of which no snapshot from `since` on has any. */
 export interface DeadRange {
@@ -9,15 +11,14 @@ export interface DeadRange {
 
 /** A scan that reports the runs of deleted keys that it passes. */
 export interface DeadRangeSurvey {
+  /** Shorter runs are not reported. */
+  readonly minKeys: number;
   add(range: DeadRange): void;
   /** The keys that may have got a value or a lock since the survey began; `undefined` if they were too many. */
   written(): readonly string[] | undefined;
   end(): void;
 }
 
-const maxRanges = 2_048;
-/** A survey beside more writes than this learns nothing. */
-const maxWritesBeside = 16_384;
 /** Neighbours become one range once they are this much older than the newest. Until then slightly older snapshots can use the older one. */
 const joinAfterMs = 5_000;
 
@@ -26,10 +27,17 @@ const joinAfterMs = 5_000;
  * old versions do, and a queue has all of them before its first key. The leader cuts a range at each key that gets a value.
  */
 export class DeadRanges {
+  readonly #limits: TransactionLimits;
+  readonly #hits: ShortcutHits;
   /** In key order, without overlaps. */
   #ranges: DeadRange[] = [];
   /** For each survey, the keys that got a value since it began. */
   readonly #surveys = new Set<string[]>();
+
+  constructor(limits: TransactionLimits, hits: ShortcutHits) {
+    this.#limits = limits;
+    this.#hits = hits;
+  }
 
   get isEmpty(): boolean {
     return this.#ranges.length === 0;
@@ -45,6 +53,7 @@ export class DeadRanges {
       edge = isReverse ? range.from : range.to;
       at += isReverse ? -1 : 1;
     }
+    if (edge !== name) this.#hits.deadRanges += 1;
     return edge;
   }
 
@@ -52,7 +61,7 @@ export class DeadRanges {
   cut(names: readonly string[]): void {
     for (const written of this.#surveys) {
       for (const name of names) written.push(name);
-      if (written.length > maxWritesBeside) this.#surveys.delete(written);
+      if (written.length > this.#limits.writesBesideScan) this.#surveys.delete(written);
     }
     if (!this.isEmpty) for (const name of names) this.#remove(name, `${name}\0`);
   }
@@ -62,6 +71,7 @@ export class DeadRanges {
     const written: string[] = [];
     this.#surveys.add(written);
     return {
+      minKeys: this.#limits.minKeysPerDeadRange,
       add: (range) => {
         if (!this.#surveys.has(written) || range.from >= range.to) return;
         this.#ranges.splice(this.#remove(range.from, range.to), 0, range);
@@ -82,13 +92,13 @@ export class DeadRanges {
     const [low, high] = [this.#ranges[first] as DeadRange, this.#ranges[after - 1] as DeadRange];
     const below = low.from < from ? [{ ...low, to: from }] : [];
     this.#ranges.splice(first, after - first, ...below, ...(to < high.to ? [{ ...high, from: to }] : []));
-    if (this.#ranges.length <= maxRanges) return first + below.length;
+    if (this.#ranges.length <= this.#limits.deadRanges) return first + below.length;
     this.#ranges = [];
     return 0;
   }
 
   #join(upToMs: number): void {
-    const isCrowded = this.#ranges.length > maxRanges / 2;
+    const isCrowded = this.#ranges.length > this.#limits.deadRanges / 2;
     const joined: DeadRange[] = [];
     for (const range of this.#ranges) {
       const last = joined.at(-1);
@@ -96,7 +106,7 @@ export class DeadRanges {
       if (last?.to !== range.from || !(isCrowded || physicalOf(since) <= upToMs)) joined.push(range);
       else joined[joined.length - 1] = { from: last.from, to: range.to, since };
     }
-    this.#ranges = joined.length > maxRanges ? [] : joined;
+    this.#ranges = joined.length > this.#limits.deadRanges ? [] : joined;
   }
 
   #firstEndingAfter(name: string): number {

@@ -1,7 +1,8 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, successorOf } from '@flotilla/region';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import type { TimerHandle } from '@flotilla/runtime';
 import { maxTimestamp } from '../../timestamp.ts';
+import type { RegionSteps } from '../region-steps.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
 
 interface Deletions {
@@ -12,8 +13,6 @@ interface Deletions {
   timer: TimerHandle | undefined;
 }
 
-/** Fewer deleted keys cost a scan little. */
-const minDeletions = 256;
 /** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
 const quietMs = 250;
 
@@ -23,13 +22,13 @@ const quietMs = 250;
  */
 export class DeletionSurveys {
   readonly #reads: SnapshotReads;
-  readonly #runtime: Runtime;
+  readonly #steps: RegionSteps;
   readonly #regions = new Map<number, Deletions>();
   #isClosed = false;
 
-  constructor(reads: SnapshotReads, runtime: Runtime) {
+  constructor(reads: SnapshotReads, steps: RegionSteps) {
     this.#reads = reads;
-    this.#runtime = runtime;
+    this.#steps = steps;
   }
 
   note(context: kvrpcpb.Context, names: readonly string[]): void {
@@ -48,12 +47,12 @@ export class DeletionSurveys {
       if (name < seen.lowest) seen.lowest = name;
       if (name > seen.highest) seen.highest = name;
     }
-    if (seen.count < minDeletions || this.#isClosed) return;
+    if (seen.count < this.#steps.limits.deletionsPerSurvey || this.#isClosed) return;
     seen.timer?.cancel();
-    seen.timer = this.#runtime.timers.after(quietMs, () => {
+    seen.timer = this.#steps.runtime.timers.after(quietMs, () => {
       this.#regions.delete(context.regionId);
       this.#survey(seen).catch((error: unknown) =>
-        this.#runtime.logger.debug('deleted keys were not surveyed', { error }),
+        this.#steps.runtime.logger.debug('deleted keys were not surveyed', { error }),
       );
     });
   }
@@ -67,6 +66,7 @@ export class DeletionSurveys {
     let startKey: Uint8Array = Buffer.from(lowest, 'latin1');
     const endKey = successorOf(Buffer.from(highest, 'latin1'));
     if (isReservedKey(startKey) !== isReservedKey(endKey)) return;
+    this.#steps.hits.deletionSurveys += 1;
     while (!this.#isClosed) {
       const scan = { context, startKey, endKey, limit: 1, version: maxTimestamp, keysOnly: true, mayStop: true };
       const { resumeKey } = await this.#reads.scan(kvrpcpb.ScanRequest.create(scan), true);

@@ -1,4 +1,5 @@
 import { createNameMap, type NameMap } from '../../name-map.ts';
+import type { TransactionLimits } from '../limits.ts';
 
 /** The keys from `from` to just before `to`, as `keyText`. No snapshot from `since` on has a key there that `names` lacks. */
 export interface KeyList {
@@ -15,11 +16,7 @@ interface Owner {
   weight: number;
 }
 
-/** A scan of fewer keys, such as that for the head of a queue, gains nothing. */
-const minNames = 4;
-/** A list that has grown beyond this is forgotten, since each new key moves half of it. */
-const maxNames = 8_192;
-/** What a list weighs besides its names. */
+/** What a list weighs besides its names, of which a short one weighs 1. */
 const listWeight = 8;
 
 /**
@@ -27,15 +24,14 @@ const listWeight = 8;
  * all versions, and a key that is often written has many. `leader` is an object that stands for one term and one version of a region.
  */
 export class KeyLists {
-  readonly #maxWeight: number;
+  readonly #limits: TransactionLimits;
   readonly #byLeader = new WeakMap<object, NameMap<KeyList>>();
   /** The oldest first. */
   readonly #owners = new Map<KeyList, Owner>();
   #weight = 0;
 
-  /** A short key weighs 1. By default the lists have no more keys than `KnownKeys` is sure to hold. */
-  constructor(maxWeight = 65_536) {
-    this.#maxWeight = maxWeight;
+  constructor(limits: TransactionLimits) {
+    this.#limits = limits;
   }
 
   /** The list that tells which keys come from `name` on, in the snapshot at `version`. */
@@ -46,7 +42,7 @@ export class KeyLists {
 
   /** Takes what a scan has found. `written` are the keys that may have got a value or a lock since before the scan's snapshot. */
   add(leader: object, list: KeyList, written: readonly string[]): void {
-    if (list.names.length < minNames) return;
+    if (list.names.length < this.#limits.minKeysPerList) return;
     const lists = this.#byLeader.get(leader) ?? createNameMap();
     this.#byLeader.set(leader, lists);
     for (const [, overlapped] of lists.getRange(list.from, list.to)) this.forget(overlapped);
@@ -86,8 +82,8 @@ export class KeyLists {
   #grow(list: KeyList, weight: number): void {
     (this.#owners.get(list) as Owner).weight += weight;
     this.#weight += weight;
-    if (list.names.length > maxNames) this.forget(list);
-    while (this.#weight > this.#maxWeight) this.forget(this.#owners.keys().next().value as KeyList);
+    if (list.names.length > this.#limits.maxKeysPerList) this.forget(list);
+    while (this.#weight > this.#limits.listedKeys) this.forget(this.#owners.keys().next().value as KeyList);
   }
 }
 

@@ -1,7 +1,7 @@
-import { TransientMap } from '@flotilla/runtime';
+import { ByteRing, TransientMap } from '@flotilla/runtime';
+import type { TransactionLimits } from '../limits.ts';
 import type { Newest } from '../records/write-record.ts';
 import type { RegionView } from '../region-storage.ts';
-import { RecordRing } from './record-ring.ts';
 
 /** A region in one raft term and one version of its range. Meanwhile only that term's leader writes to the range. */
 type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
@@ -24,7 +24,6 @@ export interface KnownKey extends Omit<KeyState, 'write'> {
 type Entry = { -readonly [Field in keyof (RegionTerm & KnownKey)]: (RegionTerm & KnownKey)[Field] };
 
 const maxNameLength = 128;
-const maxLocks = 8_192;
 const maxLockBytes = 2_048;
 
 /**
@@ -35,17 +34,16 @@ const maxLockBytes = 2_048;
  * Only a restore writes these records without latches, and all keys are forgotten then.
  */
 export class KnownKeys {
-  readonly #keysPerGeneration: number;
+  readonly #limits: TransactionLimits;
   #recent = new Map<string, Entry>();
   #older = new Map<string, Entry>();
   /** Locked keys are kept apart: they are larger, and stay only until their commit. */
   readonly #locked = new TransientMap<string, Entry>();
-  readonly #writes: RecordRing;
+  /** Made on first use. A cache that kept the records' own buffers would keep the 8 KiB of Node's pool behind each of them alive. */
+  #writes: ByteRing | undefined;
 
-  /** Holds two generations, at about 200 bytes a key, and the latest `writeBytes` of write records. */
-  constructor(keysPerGeneration = 65_536, writeBytes = 16 * 1024 * 1024) {
-    this.#writes = new RecordRing(writeBytes);
-    this.#keysPerGeneration = keysPerGeneration;
+  constructor(limits: TransactionLimits) {
+    this.#limits = limits;
   }
 
   get(name: string, { regionId, term, version }: RegionTerm): KnownKey | undefined {
@@ -56,7 +54,9 @@ export class KnownKeys {
 
   /** The write record of a key's newest commit, if that is still kept. */
   writeOf({ writeBytes, writePosition }: KnownKey): Uint8Array | undefined {
-    return writeBytes === 0 ? undefined : this.#writes.get(writePosition, writeBytes);
+    return writeBytes > 0 && this.#writes?.has(writePosition)
+      ? this.#writes.copy(writePosition, writeBytes)
+      : undefined;
   }
 
   forgetAll(): void {
@@ -71,11 +71,18 @@ export class KnownKeys {
 
   /** Notes the state in which an applied write has left a key that was forgotten before the write, or in which a read has found an unlatched key. */
   note(name: string, { regionId, term, version }: RegionTerm, { commit, lock, rollback, write }: KeyState): void {
-    if (name.length > maxNameLength) return;
-    const writeBytes = write?.length ?? 0;
-    const writePosition = write === undefined ? 0 : this.#writes.add(write);
+    const { knownKeys, knownLocks, knownWriteBytes } = this.#limits;
+    if (name.length > maxNameLength || knownKeys === 0) return;
+    let writePosition = 0;
+    let writeBytes = 0;
+    if (write !== undefined && write.length <= knownWriteBytes) {
+      this.#writes ??= new ByteRing(knownWriteBytes);
+      writeBytes = write.length;
+      writePosition = this.#writes.reserve(writeBytes);
+      this.#writes.bytes.set(write, this.#writes.offsetOf(writePosition));
+    }
     if (lock !== undefined) {
-      if (this.#locked.size >= maxLocks) this.#locked.clear();
+      if (this.#locked.size >= knownLocks) this.#locked.clear();
       if (lock.length <= maxLockBytes)
         this.#locked.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
       return;
@@ -90,7 +97,7 @@ export class KnownKeys {
       entry.writePosition = writePosition;
       entry.writeBytes = writeBytes;
     } else {
-      if (this.#recent.size >= this.#keysPerGeneration) [this.#older, this.#recent] = [this.#recent, new Map()];
+      if (this.#recent.size >= knownKeys) [this.#older, this.#recent] = [this.#recent, new Map()];
       this.#recent.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
     }
   }

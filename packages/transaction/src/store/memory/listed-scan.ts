@@ -7,8 +7,7 @@ import type { RegionView } from '../region-storage.ts';
 import type { ScanHelp } from '../scan.ts';
 import { type KeyList, positionIn } from './key-lists.ts';
 
-/** Such a scan holds up the store's thread, and so stops after this many keys, reads of the database, or bytes. */
-const maxPassedKeys = 1_024;
+/** Such a scan holds up the store's thread, and so stops after this many reads of the database, or bytes. */
 const maxDatabaseReads = 384;
 const maxBytes = 1024 * 1024;
 /** A list is forgotten when a scan has met more deleted keys than this, and more deleted keys than live ones. */
@@ -50,11 +49,13 @@ export function scanListed(
     resumeKey = key;
     passed += 1;
     bytes += key.length + value.length;
-    if (deleted > maxDeletedKeys && deleted > pairs.length) steps.lists.forget(list);
-    return pairs.length < limit && passed < maxPassedKeys && reads < maxDatabaseReads && bytes < maxBytes;
+    if (deleted > maxDeletedKeys && deleted > pairs.length) steps.caches.lists.forget(list);
+    return (
+      pairs.length < limit && passed < steps.limits.keysPerListedScan && reads < maxDatabaseReads && bytes < maxBytes
+    );
   };
   const leader = steps.knowledge.memory(view);
-  const isWhole = passLists(request, (name) => steps.lists.find(leader, name, version), read);
+  const isWhole = passLists(request, (name) => steps.caches.lists.find(leader, name, version), read);
   return isWhole || pairs.length === limit ? create({ pairs }) : resumeKey && create({ pairs, resumeKey });
 }
 

@@ -1,7 +1,9 @@
-import type { Logger, Timers } from '@flotilla/runtime';
+import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf } from '../../timestamp.ts';
+import type { TransactionLimits } from '../limits.ts';
 import { readSafePoint, recordSafePoint } from '../records/safe-point-record.ts';
 import type { RecordChange, RegionView } from '../region-storage.ts';
+import type { ShortcutHits } from '../transaction-figures.ts';
 import { RecentChanges } from '../watch/recent-changes.ts';
 import { DeadRanges } from './dead-ranges.ts';
 import type { ReadHorizon } from './read-horizon.ts';
@@ -53,10 +55,20 @@ export class RegionKnowledge {
   readonly #horizon: ReadHorizon;
   readonly #timers: Timers;
   readonly #logger: Logger;
+  readonly #limits: TransactionLimits;
+  readonly #hits: ShortcutHits;
   readonly #regions = new Map<number, Knowledge>();
 
   /** Without a cluster there are no earlier leaders. */
-  constructor(time: ClusterTime | undefined, horizon: ReadHorizon, timers: Timers, logger: Logger) {
+  constructor(
+    time: ClusterTime | undefined,
+    horizon: ReadHorizon,
+    { logger, timers }: Runtime,
+    limits: TransactionLimits,
+    hits: ShortcutHits,
+  ) {
+    this.#limits = limits;
+    this.#hits = hits;
     this.#time = time;
     this.#horizon = horizon;
     this.#timers = timers;
@@ -146,8 +158,8 @@ export class RegionKnowledge {
       isComplete: this.#time === undefined,
       learning: undefined,
       isClean: false,
-      dead: new DeadRanges(),
-      recent: new RecentChanges(),
+      dead: new DeadRanges(this.#limits, this.#hits),
+      recent: new RecentChanges(this.#limits),
       began: 0n,
       repeatedUpTo: 0n,
     };

@@ -19,9 +19,6 @@ export interface LiveWalk extends kvrpcpb.ReadRange {
   readonly names?: string[] | undefined;
 }
 
-/** Shorter runs of deleted keys are not worth remembering. */
-const minDeadKeys = 8;
-
 /**
  * Walks the keys of a range as far as the region has them. It jumps over known runs of deleted keys, and reports new ones. It jumps over
  * the keys of collections too, unless the range lies within them.
@@ -89,6 +86,7 @@ function edgeBefore(key: Uint8Array, isReverse: boolean): string {
 class DeadRun {
   readonly #isReverse: boolean;
   readonly #survey: DeadRangeSurvey | undefined;
+  readonly #minKeys: number;
   /** Where the run begins: a bound, or the last live key. */
   #edge: string | Uint8Array;
   #keys = 0;
@@ -98,6 +96,7 @@ class DeadRun {
     this.#edge = edge;
     this.#isReverse = isReverse;
     this.#survey = survey;
+    this.#minKeys = survey?.minKeys ?? Number.POSITIVE_INFINITY;
   }
 
   add(key: Uint8Array, commit: bigint): void {
@@ -108,13 +107,13 @@ class DeadRun {
   }
 
   endAt(live: Uint8Array): void {
-    if (this.#keys >= minDeadKeys) this.end(edgeBefore(live, this.#isReverse), '');
+    if (this.#keys >= this.#minKeys) this.end(edgeBefore(live, this.#isReverse), '');
     this.forget(live);
   }
 
   /** Reports the run up to `edge`, and begins the next at `next`. Even an empty run counts if it leads to a known one. */
   end(edge: string, next: string, leadsOn = false): void {
-    if (this.#keys >= (leadsOn ? 0 : minDeadKeys) && !(this.#isReverse && this.#edge === '')) {
+    if (this.#keys >= (leadsOn ? 0 : this.#minKeys) && !(this.#isReverse && this.#edge === '')) {
       const near = typeof this.#edge === 'string' ? this.#edge : edgeBefore(this.#edge, !this.#isReverse);
       const [from, to] = this.#isReverse ? [edge, near] : [near, edge];
       for (const range of withoutReserved({ from, to, since: this.#since })) this.#survey?.add(range);

@@ -1,17 +1,16 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isData, type Version } from '../records/write-record.ts';
 
-const maxBytes = 2 * 1024 * 1024;
-
 const { EntryChangeKind: Kind } = kvrpcpb;
 
 /** One answer to a request for changes, which are added by key and then by commit. */
 export class ChangePage {
   readonly #changes: kvrpcpb.EntryChange[] = [];
   readonly #upTo: bigint;
-  #bytes = 0;
+  #room: number;
 
-  constructor(upTo: bigint) {
+  constructor(upTo: bigint, maxBytes: number) {
+    this.#room = maxBytes;
     this.#upTo = upTo;
   }
 
@@ -20,8 +19,8 @@ export class ChangePage {
     if (!isData(write.kind)) return false;
     const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
     this.#changes.push({ kind, key, value: value ?? noBytes, commitTs: at, startTs: write.start });
-    this.#bytes += key.length + (value?.length ?? 0);
-    return this.#bytes >= maxBytes;
+    this.#room -= key.length + (value?.length ?? 0);
+    return this.#room <= 0;
   }
 
   /** The answer; with a key and a commit, one that is to go on behind them. */

@@ -14,9 +14,6 @@ import { HistoryBudget } from './history-budget.ts';
 import { HistoryIndex } from './history-index.ts';
 import type { RecentChanges } from './recent-changes.ts';
 
-/** One request reads up to twice as many changes, which holds up the thread. */
-const changesPerRead = 512;
-const maxReportedLocks = 256;
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
 const lockedWaitMs = 200;
 
@@ -36,7 +33,7 @@ export class ChangeReads {
 
   constructor(steps: RegionSteps) {
     this.#steps = steps;
-    this.#budget = new HistoryBudget(steps.runtime.timers);
+    this.#budget = new HistoryBudget(steps.runtime.timers, steps.limits.historyBytes);
   }
 
   async read(request: kvrpcpb.ReadChangesRequest): Promise<kvrpcpb.ReadChangesResponse> {
@@ -55,7 +52,10 @@ export class ChangeReads {
     const { recent } = steps.knowledge.memory(view.value);
     const errors = this.#blockingLocks(request, recent, scope);
     if (errors.length > 0) return create({ errors });
-    if (this.#remembers(view.value, after)) return changesFrom(recent.commits, request, scope);
+    if (this.#remembers(view.value, after)) {
+      steps.hits.commitList += 1;
+      return changesFrom(recent.commits, request, scope, steps);
+    }
     const refusal = snapshotRefusal(after, scope.safePoint);
     return refusal === undefined ? this.#readHistory(request, recent) : create({ errors: [refusal] });
   }
@@ -117,21 +117,24 @@ export class ChangeReads {
     const { create } = kvrpcpb.ReadChangesResponse;
     const { after, firstAfter, upTo } = request;
     if (!index.isComplete) {
-      const step = await steps.withSnapshot(request, create, (snapshot) => index.extend(snapshot).then(() => create()));
+      const step = await steps.withSnapshot(request, create, (snapshot) =>
+        index.extend(snapshot, steps.limits).then(() => create()),
+      );
       if (step.regionError !== undefined) return step;
     }
     if (!index.isComplete || (index.upTo <= after && after < upTo)) {
       const { from } = rangeOf(request);
       // The range may begin in an earlier region.
       const name = index.firstName !== undefined && index.firstName > from ? index.firstName : from;
-      return new ChangePage(upTo).answer(Buffer.from(name, 'latin1'), name === from ? firstAfter : 0n);
+      return create({ upTo, resumeKey: Buffer.from(name, 'latin1'), resumeAfter: name === from ? firstAfter : 0n });
     }
     const view = steps.withSafePoint(steps.storage.view(contextOf(request)));
     if (view.type === 'refused') return create({ regionError: view.error });
     const scope = steps.scopeOf(view.value);
     const refusal = snapshotRefusal(after, scope.safePoint);
     if (refusal !== undefined) return create({ errors: [refusal] });
-    return changesFrom(index, index.upTo < upTo ? { ...request, upTo: index.upTo } : request, scope);
+    steps.hits.historyIndex += 1;
+    return changesFrom(index, index.upTo < upTo ? { ...request, upTo: index.upTo } : request, scope, steps);
   }
 
   /** Whether the leader remembers every commit after a timestamp. */
@@ -184,7 +187,7 @@ export class ChangeReads {
       if (lock !== undefined && isBlocking(lock, key, reader)) errors.push(lockedError(key, lock));
       const isOpen = lock?.kind === 'put' || lock?.kind === 'delete';
       if (!isOpen && this.#steps.latches.firstOf(key) === undefined) locks?.delete(name);
-      if (errors.length >= maxReportedLocks) break;
+      if (errors.length >= this.#steps.limits.locksPerRead) break;
     }
     return errors;
   }
@@ -195,18 +198,20 @@ function changesFrom(
   source: Pick<HistoryIndex, 'gather'>,
   request: kvrpcpb.ReadChangesRequest,
   scope: RequestScope,
+  { hits, limits }: RegionSteps,
 ): kvrpcpb.ReadChangesResponse {
   const range = rangeOf(request);
-  const earliest = new EarliestChanges(range, request.upTo, changesPerRead);
+  const earliest = new EarliestChanges(range, request.upTo, limits.changesPerRead);
   source.gather(request.after, earliest);
   const { changes, upTo } = earliest;
+  if (upTo < request.upTo || earliest.to < range.to) hits.earliestChanges += 1;
   const found = changes
     .filter(({ commit, name }) => name !== range.from || commit > request.firstAfter)
     .sort(byKeyAndCommit);
   const refusal =
     found.some(({ commit }) => commit <= scope.safePoint) && snapshotRefusal(request.after, scope.safePoint);
   if (refusal) return kvrpcpb.ReadChangesResponse.create({ errors: [refusal] });
-  const page = new ChangePage(upTo);
+  const page = new ChangePage(upTo, limits.changeBytesPerRead);
   for (const [position, change] of found.entries()) {
     const previous = found[position - 1];
     if (previous !== undefined && byKeyAndCommit(previous, change) === 0) continue;

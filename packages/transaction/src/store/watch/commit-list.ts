@@ -1,4 +1,5 @@
 import { laterOf, timestampOf } from '../../timestamp.ts';
+import type { TransactionLimits } from '../limits.ts';
 import {
   bytesOfCommits,
   type EarliestChanges,
@@ -20,13 +21,10 @@ interface Block extends Placed {
   readonly bytes: number;
 }
 
-const blockCommits = 256;
-const keptUnwatched = 512;
 /** Commits beyond `leastBytes` are kept for a minute, and for ten after a call of `hold`. */
 const keptTime = timestampOf(60_000, 0);
 const heldTime = timestampOf(600_000, 0);
 const leastBytes = 4 * 1024 * 1024;
-const mostBytes = 32 * 1024 * 1024;
 
 /**
  * The latest commits of a region, in blocks. A question costs a search in each block of its time and the commits that it gets, both for a
@@ -35,6 +33,7 @@ const mostBytes = 32 * 1024 * 1024;
 export class CommitList {
   /** No commit that was dropped is later. */
   forgottenUpTo = 0n;
+  readonly #limits: TransactionLimits;
   readonly #blocks: Block[] = [];
   #bytes = 0;
   /** The commits behind the last block. */
@@ -42,34 +41,39 @@ export class CommitList {
   #latest = 0n;
   #heldUntil = 0n;
 
+  constructor(limits: TransactionLimits) {
+    this.#limits = limits;
+  }
+
   add(name: string, commit: bigint): void {
     this.#latest = laterOf(this.#latest, commit);
     this.#newest.push({ name, commit, latest: this.#latest });
   }
 
-  /** A watcher passes over the region's records, and has to find here what is committed meanwhile, or pass would follow pass. */
+  /** Keeps the commits that are made during a history scan, so that its watcher needs no second scan. */
   hold(now: bigint): void {
     this.#heldUntil = now + heldTime;
   }
 
   /** Drops what no watcher is likely to ask for. */
   trimWatched(): void {
-    if (this.#newest.length < blockCommits) return;
+    if (this.#newest.length < this.#limits.commitsPerBlock) return;
     const block = blockOf(this.#newest, this.#latest);
     this.#newest = [];
     this.#blocks.push(block);
     this.#bytes += block.bytes;
     const isOld = (): boolean =>
       block.latest > this.#heldUntil && (this.#blocks[0] as Block).latest < block.latest - keptTime;
-    while (this.#bytes > mostBytes || (this.#bytes > leastBytes && isOld())) this.#dropBlock();
+    while (this.#bytes > this.#limits.watchedCommitBytes || (this.#bytes > leastBytes && isOld())) this.#dropBlock();
   }
 
   /** Keeps enough for a watch that is just beginning, and sorts nothing. */
   trimUnwatched(): void {
-    if (this.#newest.length <= 2 * keptUnwatched) return;
+    const { unwatchedCommits } = this.#limits;
+    if (this.#newest.length <= 2 * unwatchedCommits) return;
     while (this.#blocks.length > 0) this.#dropBlock();
-    this.forgottenUpTo = (this.#newest.at(-keptUnwatched - 1) as Placed).latest;
-    this.#newest = this.#newest.slice(-keptUnwatched);
+    this.forgottenUpTo = (this.#newest.at(-unwatchedCommits - 1) as Placed).latest;
+    this.#newest = this.#newest.slice(-unwatchedCommits);
   }
 
   /** Adds the commits after a timestamp to `found`. */

@@ -11,7 +11,7 @@ export class HistoryBudget {
   readonly #kept = new Map<HistoryIndex, TimerHandle>();
   #isClosed = false;
 
-  constructor(timers: Pick<Timers, 'after'>, maxBytes = 64 * 1024 * 1024) {
+  constructor(timers: Pick<Timers, 'after'>, maxBytes: number) {
     this.#timers = timers;
     this.#maxBytes = maxBytes;
   }

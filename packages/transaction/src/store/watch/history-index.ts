@@ -1,5 +1,6 @@
 import { compareKeys, keyText, successorOf, transactionalKeyLength } from '@flotilla/region';
 import { keyAfterVersions, userKeyOf, versionOf } from '../../key-encoding.ts';
+import type { TransactionLimits } from '../limits.ts';
 import { clusterKeyIn } from '../records/key-walk.ts';
 import { rangeWithin } from '../records/live-walk.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
@@ -18,9 +19,6 @@ interface Chunk {
   names: readonly string[];
   commits: BigUint64Array;
 }
-
-const recordsPerPage = 256;
-const pagesPerStep = 24;
 
 /**
  * The commits of a range between two timestamps, found by one pass over a region's records where the leader does not remember them. Records
@@ -58,8 +56,8 @@ export class HistoryIndex {
   }
 
   /** Takes one step of the pass, or joins the one under way. */
-  extend(snapshot: RecordSnapshot): Promise<void> {
-    this.#step ??= this.#pass(snapshot).finally(() => {
+  extend(snapshot: RecordSnapshot, limits: TransactionLimits): Promise<void> {
+    this.#step ??= this.#pass(snapshot, limits).finally(() => {
       this.#step = undefined;
     });
     return this.#step;
@@ -95,7 +93,7 @@ export class HistoryIndex {
   }
 
   /** A step that fails changes nothing. */
-  async #pass(snapshot: RecordSnapshot): Promise<void> {
+  async #pass(snapshot: RecordSnapshot, { historyPageRecords, historyPagesPerStep }: TransactionLimits): Promise<void> {
     const { start: first, end } = rangeWithin(
       snapshot,
       Buffer.from(this.range.from, 'latin1'),
@@ -103,8 +101,8 @@ export class HistoryIndex {
     );
     const found: RecentChange[] = [];
     let start = this.#next ?? first;
-    for (let pages = 0; pages < pagesPerStep && compareKeys(start, end) < 0; pages += 1) {
-      const page = await snapshot.scan('write', { start, end, limit: recordsPerPage, maxBytes: 256 * 1024 });
+    for (let pages = 0; pages < historyPagesPerStep && compareKeys(start, end) < 0; pages += 1) {
+      const page = await snapshot.scan('write', { start, end, limit: historyPageRecords, maxBytes: 256 * 1024 });
       for (const { key } of page) this.#note(key, found);
       const last = page.at(-1)?.key;
       start = last === undefined ? end : this.#keyBehind(last);

@@ -1,4 +1,5 @@
 import { maxTimestamp } from '../../timestamp.ts';
+import type { TransactionLimits } from '../limits.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
 import { CommitList } from './commit-list.ts';
 import type { NameRange } from './earliest-changes.ts';
@@ -19,12 +20,16 @@ export class RecentChanges {
   hasAllLocks = false;
   /** When the region was last asked for changes, in monotonic milliseconds. */
   watchedAtMs = 0;
-  readonly commits: CommitList = new CommitList();
+  readonly commits: CommitList;
   /** What passes over the records have found. */
   readonly indexes: Set<HistoryIndex> = new Set();
   #loading: Promise<void> | undefined;
   readonly #rangeWaiters = new Set<Waiter>();
   readonly #keyWaiters = new Map<string, Set<Waiter>>();
+
+  constructor(limits: TransactionLimits) {
+    this.commits = new CommitList(limits);
+  }
 
   /** Follows locks from now on. `load` gives the earlier ones, or `undefined` if it cannot. */
   followLocks(load: () => Promise<readonly (readonly [string, bigint])[] | undefined>): Promise<void> | undefined {

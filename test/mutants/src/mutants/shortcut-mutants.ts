@@ -1,0 +1,109 @@
+import type { Mutant } from '../mutant.ts';
+
+/** Bugs in the caches and shortcuts of stores. Most show only in seeds that draw a tiny limit. */
+export const shortcutMutants: readonly Mutant[] = [
+  {
+    id: 'cached-value-outlives-write',
+    description: 'the value cache keeps a value that a write has changed',
+    profile: 'transactions',
+    edits: [{ module: 'engine/level-engine', find: 'this.#cache?.forget(claimed);', replace: ';' }],
+  },
+  {
+    id: 'sole-read-beside-other-replicas',
+    description: 'a leader answers gets without a round although its region has other replicas',
+    profile: 'ambush',
+    edits: [{ module: 'raftstore/sole-replica-reads', find: 'peer.region.peers.length !== 1 || ', replace: '' }],
+  },
+  {
+    id: 'overwritten-record-returned',
+    description: 'a known key is given the write record that has overwritten its own in the ring',
+    profile: 'transactions',
+    edits: [
+      { module: 'transaction/store/memory/known-keys', find: 'this.#writes?.has(writePosition)', replace: 'true' },
+    ],
+  },
+  {
+    id: 'older-generation-not-forgotten',
+    description: 'a write leaves the state of its key in the older generation of known keys',
+    profile: 'transactions',
+    edits: [
+      {
+        module: 'transaction/store/memory/known-keys',
+        find: 'const entry = this.#find(name);',
+        replace: 'const entry = this.#recent.get(name);',
+      },
+    ],
+  },
+  {
+    id: 'new-key-missing-from-list',
+    description: 'a key that is written after a scan does not join the list of its range',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'transaction/store/memory/leader-caches',
+        find: 'this.lists.noteWritten(memory, names);',
+        replace: ';',
+      },
+    ],
+  },
+  {
+    id: 'written-key-stays-dead',
+    description: 'scans go on jumping over a deleted key after it has got a value again',
+    profile: 'collections',
+    edits: [{ module: 'transaction/store/memory/dead-ranges', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
+  },
+  {
+    id: 'survey-takes-live-keys-for-dead',
+    description: 'a survey of deletions takes the live keys that it meets for deleted',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'transaction/store/records/live-walk',
+        find: "picked?.write.kind !== 'put' &&",
+        replace: "(version === 2n ** 64n - 1n || picked?.write.kind !== 'put') &&",
+      },
+    ],
+  },
+  {
+    id: 'dropped-commits-not-noted',
+    description: 'a leader that has dropped a block of commits still claims to remember them',
+    profile: 'collections',
+    edits: [{ module: 'transaction/store/watch/commit-list', find: 'this.forgottenUpTo = latest;', replace: ';' }],
+  },
+  {
+    id: 'history-page-skips-versions',
+    description: 'a pass over the history goes on behind the key at which a page ends',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'transaction/store/watch/history-index',
+        find: 'commit !== undefined && commit <= this.after ?',
+        replace: 'commit !== undefined ?',
+      },
+    ],
+  },
+  {
+    id: 'halved-index-keeps-its-end',
+    description: 'a history index that has given up its later commits still answers for their time',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'transaction/store/watch/history-index',
+        find: '?? this.upTo;\n        this.upTo = upTo;',
+        replace: '?? this.upTo;',
+      },
+    ],
+  },
+  {
+    id: 'shortened-changes-keep-their-end',
+    description: 'an answer that has only the earliest changes claims to reach the timestamp that was asked for',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'transaction/store/watch/change-reads',
+        find: 'new ChangePage(upTo,',
+        replace: 'new ChangePage(request.upTo,',
+      },
+    ],
+  },
+];

@@ -1,0 +1,123 @@
+// Each seed draws the sizes of caches and pages. At their defaults the few keys of a seed would never fill a cache or turn a page.
+import { type CoordinationMachineConfig, createCoordinationMachine } from '@flotilla/coordination';
+import type { EngineLimits } from '@flotilla/engine';
+import type { RaftStoreConfig } from '@flotilla/raftstore';
+import { createSeededRandom } from '@flotilla/runtime';
+import { type Counts, TestCluster, type TestClusterOptions } from '@flotilla/test-harness';
+import type { TransactionLimits } from '@flotilla/transaction/store';
+
+/** What a limit may be besides its default. */
+interface Choices {
+  /** The value that turns the cache off, if there is one. */
+  readonly off?: number;
+  readonly tiny: readonly number[];
+  /** Whether a tiny value multiplies reads or syncs. Slow disks get the default, or no request would end in time. */
+  readonly loadsDisk?: true;
+}
+
+const engine: Record<keyof EngineLimits, Choices> = {
+  valueCacheBytes: { off: 0, tiny: [256, 1_024, 8_192] },
+  pairsPerSlice: { tiny: [3, 16], loadsDisk: true },
+  valuesKeptAtOnce: { tiny: [1, 3], loadsDisk: true },
+  deletesPerBatch: { tiny: [4, 16], loadsDisk: true },
+};
+
+const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
+  soleReadsPerBurst: { off: 0, tiny: [2, 8] },
+  // Long instead of tiny: the reads of a seed are too far apart to share the default's millisecond.
+  soleReadBurstMs: { tiny: [60_000] },
+};
+
+const transaction: Record<keyof TransactionLimits, Choices> = {
+  knownKeys: { off: 0, tiny: [1, 2, 6] },
+  knownLocks: { tiny: [1, 2] },
+  knownWriteBytes: { off: 0, tiny: [128, 256, 512] },
+  listedKeys: { off: 0, tiny: [24, 48] },
+  minKeysPerList: { tiny: [1] },
+  maxKeysPerList: { tiny: [6, 12] },
+  keysPerListedScan: { tiny: [1, 3] },
+  deadRanges: { off: 0, tiny: [2, 4] },
+  minKeysPerDeadRange: { tiny: [1] },
+  writesBesideScan: { tiny: [0, 2] },
+  deletionsPerSurvey: { off: Number.POSITIVE_INFINITY, tiny: [1, 2] },
+  walkedVersions: { tiny: [1, 3] },
+  firstPageRecords: { tiny: [1, 3], loadsDisk: true },
+  keysPerScan: { tiny: [1, 4], loadsDisk: true },
+  bytesPerScan: { tiny: [1, 400], loadsDisk: true },
+  commitsPerBlock: { tiny: [1, 2, 6] },
+  watchedCommitBytes: { off: 0, tiny: [200, 800] },
+  unwatchedCommits: { tiny: [1, 3] },
+  historyBytes: { tiny: [1, 600], loadsDisk: true },
+  historyPageRecords: { tiny: [4, 12], loadsDisk: true },
+  historyPagesPerStep: { tiny: [1, 3], loadsDisk: true },
+  changesPerRead: { tiny: [1, 2, 4], loadsDisk: true },
+  changeBytesPerRead: { tiny: [1, 300], loadsDisk: true },
+  locksPerRead: { tiny: [1] },
+  writesPerGroup: { tiny: [1, 2], loadsDisk: true },
+  scheduledExpiries: { tiny: [2, 4] },
+  expiryMarksPerPage: { tiny: [1, 2], loadsDisk: true },
+  resolvedKeysPerStep: { tiny: [1, 2], loadsDisk: true },
+  collectedKeysPerStep: { tiny: [1, 3], loadsDisk: true },
+  collectedRecordsPerWrite: { tiny: [2, 8], loadsDisk: true },
+};
+
+const coordination: { readonly [Name in keyof CoordinationMachineConfig]?: Choices } = {
+  recentBytes: { off: 0, tiny: [300, 1_000] },
+  pieceBytes: { tiny: [1, 200] },
+};
+
+/** A disk whose syncs may take longer than this counts as slow. */
+const quickSyncMs = 4;
+
+/** What a seed has drawn, and what its cluster has done with it. */
+export interface Coverage {
+  /** The limits that are not at their defaults, in one line. */
+  readonly limits: string;
+  /** How often each cache and fast path was used. */
+  readonly shortcuts: Counts;
+  /** How often the things happened that a profile is there for. */
+  readonly counts: Counts;
+}
+
+/** The options of a {@link DrawnCluster}. */
+export interface DrawnClusterOptions extends TestClusterOptions {
+  readonly seed: number;
+  /** Whether the cluster runs the machine of coordination. */
+  readonly coordinates?: boolean;
+}
+
+/** A cluster with the limits that its seed draws: each is off, tiny or at its default, with equal chances. */
+export class DrawnCluster extends TestCluster {
+  readonly #limits: string;
+
+  constructor({ coordinates = false, ...options }: DrawnClusterOptions) {
+    const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
+    const draw = (table: Readonly<Record<string, Choices>>) => drawLimits(options.seed, table, isDiskSlow);
+    const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
+    const machineConfig = coordinates ? draw(coordination) : {};
+    const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
+    super({ ...options, engineLimits, transactionLimits, machines, config: { ...options.config, ...config } });
+    const drawn = Object.entries({ ...engineLimits, ...config, ...transactionLimits, ...machineConfig });
+    this.#limits = drawn.map(([name, value]) => `${name} ${value}`).join(', ');
+  }
+
+  get coverage(): Coverage {
+    return { limits: this.#limits, shortcuts: this.shortcuts.sums, counts: this.upkeep.sums };
+  }
+}
+
+/** Each limit has a stream of its own, so that a new limit changes no other draw. */
+function drawLimits(
+  seed: number,
+  table: Readonly<Record<string, Choices>>,
+  isDiskSlow: boolean,
+): Record<string, number> {
+  const drawn: Record<string, number> = {};
+  for (const [name, { loadsDisk, off, tiny }] of Object.entries(table)) {
+    const random = createSeededRandom(seed).fork(`limit ${name}`);
+    const kinds = [undefined, tiny[random.integer(0, tiny.length)], ...(off === undefined ? [] : [off])];
+    const value = kinds[random.integer(0, kinds.length)];
+    if (value !== undefined && !(loadsDisk && isDiskSlow)) drawn[name] = value;
+  }
+  return drawn;
+}
