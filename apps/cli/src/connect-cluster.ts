@@ -1,4 +1,4 @@
-import { createRawClient, FramedStoreChannels, type WholeRawClient } from '@flotilla/client';
+import { createRawClient, type WholeRawClient } from '@flotilla/client';
 import type { Runtime } from '@flotilla/runtime';
 import {
   GrpcSchedulerClient,
@@ -30,7 +30,7 @@ export async function connectCluster(
 ): Promise<ClusterConnection> {
   const schedulerClient = await connectScheduler(scheduler, timeoutMs, runtime, signal);
   const clientParts = { schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } };
-  const client = createRawClient({ ...clientParts, channels: new FramedStoreChannels(clientParts) });
+  const client = createRawClient({ ...clientParts, prefersFrames: true });
   // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
   let bulk: WholeRawClient | undefined;
   const bulkClient = (): WholeRawClient => {

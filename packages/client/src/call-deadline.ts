@@ -17,9 +17,11 @@ export class CallDeadline {
   readonly #onCallerAbort = (): void =>
     this.end(new CancelledError('the caller gave up', { cause: this.#caller?.reason }));
 
-  constructor(runtime: Runtime, timeoutMs: number, caller: AbortSignal | undefined) {
+  /** `sinceMs` is when the time began to run, by the monotonic clock. */
+  constructor(runtime: Runtime, timeoutMs: number, caller: AbortSignal | undefined, sinceMs?: number) {
+    const leftMs = sinceMs === undefined ? timeoutMs : Math.max(1, sinceMs + timeoutMs - runtime.clock.monotonicMs());
     this.#caller = caller;
-    this.#timer = runtime.timers.after(timeoutMs, () =>
+    this.#timer = runtime.timers.after(leftMs, () =>
       this.end(new DeadlineExceededError(`the call was not done within ${timeoutMs} ms`)),
     );
     if (caller?.aborted === true) this.#onCallerAbort();

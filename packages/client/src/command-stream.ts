@@ -1,12 +1,10 @@
 import { asBuffer, commandMethods, type flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { onceAborted, type TimerHandle, type Timers, TransientMap } from '@flotilla/runtime';
+import { type Timers, TransientMap } from '@flotilla/runtime';
 import { type Client, type Metadata, status } from '@grpc/grpc-js';
+import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';
 import { type CommandLink, type CommandLinkEvents, openGrpcCommandLink } from './command-link.ts';
-import type { AttemptFailure, AttemptOutcome } from './store-channels.ts';
-
-/** How a command ended; `unsupported` when the server turns out not to take commands, and has not begun with it. */
-export type CommandOutcome<Response = Uint8Array> = AttemptOutcome<Response> | 'unsupported';
+import type { AttemptFailure, AttemptOutcome, CommandOutcome, OpenCommands } from './store-channels.ts';
 
 /** Opens a connection that is cheaper than gRPC; resolves with `undefined` when the store does not know it. */
 export type OpenOwnLink = (events: CommandLinkEvents, signal: AbortSignal) => Promise<CommandLink | undefined>;
@@ -30,7 +28,7 @@ const batchBytes = 1024 * 1024;
  * what a call each would. The stream is opened when it is first needed, and again after a failure: at first over gRPC, and as soon as
  * the store has accepted one, over a connection of its own. With a server that does not offer the stream, nothing is sent on it again.
  */
-export class CommandStream {
+export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #client: Client;
   readonly #metadata: Metadata;
   readonly #timers: Timers;
@@ -59,7 +57,6 @@ export class CommandStream {
     return this.#link !== undefined;
   }
 
-  /** Whether requests of a method can go this way. */
   takes({ path }: { readonly path: string }): boolean {
     return !this.#isUnsupported && !this.#isClosed && methodOfPath.has(path);
   }
@@ -68,26 +65,13 @@ export class CommandStream {
   send<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
-    { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: number | undefined },
+    limits: AttemptLimits,
   ): Promise<CommandOutcome<Response>> | undefined {
     if (!this.takes(method)) return undefined;
-    if (signal.aborted) return Promise.resolve({ type: 'notSent', cause: signal.reason });
-    return new Promise((resolve) => {
-      let timer: TimerHandle | undefined;
-      const settle = (outcome: CommandOutcome<Response>): void => {
-        timer?.cancel();
-        signal.removeEventListener('abort', giveUp);
-        resolve(outcome);
-      };
-      const pending = this.start(method, request, settle);
-      const giveUp = (): void => {
-        const wasSent = this.giveUp(pending);
-        if (wasSent === undefined) return;
-        const cause = signal.reason ?? new Error('the store did not answer in time');
-        settle({ type: wasSent ? 'broken' : 'notSent', cause });
-      };
-      onceAborted(signal, giveUp);
-      if (timeoutMs !== undefined) timer = this.#timers.after(timeoutMs, giveUp);
+    if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
+    return withinLimits<CommandOutcome<Response>>(this.#timers, limits, (hear) => {
+      const pending = this.start(method, request, hear);
+      return () => this.giveUp(pending);
     });
   }
 

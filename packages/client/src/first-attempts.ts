@@ -1,96 +1,210 @@
-import { type errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
-import type { CommandOutcome, CommandStream, PendingCommand } from './command-stream.ts';
+// The fast path of every client. Nearly all calls are answered by their first attempt, and a deadline, a signal and a retry loop for each
+// would cost more than the store's answer. So a call whose leader is known, and is in this process or connected already, is sent at
+// once, and waits in a list that has one timer.
+//
+// The fast path decides nothing but success. An attempt that fails, takes long, is cancelled or meets `close` is handed over to the
+// general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
+import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
+import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
-import type { LocalStore } from './local-store.ts';
-import { firstChoice, type RegionCache } from './region-cache.ts';
-import { type RegionAnswer, type RegionRequest, reportUnknownOutcome } from './region-request.ts';
-import type { StoreChannels } from './store-channels.ts';
-import { WaitingCalls } from './waiting-calls.ts';
+import { followLocalCall, type LocalStore } from './local-store.ts';
+import { type CachedRegion, firstChoice, type RegionCache } from './region-cache.ts';
+import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
+import type { CommandOutcome, OpenCommands } from './store-channels.ts';
+import { WaitingCalls, type WaitingPlace } from './waiting-calls.ts';
+
+/** An attempt that the general path takes over. */
+export interface FirstAttempt<Response> {
+  readonly located: CachedRegion;
+  readonly peer: metapb.Peer;
+  readonly startMs: number;
+  /** The attempt's outcome; if there is none yet, the attempt goes on within the limits. Must be called before `takeOver` returns. */
+  finish(limits: AttemptLimits): CommandOutcome<Response> | Promise<CommandOutcome<Response>>;
+}
+
+/** Makes the result of a call from a region's answer; may throw. */
+export type ResultOf<Request, Response, Result> = (
+  answer: RegionAnswer<Response>,
+  request: RegionRequest<Request, Response>,
+) => Result;
 
 /** The dependencies of first attempts. */
 export interface FirstAttemptsOptions {
-  readonly localStore?: LocalStore | undefined;
-  /** A stream that takes commands for the store now; `undefined` while there is none. */
-  readonly commandsTo?: ((storeId: number) => CommandStream | undefined) | undefined;
-  readonly channels: Pick<StoreChannels, 'doubt'>;
+  readonly localStore: LocalStore | undefined;
+  readonly commandsTo: (storeId: number) => OpenCommands | undefined;
   readonly cache: RegionCache;
-  readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'readPreference'>;
+  readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'readPreference' | 'requestTimeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+  /** Goes on with a call on the general path. */
+  readonly takeOver: <Request, Response extends RegionResponse>(
+    request: RegionRequest<Request, Response>,
+    options: RegionCallOptions,
+    first: FirstAttempt<Response>,
+  ) => Promise<RegionAnswer<Response>>;
 }
 
-/** An attempt that waits for the store. */
-interface Attempt {
-  readonly startMs: number;
-  /** Ends the attempt without an answer. */
-  readonly lose: () => void;
+/** What the attempts of one client share. */
+interface AttemptParts extends FirstAttemptsOptions {
+  readonly waiting: WaitingCalls<WaitingAttempt>;
 }
 
-/**
- * First attempts of requests that may be repeated, at a leader that is in this process or connected already: without a
- * deadline, a signal and a retry loop for each, which cost more than the store's answer. A request that fails here
- * starts again on the general path.
- */
+type WaitingAttempt = { readonly startMs: number; handOver(): void };
+
+/** The first attempts of one client. */
 export class FirstAttempts {
-  readonly #options: FirstAttemptsOptions;
-  readonly #waiting: WaitingCalls<Attempt>;
+  readonly #parts: AttemptParts;
+  /** How long an attempt stays on the fast path. */
+  readonly #stayMs: number;
 
   constructor(options: FirstAttemptsOptions) {
-    this.#options = options;
-    this.#waiting = new WaitingCalls(options.runtime, options.config.attemptTimeoutMs, ({ lose }) => lose());
+    const { config, runtime } = options;
+    this.#stayMs = Math.min(config.attemptTimeoutMs, config.requestTimeoutMs);
+    this.#parts = { ...options, waiting: new WaitingCalls(runtime, this.#stayMs, (attempt) => attempt.handOver()) };
   }
 
-  /** Ends all pending attempts. */
+  /** Hands over all attempts that wait. */
   close(): void {
-    this.#waiting.close();
+    this.#parts.waiting.close();
   }
 
-  /** Makes an attempt; undefined, at once or later, when the request has to take the general path. */
-  run<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
+  /** Makes a call; `undefined` when it has to take the general path from its beginning. */
+  run<Request, Response extends RegionResponse, Result>(
+    resultOf: ResultOf<Request, Response, Result>,
     request: RegionRequest<Request, Response>,
-  ): Promise<RegionAnswer<Response> | undefined> | undefined {
-    const { cache, commandsTo, config, localStore, runtime } = this.#options;
+    options: RegionCallOptions,
+  ): Promise<Result> | undefined {
+    const { cache, commandsTo, config, localStore, runtime } = this.#parts;
     const { isWrite, method, readPreference = config.readPreference } = request;
-    if (isWrite || readPreference === 'any') return undefined;
+    const startMs = runtime.clock.monotonicMs();
+    const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
+    // The general path refuses a signal that has aborted, or is none, before anything is sent.
+    if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
+    const hasTime = Number.isFinite(timeoutMs) && timeoutMs - (startMs - sinceMs) >= this.#stayMs;
+    if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
     const located = cache.find(request.key);
-    const peer = located === undefined ? undefined : firstChoice(located);
+    const peer = located && firstChoice(located);
     if (located === undefined || peer === undefined) return undefined;
     const local = peer.storeId === localStore?.storeId ? localStore : undefined;
-    const commands = local === undefined ? commandsTo?.(peer.storeId) : undefined;
+    const commands = local === undefined ? commandsTo(peer.storeId) : undefined;
     if (local === undefined && commands?.takes(method) !== true) return undefined;
-    const { region } = located;
-    const { id: regionId, regionEpoch } = region;
-    const message = request.build(kvrpcpb.Context.create({ regionId, regionEpoch, peer }), region);
-    const answer = local?.call(method.path, message) as Promise<Response> | undefined;
-    if (local !== undefined && answer === undefined) return undefined;
-    return new Promise((resolve) => {
-      const lose = (): void => {
-        if (commands !== undefined) this.#leave(commands, pending as PendingCommand, regionId, peer);
-        reportUnknownOutcome(request);
-        resolve(undefined);
-      };
-      const take = (response: Response): void => {
-        if (!this.#waiting.delete(place)) return;
-        if (response.regionError?.outcomeUnknown !== undefined) reportUnknownOutcome(request);
-        resolve(response.regionError === undefined ? { response, region } : undefined);
-      };
-      const fail = (): void => {
-        if (this.#waiting.delete(place)) lose();
-      };
-      answer?.then(take, fail);
-      const pending = commands?.start(method, message, (outcome: CommandOutcome<Response>) => {
-        if (outcome !== 'unsupported' && outcome.type === 'answered') take(outcome.response);
-        else if (outcome !== 'unsupported' && outcome.type === 'broken') fail();
-        else if (this.#waiting.delete(place)) resolve(undefined);
-      });
-      const place = this.#waiting.add({ startMs: runtime.clock.monotonicMs(), lose });
+    return new Promise((resolve, reject) => {
+      const call = { request, options, resultOf, resolve, reject };
+      new Attempt(this.#parts, call, located, peer, startMs).send(local, commands);
+    });
+  }
+}
+
+/** A call with the functions that settle its promise. */
+interface Call<Request, Response, Result> {
+  readonly request: RegionRequest<Request, Response>;
+  readonly options: RegionCallOptions;
+  readonly resultOf: ResultOf<Request, Response, Result>;
+  readonly resolve: (result: Result | Promise<Result>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+class Attempt<Request, Response extends RegionResponse, Result> implements FirstAttempt<Response> {
+  readonly located: CachedRegion;
+  readonly peer: metapb.Peer;
+  readonly startMs: number;
+  readonly #parts: AttemptParts;
+  readonly #call: Call<Request, Response, Result>;
+  #commands: OpenCommands | undefined;
+  #pending: unknown;
+  #place: WaitingPlace<WaitingAttempt> | undefined;
+  #onAbort: (() => void) | undefined;
+  #outcome: CommandOutcome<Response> | undefined;
+  /** The listener of the general path, once that has taken over. */
+  #passOn: ((outcome: CommandOutcome<Response>) => void) | undefined;
+
+  constructor(
+    parts: AttemptParts,
+    call: Call<Request, Response, Result>,
+    located: CachedRegion,
+    peer: metapb.Peer,
+    startMs: number,
+  ) {
+    this.#parts = parts;
+    this.#call = call;
+    this.located = located;
+    this.peer = peer;
+    this.startMs = startMs;
+  }
+
+  /** Sends the request to the store of this process, or else over `commands`. */
+  send(local: LocalStore | undefined, commands: OpenCommands | undefined): void {
+    const { options, request } = this.#call;
+    this.#commands = commands;
+    if (local !== undefined) this.#sendLocally(local);
+    else this.#pending = commands?.start(request.method, this.#build(), (outcome) => this.#hear(outcome));
+    // A store of this process may have answered already.
+    if (this.#outcome !== undefined) return;
+    this.#place = this.#parts.waiting.add(this);
+    if (options.signal === undefined) return;
+    this.#onAbort = this.handOver.bind(this);
+    onceAborted(options.signal, this.#onAbort);
+  }
+
+  handOver(): void {
+    const { options, request, resolve, resultOf } = this.#call;
+    this.#leave();
+    resolve(this.#parts.takeOver(request, options, this).then((answer) => resultOf(answer, request)));
+  }
+
+  finish(limits: AttemptLimits): CommandOutcome<Response> | Promise<CommandOutcome<Response>> {
+    if (this.#outcome !== undefined) return this.#outcome;
+    return withinLimits<CommandOutcome<Response>>(this.#parts.runtime.timers, limits, (hear) => {
+      this.#passOn = hear;
+      return () => this.#commands?.giveUp(this.#pending);
     });
   }
 
-  /** Gives a command up, so that the next attempt asks another peer and looks up the store's address again. */
-  #leave(commands: CommandStream, pending: PendingCommand, regionId: number, peer: metapb.Peer): void {
-    commands.giveUp(pending);
-    this.#options.cache.avoid(regionId, peer);
-    this.#options.channels.doubt(peer.storeId);
+  #build(): Request {
+    const {
+      located: { region },
+      peer,
+    } = this;
+    const context = kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
+    return this.#call.request.build(context, region);
+  }
+
+  #sendLocally(store: LocalStore): void {
+    const { request } = this.#call;
+    const command = store.execute && request.toCommand?.();
+    if (command === undefined) {
+      const answer = store.call(request.method.path, this.#build());
+      if (answer === undefined) this.#hear('unsupported');
+      else followLocalCall<Response>(answer, (outcome) => this.#hear(outcome));
+      return;
+    }
+    const { id: regionId, regionEpoch } = this.located.region;
+    const header = raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer: this.peer });
+    store.execute?.({ header, requests: [command], adminRequest: undefined }, ({ response }) => {
+      this.#hear({ type: 'answered', response: request.fromCommand?.(response) as Response });
+    });
+  }
+
+  #hear(outcome: CommandOutcome<Response>): void {
+    this.#outcome = outcome;
+    if (this.#passOn !== undefined) this.#passOn(outcome);
+    else if (outcome === 'unsupported' || outcome.type !== 'answered') this.handOver();
+    else if (outcome.response.regionError !== undefined) this.handOver();
+    else this.#succeed(outcome.response);
+  }
+
+  #succeed(response: Response): void {
+    const { reject, request, resolve, resultOf } = this.#call;
+    this.#leave();
+    try {
+      resolve(resultOf({ response, region: this.located.region }, request));
+    } catch (error) {
+      reject(error);
+    }
+  }
+
+  #leave(): void {
+    if (this.#place !== undefined) this.#parts.waiting.delete(this.#place);
+    if (this.#onAbort !== undefined) this.#call.options.signal?.removeEventListener('abort', this.#onAbort);
   }
 }

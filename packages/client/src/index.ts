@@ -57,5 +57,5 @@ export type { BatchOptions, RawCallOptions } from './raw-options.ts';
 export type { ScanOptions } from './raw-scan.ts';
 export type { RegionHashReport } from './region-hash.ts';
 export type { Pair, ScanRange } from './scan-range.ts';
-export type { AttemptOutcome, StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
+export type { AttemptOutcome, OpenCommands, StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
 export type { StoreReport } from './store-report.ts';

@@ -1,5 +1,6 @@
 import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
-import { onceAborted, type Timers } from '@flotilla/runtime';
+import type { Timers } from '@flotilla/runtime';
+import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
 /**
@@ -14,7 +15,7 @@ export interface LocalStore {
    */
   call(path: string, request: unknown): Promise<unknown> | undefined;
   /**
-   * Runs a command as the store's regions take it: the short way for single keys. `hear` is called once with the answer, perhaps at
+   * Runs a command as the store's regions take it: the fast path for single keys. `hear` is called once with the answer, perhaps at
    * once. An error of the response's header that is not `outcomeUnknown` means that it took no effect.
    */
   execute?(
@@ -34,11 +35,15 @@ export interface LocalStream {
   close(): void;
 }
 
-/** When an attempt is given up. */
-interface AttemptLimits {
-  readonly signal: AbortSignal;
-  readonly timeoutMs: number | undefined;
-  readonly timers: Timers;
+/** Tells `hear` how a call of a store of this process ends. */
+export function followLocalCall<Response>(
+  answer: Promise<unknown>,
+  hear: (outcome: AttemptOutcome<Response>) => void,
+): void {
+  answer.then(
+    (response) => hear({ type: 'answered', response: response as Response }),
+    (error: unknown) => hear(refusalOf(error)),
+  );
 }
 
 /** Asks a store of this process once; `undefined` when the method has to go through the store's server. Never rejects. */
@@ -46,24 +51,14 @@ export function attemptLocally<Request, Response>(
   store: LocalStore,
   method: MethodDefinition<Request, Response>,
   request: Request,
-  { signal, timeoutMs, timers }: AttemptLimits,
+  limits: AttemptLimits & { readonly timers: Timers },
 ): Promise<AttemptOutcome<Response>> | undefined {
-  if (signal.aborted) return Promise.resolve({ type: 'notSent', cause: signal.reason });
-  const answer = store.call(method.path, request) as Promise<Response> | undefined;
+  if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
+  const answer = store.call(method.path, request);
   if (answer === undefined) return undefined;
-  return new Promise((resolve) => {
-    const giveUp = (): void => end({ type: 'broken', cause: signal.reason ?? new Error('the store did not answer') });
-    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, giveUp);
-    const end = (outcome: AttemptOutcome<Response>): void => {
-      timer?.cancel();
-      signal.removeEventListener('abort', giveUp);
-      resolve(outcome);
-    };
-    onceAborted(signal, giveUp);
-    answer.then(
-      (response) => end({ type: 'answered', response }),
-      (error: unknown) => end(refusalOf(error)),
-    );
+  return withinLimits<AttemptOutcome<Response>>(limits.timers, limits, (hear) => {
+    followLocalCall(answer, hear);
+    return () => true;
   });
 }
 

@@ -1,30 +1,18 @@
 import { flotillapb } from '@flotilla/protocol';
 import { copyBytes, type Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { CallOptions } from './call-deadline.ts';
 import { ClosedError } from './client-error.ts';
 import { type RawClientConfig, type ReadPreference, resolveRawClientConfig } from './config.ts';
-import { GrpcStoreChannels } from './grpc-store-channels.ts';
-import type { LocalStore } from './local-store.ts';
-import { RegionCaller } from './region-call.ts';
-import { RegionDirectory } from './region-directory.ts';
 import { RegionStream } from './region-stream.ts';
 import { ReplicaChoice } from './replica-choice.ts';
-import type { StoreChannels } from './store-channels.ts';
+import { type ClusterReach, createRouting, type Routing } from './routing.ts';
 
 /** The dependencies of a client of a state machine. */
-export interface MachineClientOptions {
+export interface MachineClientOptions extends ClusterReach {
   /** A key of the machine's range: its region has the machine. */
   readonly key: Uint8Array;
-  /** Finds regions and stores. The caller closes it. */
-  readonly schedulerClient: SchedulerClient;
-  readonly runtime: Runtime;
   /** `readPreference` is the default for reads and streams that do not give their own. */
   readonly config?: Partial<RawClientConfig>;
-  /** A store of this process: it is asked without a connection. */
-  readonly localStore?: LocalStore | undefined;
-  /** How stores are reached: over gRPC unless given. Closed with the client. */
-  readonly channels?: StoreChannels | undefined;
   /** Set by a caller that never changes a payload after passing it. Unless set, each payload is copied when the call is made. */
   readonly arePayloadsHandedOver?: boolean | undefined;
 }
@@ -81,24 +69,20 @@ class RoutingMachineClient implements MachineClient {
   readonly #key: Uint8Array;
   readonly #runtime: Runtime;
   readonly #config: RawClientConfig;
-  readonly #directory: RegionDirectory;
-  readonly #channels: StoreChannels;
-  readonly #caller: RegionCaller;
+  readonly #routing: Routing;
   readonly #replicas: ReplicaChoice;
   readonly #own: (payload: Uint8Array) => Uint8Array;
   readonly #streams = new Set<RegionStream<flotillapb.MachineSubscribeRequest, flotillapb.MachinePiece>>();
 
   constructor(options: MachineClientOptions) {
-    const { key, schedulerClient, runtime, config: partial, localStore, channels } = options;
+    const { key, runtime } = options;
     // A call sent twice would count twice, however the caller's records are made.
-    const config = resolveRawClientConfig({ ...partial, retryUnknownWrites: false });
+    const config = resolveRawClientConfig({ ...options.config, retryUnknownWrites: false });
     this.#key = copyBytes(key);
     this.#own = options.arePayloadsHandedOver === true ? (payload) => payload : copyBytes;
     this.#runtime = runtime;
     this.#config = config;
-    this.#directory = new RegionDirectory(schedulerClient, config, runtime);
-    this.#channels = channels ?? new GrpcStoreChannels(schedulerClient, config, runtime, localStore);
-    this.#caller = new RegionCaller({ directory: this.#directory, channels: this.#channels, config, runtime });
+    this.#routing = createRouting({ ...options, config });
     this.#replicas = new ReplicaChoice(runtime.clock);
   }
 
@@ -106,7 +90,7 @@ class RoutingMachineClient implements MachineClient {
     const payload = this.#own(given);
     const key = this.#key;
     const { isRead = false, readPreference } = options;
-    const { response } = await this.#caller.call(
+    const { response } = await this.#routing.caller.call(
       {
         name: isRead ? 'machine read' : 'machine call',
         key,
@@ -131,8 +115,8 @@ class RoutingMachineClient implements MachineClient {
         build: (context) => flotillapb.MachineSubscribeRequest.create({ context, key, payload }),
       },
       {
-        directory: this.#directory,
-        channels: this.#channels,
+        directory: this.#routing.directory,
+        channels: this.#routing.channels,
         config: this.#config,
         runtime: this.#runtime,
         replicas: this.#replicas,
@@ -149,9 +133,7 @@ class RoutingMachineClient implements MachineClient {
   }
 
   async close(): Promise<void> {
-    this.#caller.close();
     for (const stream of [...this.#streams]) stream.end(new ClosedError('the client was closed'));
-    this.#directory.close();
-    this.#channels.close();
+    this.#routing.close();
   }
 }

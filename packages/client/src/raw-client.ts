@@ -1,41 +1,27 @@
-import { type flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { copyBytes, type Runtime, withOwnBytes } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { flotillapb } from '@flotilla/protocol';
+import { copyBytes, withOwnBytes } from '@flotilla/runtime';
 import type { Items } from './batch-cutter.ts';
 import { runBounded } from './bounded-batch.ts';
 import type { CallOptions } from './call-deadline.ts';
-import { InvalidArgumentError, RejectedError } from './client-error.ts';
+import { InvalidArgumentError } from './client-error.ts';
 import { type ClusterCut, takeClusterCut } from './cluster-cut.ts';
 import { type RawClientConfig, resolveRawClientConfig } from './config.ts';
 import { type DeletedRange, type DeleteRangeOptions, deleteRange } from './delete-range.ts';
-import { DirectCalls, type DirectCallsOptions } from './direct-calls.ts';
-import { GrpcStoreChannels } from './grpc-store-channels.ts';
+import { type KeyOperation, KeyRequest, keyResultOf } from './key-request.ts';
 import { KeySpace } from './key-space.ts';
-import type { LocalStore } from './local-store.ts';
 import { type BatchOptions, checkOptionsOf, type RawCallOptions } from './raw-options.ts';
 import { type ScanOptions, scanPages } from './raw-scan.ts';
 import { RegionBatcher, type Write } from './region-batch.ts';
-import { RegionCaller } from './region-call.ts';
-import { RegionDirectory } from './region-directory.ts';
 import { fetchRegionHash, type RegionHashReport } from './region-hash.ts';
-import type { RegionRequest } from './region-request.ts';
+import { type ClusterReach, createRouting, type Routing } from './routing.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
-import type { ShortOperation } from './short-way.ts';
-import type { StoreChannels } from './store-channels.ts';
-import { fetchStoreReports, type StoreReport } from './store-report.ts';
+import { fetchStoreReports, type StoreReport, type StoreReportOptions } from './store-report.ts';
 import { writeMany } from './write-many.ts';
 
 /** The dependencies of a client. */
-export interface RawClientOptions {
-  /** Finds regions and stores. The caller closes it. */
-  readonly schedulerClient: SchedulerClient;
-  readonly runtime: Runtime;
+export interface RawClientOptions extends ClusterReach {
   readonly config?: Partial<RawClientConfig>;
-  /** A store of this process: what it leads is read and written there without a connection. */
-  readonly localStore?: LocalStore | undefined;
-  /** How stores are reached: over gRPC unless given. Closed with the client. */
-  readonly channels?: StoreChannels | undefined;
-  /** Makes the first few calls to each store over frames, so that a program that ends soon does not load gRPC. */
+  /** @deprecated The same as `prefersFrames: 'atFirst'`. */
   readonly beginsOverFrames?: boolean | undefined;
 }
 
@@ -102,51 +88,27 @@ export function createRawClient(options: RawClientOptions): WholeRawClient {
 }
 
 class RoutingRawClient implements WholeRawClient {
-  readonly #schedulerClient: SchedulerClient;
-  readonly #runtime: Runtime;
   readonly #config: RawClientConfig;
   readonly #space: KeySpace;
-  readonly #directory: RegionDirectory;
-  readonly #channels: StoreChannels;
-  readonly #caller: RegionCaller;
+  readonly #routing: Routing;
   readonly #batcher: RegionBatcher;
-  /** The fast path for single keys; used only when writes of unknown outcome are not retried. */
-  readonly #direct: DirectCalls | undefined;
+  /** What the calls to single stores need. */
+  readonly #parts: StoreReportOptions;
 
-  constructor({ schedulerClient, runtime, config: partial, localStore, channels, beginsOverFrames }: RawClientOptions) {
-    const config = resolveRawClientConfig(partial);
-    this.#schedulerClient = schedulerClient;
-    this.#runtime = runtime;
+  constructor(options: RawClientOptions) {
+    const {
+      beginsOverFrames,
+      prefersFrames = beginsOverFrames === true && 'atFirst',
+      runtime,
+      schedulerClient,
+    } = options;
+    const config = resolveRawClientConfig(options.config);
     this.#config = config;
     this.#space = new KeySpace(config.keyPrefix);
-    this.#directory = new RegionDirectory(schedulerClient, config, runtime);
-    let commandsTo: DirectCallsOptions['commandsTo'] = () => undefined;
-    if (channels === undefined) {
-      const grpc = new GrpcStoreChannels(
-        schedulerClient,
-        config,
-        runtime,
-        localStore,
-        beginsOverFrames === true && 'atFirst',
-      );
-      commandsTo = (storeId) => grpc.commandsTo(storeId);
-      this.#channels = grpc;
-    } else this.#channels = channels;
-    this.#caller = new RegionCaller({ directory: this.#directory, channels: this.#channels, config, runtime });
-    this.#batcher = new RegionBatcher({ caller: this.#caller, directory: this.#directory, config });
-    const { cache } = this.#directory;
-    if (!config.retryUnknownWrites) {
-      const runLong: DirectCallsOptions['runLong'] = (operation, left) => this.#runLong(operation, left);
-      this.#direct = new DirectCalls({
-        localStore,
-        channels: this.#channels,
-        commandsTo,
-        cache,
-        config,
-        runtime,
-        runLong,
-      });
-    }
+    this.#routing = createRouting({ ...options, prefersFrames, config });
+    const { caller, channels, directory } = this.#routing;
+    this.#batcher = new RegionBatcher({ caller, directory, config });
+    this.#parts = { schedulerClient, channels, config, runtime };
   }
 
   get(userKey: Uint8Array, options?: RawCallOptions): Promise<Uint8Array | undefined> {
@@ -161,9 +123,9 @@ class RoutingRawClient implements WholeRawClient {
     return this.#run('delete', userKey, undefined, options) as Promise<undefined>;
   }
 
-  /** Runs an operation on the fast path where there is one. Not an async function, which would add promises to every call. */
+  /** Not an async function, which would add promises to every call. */
   #run(
-    name: ShortOperation['name'],
+    name: KeyOperation,
     userKey: Uint8Array,
     value: Uint8Array | undefined,
     options: RawCallOptions | undefined,
@@ -171,37 +133,15 @@ class RoutingRawClient implements WholeRawClient {
     try {
       if (options !== undefined) checkOptionsOf[name](options);
       const key = this.#inner(userKey);
-      return this.#send(
-        { name, key, value: name === 'put' ? this.#ownValue(value as Uint8Array) : undefined },
-        options,
-      );
+      const own = name === 'put' ? this.#ownValue(value as Uint8Array) : undefined;
+      return this.#send(new KeyRequest(name, key, options?.columnFamily, own), options);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #send(operation: ShortOperation, options: RawCallOptions | undefined): Promise<Uint8Array | undefined> {
-    const mayBeShort = options === undefined && (operation.name !== 'get' || this.#config.readPreference === 'leader');
-    return (mayBeShort ? this.#direct?.run(operation) : undefined) ?? this.#runLong(operation, options ?? {});
-  }
-
-  async #runLong({ key, name, value }: ShortOperation, options: RawCallOptions): Promise<Uint8Array | undefined> {
-    const cf = options.columnFamily ?? '';
-    const { rawDelete, rawGet, rawPut } = tinykvpb.TinyKv;
-    if (name === 'get') {
-      const build = (context: kvrpcpb.Context) => kvrpcpb.RawGetRequest.create({ context, key, cf });
-      const { response } = await this.#caller.call({ name, key, isWrite: false, method: rawGet, build }, options);
-      if (response.error !== '') throw new RejectedError(`get: ${response.error}`);
-      return response.notFound ? undefined : response.value;
-    }
-    if (value === undefined) {
-      const build = (context: kvrpcpb.Context) => kvrpcpb.RawDeleteRequest.create({ context, key, cf });
-      await this.#write({ name, key, isWrite: true, method: rawDelete, build }, options);
-    } else {
-      const build = (context: kvrpcpb.Context) => kvrpcpb.RawPutRequest.create({ context, key, value, cf });
-      await this.#write({ name, key, isWrite: true, method: rawPut, build }, options);
-    }
-    return undefined;
+  #send(request: KeyRequest, options: CallOptions | undefined): Promise<Uint8Array | undefined> {
+    return this.#routing.caller.callFor(keyResultOf, request, options);
   }
 
   scan(range?: ScanRange, options?: ScanOptions): AsyncGenerator<Pair> {
@@ -218,7 +158,8 @@ class RoutingRawClient implements WholeRawClient {
 
   async *#pages(range: ScanRange, options: ScanOptions): AsyncGenerator<Pair[]> {
     checkScan(range, this.#config);
-    const pages = scanPages(this.#caller, this.#config, this.#space.innerRange(range), options, this.#runtime.timers);
+    const { timers } = this.#parts.runtime;
+    const pages = scanPages(this.#routing.caller, this.#config, this.#space.innerRange(range), options, timers);
     for await (const page of pages) yield this.#space.outerPairs(page);
   }
 
@@ -227,7 +168,7 @@ class RoutingRawClient implements WholeRawClient {
     const innerKeys = [...keys].map((key) => this.#inner(key));
     const values = new Array<Uint8Array | undefined>(innerKeys.length).fill(undefined);
     await runBounded(innerKeys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
-      values[index] = await this.#send({ name: 'get', key, value: undefined }, options);
+      values[index] = await this.#send(new KeyRequest('get', key, options.columnFamily), options);
       return true;
     });
     return values;
@@ -253,9 +194,7 @@ class RoutingRawClient implements WholeRawClient {
 
   storeReports(options: CallOptions = {}): Promise<readonly StoreReport[]> {
     checkOptionsOf.storeReports(options);
-    const schedulerClient = this.#schedulerClient;
-    const parts = { schedulerClient, channels: this.#channels, config: this.#config, runtime: this.#runtime };
-    return fetchStoreReports(parts, options);
+    return fetchStoreReports(this.#parts, options);
   }
 
   regionHash(
@@ -264,22 +203,16 @@ class RoutingRawClient implements WholeRawClient {
     options: CallOptions = {},
   ): Promise<RegionHashReport> {
     checkOptionsOf.regionHash(options);
-    const parts = { channels: this.#channels, config: this.#config, runtime: this.#runtime };
-    return fetchRegionHash(parts, storeId, request, options);
+    return fetchRegionHash(this.#parts, storeId, request, options);
   }
 
   takeCut(options: CallOptions = {}): Promise<ClusterCut> {
     checkOptionsOf.takeCut(options);
-    const schedulerClient = this.#schedulerClient;
-    const parts = { schedulerClient, channels: this.#channels, config: this.#config, runtime: this.#runtime };
-    return takeClusterCut(parts, options);
+    return takeClusterCut(this.#parts, options);
   }
 
   async close(): Promise<void> {
-    this.#direct?.close();
-    this.#caller.close();
-    this.#directory.close();
-    this.#channels.close();
+    this.#routing.close();
   }
 
   /** A copy of a key, as the cluster has it. @throws {InvalidArgumentError} for an empty key, or one that is too long. */
@@ -295,17 +228,9 @@ class RoutingRawClient implements WholeRawClient {
     return copyBytes(value);
   }
 
-  async #write<Request>(
-    request: RegionRequest<Request, kvrpcpb.RawPutResponse>,
-    options: RawCallOptions,
-  ): Promise<void> {
-    const { response } = await this.#caller.call(request, options);
-    if (response.error !== '') throw new RejectedError(`${request.name}: ${response.error}`);
-  }
-
   #writeMany<Item>(items: Items<Item>, options: BatchOptions, toWrite: (item: Item) => Write): Promise<number> {
     const concurrency = concurrencyOf(options, this.#config.writeBatchConcurrency);
-    const parts = { batcher: this.#batcher, config: this.#config, timers: this.#runtime.timers };
+    const parts = { batcher: this.#batcher, config: this.#config, timers: this.#parts.runtime.timers };
     return writeMany(items, toWrite, { ...options, concurrency }, parts);
   }
 }

@@ -1,6 +1,6 @@
-import { type errorpb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { type Runtime, retryPauseMs } from '@flotilla/runtime';
-import { CallDeadline, type CallOptions } from './call-deadline.ts';
+import { CallDeadline } from './call-deadline.ts';
 import { isTooLarge, refusedError } from './call-failure.ts';
 import {
   type ClientError,
@@ -13,14 +13,20 @@ import {
   UnavailableError,
 } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
-import { FirstAttempts, type FirstAttemptsOptions } from './first-attempts.ts';
+import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
 import type { LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import { describeRefusal, learnFromRefusal } from './region-refusal.ts';
-import { type RegionAnswer, type RegionRequest, reportUnknownOutcome } from './region-request.ts';
+import {
+  type RegionAnswer,
+  type RegionCallOptions,
+  type RegionRequest,
+  type RegionResponse,
+  reportUnknownOutcome,
+} from './region-request.ts';
 import { ReplicaChoice } from './replica-choice.ts';
-import type { StoreChannels } from './store-channels.ts';
+import type { AttemptOutcome, StoreChannels } from './store-channels.ts';
 
 /** The dependencies of calls. */
 export interface RegionCallerOptions {
@@ -28,10 +34,10 @@ export interface RegionCallerOptions {
   readonly channels: StoreChannels;
   readonly config: RawClientConfig;
   readonly runtime: Runtime;
-  /** A store of this process, for requests that may be repeated. */
+  /** A store of this process, for first attempts. */
   readonly localStore?: LocalStore | undefined;
-  /** Open streams to other stores, for the same requests. */
-  readonly commandsTo?: FirstAttemptsOptions['commandsTo'];
+  /** Connections for first attempts at other stores. Defaults to those of `channels`. */
+  readonly commandsTo?: StoreChannels['commandsTo'] | undefined;
 }
 
 /** How one round of a call ended: with an answer, for good, or to be repeated. */
@@ -40,62 +46,88 @@ type Round<Response> =
   | { readonly type: 'failed'; readonly error: ClientError }
   | { readonly type: 'retry'; readonly isAtOnce: boolean; readonly error: ClientError };
 
+/** A region with the peer that an attempt went to. `isReplica` says that the peer was chosen as any replica, not as the leader. */
+interface AskedPeer extends CachedRegion {
+  readonly leader: metapb.Peer;
+  readonly isReplica: boolean;
+}
+
+const noOptions: RegionCallOptions = {};
+const asItIs = <Answer>(answer: Answer): Answer => answer;
+
 /**
  * Sends requests to the regions of their keys: finds the region and its leader, follows what the stores answer, and retries
- * within the call's time.
+ * within the call's time. Most calls end on the fast path of `FirstAttempts`; this class is the general path.
  *
  * Invariant: a write is repeated only when every earlier attempt certainly took no effect, unless `retryUnknownWrites`.
  */
 export class RegionCaller {
   readonly #options: RegionCallerOptions;
   readonly #replicas: ReplicaChoice;
-  readonly #first: FirstAttempts | undefined;
+  readonly #first: FirstAttempts;
   readonly #underWay = new Set<CallDeadline>();
   #isClosed = false;
 
   constructor(options: RegionCallerOptions) {
     this.#options = options;
     this.#replicas = new ReplicaChoice(options.runtime.clock);
-    const { commandsTo, directory, localStore } = options;
-    this.#first = (localStore ?? commandsTo) && new FirstAttempts({ ...options, cache: directory.cache });
+    const { channels, config, directory, localStore, runtime } = options;
+    this.#first = new FirstAttempts({
+      cache: directory.cache,
+      commandsTo: options.commandsTo ?? ((storeId) => channels.commandsTo?.(storeId)),
+      config,
+      localStore,
+      runtime,
+      takeOver: (request, callOptions, first) => this.#callInTime(request, callOptions, first),
+    });
   }
 
   /** Ends the calls under way and refuses new ones. */
   close(): void {
     this.#isClosed = true;
-    this.#first?.close();
+    // The attempts that are handed over end with the other calls.
+    this.#first.close();
     for (const deadline of this.#underWay) deadline.end(new ClosedError('the client was closed'));
   }
 
   /** @throws {ClientError} with the code that tells how the call ended. */
-  async call<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
+  call<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
-    { signal, timeoutMs = this.#options.config.requestTimeoutMs }: CallOptions = {},
+    options?: RegionCallOptions,
   ): Promise<RegionAnswer<Response>> {
-    const { runtime, config } = this.#options;
-    if (this.#isClosed) throw new ClosedError('the client was closed');
-    let leftMs = timeoutMs;
-    if (this.#first !== undefined && signal === undefined && timeoutMs >= config.attemptTimeoutMs) {
-      const startMs = runtime.clock.monotonicMs();
-      const attempt = this.#first.run(request);
-      const answer = attempt === undefined ? undefined : await attempt;
-      if (answer !== undefined) return answer;
-      if (this.#isClosed) throw new ClosedError('the client was closed');
-      leftMs = Math.max(1, Math.round(timeoutMs - (runtime.clock.monotonicMs() - startMs)));
-    }
-    const deadline = new CallDeadline(runtime, leftMs, signal);
+    return this.callFor(asItIs, request, options);
+  }
+
+  /** As `call`, but resolves with what `resultOf` makes of the answer, which saves the caller a promise. */
+  callFor<Request, Response extends RegionResponse, Result>(
+    resultOf: ResultOf<Request, Response, Result>,
+    request: RegionRequest<Request, Response>,
+    options: RegionCallOptions = noOptions,
+  ): Promise<Result> {
+    if (this.#isClosed) return Promise.reject(new ClosedError('the client was closed'));
+    const fast = this.#first.run(resultOf, request, options);
+    return fast ?? this.#callInTime(request, options).then((answer) => resultOf(answer, request));
+  }
+
+  async #callInTime<Request, Response extends RegionResponse>(
+    request: RegionRequest<Request, Response>,
+    { signal, sinceMs, timeoutMs = this.#options.config.requestTimeoutMs }: RegionCallOptions,
+    first?: FirstAttempt<Response>,
+  ): Promise<RegionAnswer<Response>> {
+    const deadline = new CallDeadline(this.#options.runtime, timeoutMs, signal, sinceMs ?? first?.startMs);
     this.#underWay.add(deadline);
     try {
-      return await this.#repeat(request, deadline);
+      return await this.#repeat(request, deadline, first);
     } finally {
       this.#underWay.delete(deadline);
       deadline.dispose();
     }
   }
 
-  async #repeat<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
+  async #repeat<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
     deadline: CallDeadline,
+    first: FirstAttempt<Response> | undefined,
   ): Promise<RegionAnswer<Response>> {
     const { config } = this.#options;
     /** The first attempt whose effect is unknown; from then on the call can only succeed or end as unknown. */
@@ -103,8 +135,10 @@ export class RegionCaller {
     let last: ClientError | undefined;
     let pauses = 0;
     for (let attempt = 0; attempt < config.maxAttempts; attempt += 1) {
-      if (deadline.ended !== undefined) break;
-      const round = await this.#round(request, attempt, deadline);
+      // An attempt that was sent is judged even if the time is over, since it may have taken effect.
+      let round = attempt === 0 && first !== undefined ? await this.#finish(request, first, deadline) : undefined;
+      if (round === undefined && deadline.ended !== undefined) break;
+      round ??= await this.#round(request, attempt, deadline);
       if (round.type === 'done') return round.answer;
       if (round.type === 'failed') throw doubt ?? round.error;
       // Earlier failures tell more than that the time has passed.
@@ -121,7 +155,23 @@ export class RegionCaller {
     throw doubt ?? ended(request.name, deadline, last);
   }
 
-  async #round<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
+  /** Ends an attempt of the fast path; `undefined` when the store does not take the request that way. */
+  async #finish<Request, Response extends RegionResponse>(
+    request: RegionRequest<Request, Response>,
+    first: FirstAttempt<Response>,
+    deadline: CallDeadline,
+  ): Promise<Round<Response> | undefined> {
+    const { channels, runtime } = this.#options;
+    const { located, peer, startMs } = first;
+    const limitMs = this.#attemptTimeoutMs(request);
+    const timeoutMs = limitMs && Math.max(0, startMs + limitMs - runtime.clock.monotonicMs());
+    const outcome = await first.finish({ signal: deadline.signal, timeoutMs });
+    if (outcome === 'unsupported') return undefined;
+    if (outcome.type !== 'answered') channels.doubt(peer.storeId);
+    return this.#weigh(request, outcome, { region: located.region, leader: peer, isReplica: false }, deadline);
+  }
+
+  async #round<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
     attempt: number,
     deadline: CallDeadline,
@@ -146,27 +196,42 @@ export class RegionCaller {
     const { region } = located;
     const { id: regionId, regionEpoch } = region;
     const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, replicaRead: replica !== undefined });
-    const mayRepeat = !request.isWrite || config.retryUnknownWrites;
     const outcome = await channels.attempt(
       peer.storeId,
       request.method,
       request.build(context, region),
       deadline.signal,
-      mayRepeat ? config.attemptTimeoutMs : undefined,
+      this.#attemptTimeoutMs(request),
     );
+    return this.#weigh(request, outcome, { region, leader: peer, isReplica: replica !== undefined }, deadline);
+  }
+
+  /** An attempt that may not be repeated has no limit of its own: giving it up would leave its outcome unknown. */
+  #attemptTimeoutMs({ isWrite }: { readonly isWrite: boolean }): number | undefined {
+    const { attemptTimeoutMs, retryUnknownWrites } = this.#options.config;
+    return !isWrite || retryUnknownWrites ? attemptTimeoutMs : undefined;
+  }
+
+  #weigh<Request, Response extends RegionResponse>(
+    request: RegionRequest<Request, Response>,
+    outcome: AttemptOutcome<Response>,
+    asked: AskedPeer,
+    deadline: CallDeadline,
+  ): Round<Response> {
+    const { storeId } = asked.leader;
     switch (outcome.type) {
       case 'answered':
-        return this.#judge(request, outcome.response, replica === undefined ? located : { region, leader: replica });
+        return this.#judge(request, outcome.response, asked);
       case 'refused': {
         const error = refusedError(request.name, outcome);
         // A server that does not know the call may be another program, at the address of a store that is gone.
-        if (error instanceof RejectedError) this.#avoid(region, peer, replica !== undefined);
+        if (error instanceof RejectedError) this.#avoid(asked);
         return { type: 'failed', error };
       }
       case 'notSent':
-        this.#avoid(region, peer, replica !== undefined);
+        this.#avoid(asked);
         return later(
-          deadline.ended ?? new UnavailableError(`${request.name}: store ${peer.storeId} cannot be reached`, outcome),
+          deadline.ended ?? new UnavailableError(`${request.name}: store ${storeId} cannot be reached`, outcome),
         );
       case 'broken':
         reportUnknownOutcome(request);
@@ -175,17 +240,17 @@ export class RegionCaller {
           const text = `${request.name}: ${(outcome.cause as Error).message}`;
           return { type: 'failed', error: new RejectedError(text, { cause: outcome.cause }) };
         }
-        this.#avoid(region, peer, replica !== undefined);
-        return later(brokenError(request, peer.storeId, deadline, outcome.cause));
+        this.#avoid(asked);
+        return later(brokenError(request, storeId, deadline, outcome.cause));
     }
   }
 
-  #avoid(region: metapb.Region, peer: metapb.Peer, isReplica: boolean): void {
+  #avoid({ region, leader: peer, isReplica }: AskedPeer): void {
     if (isReplica) this.#replicas.rest(peer.storeId);
     this.#options.directory.cache.avoid(region.id, peer);
   }
 
-  #judge<Request, Response extends { readonly regionError: errorpb.Error | undefined }>(
+  #judge<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
     response: Response,
     asked: CachedRegion,

@@ -1,4 +1,5 @@
-// What clients of other protocols are made of: how requests find the stores that lead their keys' regions.
+// What every client is made of: how requests find the stores that lead their keys' regions.
+import type { FramePreference } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { RawClientConfig } from './config.ts';
@@ -9,47 +10,80 @@ import { RegionDirectory } from './region-directory.ts';
 import type { StoreChannels } from './store-channels.ts';
 
 export type { CachedRegion } from './region-cache.ts';
-export type { RegionAnswer, RegionRequest } from './region-request.ts';
+export type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
 export { RegionCaller, RegionDirectory };
 
-/** Creates channels for requests that concern a single store. The caller closes them. */
-export function createStoreChannels(options: Omit<RoutingOptions, 'channels'>): StoreChannels {
-  return new GrpcStoreChannels(options.schedulerClient, options.config, options.runtime, options.localStore);
-}
-
-/** The dependencies of routing. */
-export interface RoutingOptions {
+/** How a client of any kind reaches its cluster. */
+export interface ClusterReach {
   /** Finds regions and stores. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
-  readonly config: RawClientConfig;
+  /** A store of this process: what it leads is read and written there without a connection. */
   readonly localStore?: LocalStore | undefined;
-  /** How stores are reached: over gRPC unless given. Closed with the routing. */
+  /** How stores are reached: over gRPC unless given. Closed with the client. */
   readonly channels?: StoreChannels | undefined;
+  /** Which single calls go over frames, so that a program that ends soon does not load gRPC. Defaults to none. */
+  readonly prefersFrames?: FramePreference | undefined;
+  /** Routes that are shared with other clients; they stand for the three options above. The caller closes them. */
+  readonly routes?: Routes | undefined;
 }
 
-/** Routes requests to the regions of a cluster. */
+/** The dependencies of routing. */
+export interface RoutingOptions extends ClusterReach {
+  readonly config: RawClientConfig;
+}
+
+/** The cached regions of a cluster and the connections to its stores, which any number of clients may share. */
+export interface Routes {
+  readonly directory: RegionDirectory;
+  readonly channels: StoreChannels;
+  readonly localStore: LocalStore | undefined;
+  /** Ends the connections. */
+  close(): void;
+}
+
+/** One client's way to the regions: its own caller, with its own limits, over routes. */
 export interface Routing {
   readonly caller: RegionCaller;
   readonly directory: RegionDirectory;
-  /** Ends the connections; what is under way rejects. */
+  readonly channels: StoreChannels;
+  /** Rejects the calls under way, and closes the routes unless they are shared. */
   close(): void;
+}
+
+/** Creates channels for requests that concern a single store. The caller closes them. */
+export function createStoreChannels(options: Omit<RoutingOptions, 'channels' | 'routes'>): StoreChannels {
+  const { config, localStore, prefersFrames, runtime, schedulerClient } = options;
+  return new GrpcStoreChannels(schedulerClient, config, runtime, localStore, prefersFrames);
+}
+
+/** Creates routes, which connect to a store when it is first asked. The caller closes them. */
+export function createRoutes(options: Omit<RoutingOptions, 'routes'>): Routes {
+  const directory = new RegionDirectory(options.schedulerClient, options.config, options.runtime);
+  const channels = options.channels ?? createStoreChannels(options);
+  return {
+    directory,
+    channels,
+    localStore: options.localStore,
+    close() {
+      directory.close();
+      channels.close();
+    },
+  };
 }
 
 /** Opens a way to the regions of the cluster that `schedulerClient` knows. */
 export function createRouting(options: RoutingOptions): Routing {
-  const { config, localStore, runtime, schedulerClient } = options;
-  const directory = new RegionDirectory(schedulerClient, config, runtime);
-  const channels = options.channels ?? new GrpcStoreChannels(schedulerClient, config, runtime, localStore);
-  const commandsTo = channels instanceof GrpcStoreChannels ? channels.commandsTo.bind(channels) : undefined;
-  const caller = new RegionCaller({ directory, channels, commandsTo, config, runtime, localStore });
+  const { config, routes = createRoutes(options), runtime } = options;
+  const { channels, directory, localStore } = routes;
+  const caller = new RegionCaller({ directory, channels, config, runtime, localStore });
   return {
     caller,
     directory,
+    channels,
     close() {
       caller.close();
-      directory.close();
-      channels.close();
+      if (routes !== options.routes) routes.close();
     },
   };
 }

@@ -38,6 +38,23 @@ export interface StoreStream<Response> {
   close(): void;
 }
 
+/** How a command ended; `unsupported` when the store turns out not to take it this way, and has not begun with it. */
+export type CommandOutcome<Response = Uint8Array> = AttemptOutcome<Response> | 'unsupported';
+
+/** A connection that stands, and takes requests without a promise, a signal or a timer for each. */
+export interface OpenCommands<Pending = unknown> {
+  /** Whether requests of a method can go this way. */
+  takes(method: { readonly path: string }): boolean;
+  /** Sends a request once. `settle` hears later how it ended, unless it is given up. */
+  start<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    settle: (outcome: CommandOutcome<Response>) => void,
+  ): Pending;
+  /** Stops waiting for a request. Returns `false` if it was never sent. */
+  giveUp(pending: Pending): boolean | undefined;
+}
+
 /** How requests reach stores. */
 export interface StoreChannels {
   /** Sends one request once. Never rejects. `timeoutMs` bounds the time from sending to the answer. */
@@ -54,6 +71,8 @@ export interface StoreChannels {
     method: MethodDefinition<Request, Response>,
     request: Request,
   ): StoreStream<Response>;
+  /** The connection for first attempts at a store; `undefined` while none stands, or the store is in doubt. */
+  commandsTo?(storeId: number): OpenCommands | undefined;
   /** Marks a store's address to be looked up again: the store could not be reached, or another store answered there. */
   doubt(storeId: number): void;
   close(): void;

@@ -1,8 +1,5 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 
-/** Why a call gets no answer. */
-export type GiveUpReason = 'deadline' | 'closed';
-
 /** A call's link in the list of waiting calls. */
 export interface WaitingPlace<Call> {
   /** `undefined` once the call waits no more. */
@@ -17,22 +14,18 @@ export interface WaitingPlace<Call> {
  * A linked list, which needs no hashing and, unlike a `Set`, keeps no answered call alive (see `TransientMap`).
  */
 export class WaitingCalls<Call extends { readonly startMs: number }> {
-  readonly #giveUp: (call: Call, reason: GiveUpReason) => void;
+  readonly #onEnd: (call: Call) => void;
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #timeoutMs: number;
   #oldest: WaitingPlace<Call> | undefined;
   #newest: WaitingPlace<Call> | undefined;
   #timer: TimerHandle | undefined;
 
-  /** `giveUp` ends a call at its deadline, or because the client is closed. */
-  constructor(
-    runtime: Pick<Runtime, 'clock' | 'timers'>,
-    timeoutMs: number,
-    giveUp: (call: Call, reason: GiveUpReason) => void,
-  ) {
+  /** `onEnd` gets each call that has waited for `timeoutMs`, or still waits at `close`. */
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, timeoutMs: number, onEnd: (call: Call) => void) {
     this.#runtime = runtime;
     this.#timeoutMs = timeoutMs;
-    this.#giveUp = giveUp;
+    this.#onEnd = onEnd;
   }
 
   /** Adds a call; returns the place that `delete` takes. */
@@ -45,10 +38,10 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
     return place;
   }
 
-  /** Takes out a call that is answered; tells whether it was still due. */
-  delete(place: WaitingPlace<Call>): boolean {
+  /** Takes out a call, unless it is out already. */
+  delete(place: WaitingPlace<Call>): void {
     const { call, newer, older } = place;
-    if (call === undefined) return false;
+    if (call === undefined) return;
     if (older === undefined) this.#oldest = newer;
     else older.newer = newer;
     if (newer === undefined) this.#newest = older;
@@ -56,13 +49,12 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
     place.call = undefined;
     place.older = undefined;
     place.newer = undefined;
-    return true;
   }
 
   close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    while (this.#oldest !== undefined) this.#end(this.#oldest, 'closed');
+    while (this.#oldest !== undefined) this.#end(this.#oldest);
   }
 
   #expire(): void {
@@ -74,13 +66,13 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
         this.#timer = this.#runtime.timers.after(leftMs, () => this.#expire());
         return;
       }
-      this.#end(this.#oldest, 'deadline');
+      this.#end(this.#oldest);
     }
   }
 
-  #end(place: WaitingPlace<Call>, reason: GiveUpReason): void {
+  #end(place: WaitingPlace<Call>): void {
     const call = place.call as Call;
     this.delete(place);
-    this.#giveUp(call, reason);
+    this.#onEnd(call);
   }
 }

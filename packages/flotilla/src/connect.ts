@@ -1,10 +1,8 @@
-import { createRawClient } from '@flotilla/client';
-import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, optionCheck, silentLogger } from '@flotilla/runtime';
 import { defaultGrpcSchedulerClientConfig, GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles, findUser } from '@flotilla/security';
-import { createTransactionClient } from '@flotilla/transaction';
-import { Database } from './database.ts';
+import type { Database } from './database.ts';
+import { databaseOver } from './database-over.ts';
 
 /** How a cluster is reached. */
 export interface ConnectOptions {
@@ -17,6 +15,9 @@ export interface ConnectOptions {
   /** Gives up connecting. */
   readonly signal?: AbortSignal | undefined;
 }
+
+/** The program may end after a few calls, and then need not load gRPC. */
+const prefersFrames = 'atFirst';
 
 const checkOptions = optionCheck<ConnectOptions>('connect', { certs: true, user: true, timeoutMs: true, signal: true });
 
@@ -41,7 +42,7 @@ export async function connect(
   const runtime = { ...world, certificates };
   const schedulerClient = await GrpcSchedulerClient.connect({
     endpoints,
-    beginsOverFrames: true,
+    prefersFrames,
     runtime,
     config: {
       connectTimeoutMs: timeoutMs,
@@ -50,20 +51,9 @@ export async function connect(
     },
     ...(signal === undefined ? {} : { signal }),
   });
-  const client = createRawClient({
-    schedulerClient,
-    runtime,
-    beginsOverFrames: true,
-    config: { requestTimeoutMs: timeoutMs },
-  });
-  return new Database({
-    client,
-    transact: (encoding) => createTransactionClient({ schedulerClient, runtime, encoding, config: { timeoutMs } }),
-    coordinate: () => coordinatorOver({ runtime, schedulerClient, schedulers: endpoints }),
-    cluster: { runtime, schedulerClient },
-    close: async () => {
-      certificates?.close();
-      await schedulerClient.close();
-    },
-  });
+  const close = async (): Promise<void> => {
+    certificates?.close();
+    await schedulerClient.close();
+  };
+  return databaseOver({ runtime, schedulerClient, prefersFrames }, { timeoutMs, schedulers: endpoints, close });
 }

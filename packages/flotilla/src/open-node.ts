@@ -1,8 +1,6 @@
-import { createRawClient } from '@flotilla/client';
-import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { createTransactionClient } from '@flotilla/transaction';
-import { Database } from './database.ts';
+import type { Database } from './database.ts';
+import { databaseOver } from './database-over.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
 export interface NodeOptions {
@@ -43,14 +41,7 @@ export async function openNode(dataDir: string, options: NodeOptions, timeoutMs:
     process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_NODE_STOPPED' });
     return node.close().catch(() => {});
   });
-  const parts = node.clientParts;
-  return new Database({
-    client: createRawClient({ ...parts, config: { requestTimeoutMs: timeoutMs } }),
-    transact: (encoding) => createTransactionClient({ ...parts, encoding, config: { timeoutMs } }),
-    coordinate: () => coordinatorOver(parts),
-    cluster: parts,
-    close: () => node.close(),
-  });
+  return databaseOver(node.clientParts, { timeoutMs, close: () => node.close() });
 }
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */

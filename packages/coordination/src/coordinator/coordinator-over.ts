@@ -1,4 +1,5 @@
 import { createMachineClient, type LocalStore } from '@flotilla/client';
+import type { Routes } from '@flotilla/client/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { ClientChannel } from '../embedded/client-channel.ts';
@@ -17,6 +18,8 @@ export interface CoordinatedCluster {
   readonly schedulers?: readonly string[] | undefined;
   /** The store of this process, if the cluster has one. */
   readonly localStore?: LocalStore | undefined;
+  /** The cached regions and the connections of the program's other clients. The caller closes them, after the coordinator. */
+  readonly routes?: Routes | undefined;
 }
 
 /**
@@ -24,13 +27,14 @@ export interface CoordinatedCluster {
  * cluster answers.
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
-  const { runtime, schedulerClient, schedulers, localStore } = cluster;
+  const { runtime, schedulerClient, schedulers, localStore, routes } = cluster;
   const client = createMachineClient({
     key: machineRange.start,
     schedulerClient,
     runtime,
     config: clientConfig,
     localStore,
+    routes,
     arePayloadsHandedOver: true,
   });
   const backend = new MachineBackend(new ClientChannel(client, async () => {}), {

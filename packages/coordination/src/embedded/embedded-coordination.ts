@@ -1,4 +1,4 @@
-import { createMachineClient, FramedStoreChannels, type RawClientConfig } from '@flotilla/client';
+import { createMachineClient, type RawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient, type SchedulerClient } from '@flotilla/scheduler-client';
 import { BackendError } from '../backend/backend-error.ts';
@@ -92,9 +92,8 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
     const code = signal?.aborted === true ? 'cancelled' : 'unavailable';
     throw new BackendError(code, `no scheduler could be reached at ${schedulers.join(', ')}`, { cause });
   }
-  const parts = { schedulerClient, runtime, config: clientConfig };
-  const channels = isShortLived ? new FramedStoreChannels(parts) : undefined;
-  const client = createMachineClient({ key: machineRange.start, ...parts, channels, arePayloadsHandedOver: true });
+  const reach = { schedulerClient, runtime, config: clientConfig, prefersFrames: isShortLived };
+  const client = createMachineClient({ key: machineRange.start, ...reach, arePayloadsHandedOver: true });
   const channel = new ClientChannel(client, () => schedulerClient.close());
   const name = `embedded at ${schedulers.join(', ')}`;
   const location = (): BackendLocation =>

@@ -1,5 +1,6 @@
 import { type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import type { FramePreference } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient } from '../scheduler-client.ts';
@@ -26,10 +27,10 @@ export interface GrpcSchedulerClientOptions {
   readonly signal?: AbortSignal;
   /**
    * Makes calls over frames for as long as these are answered, and over gRPC after that. For programs that end soon: gRPC takes more time to
-   * load than such a program needs for all its calls.
+   * load than such a program needs for all its calls. With `atFirst`, only the first few calls go over frames.
    */
-  readonly prefersFrames?: boolean | undefined;
-  /** Makes only the first few calls over frames, so that a program that ends soon does not load gRPC. */
+  readonly prefersFrames?: FramePreference | undefined;
+  /** @deprecated The same as `prefersFrames: 'atFirst'`. */
   readonly beginsOverFrames?: boolean | undefined;
   /**
    * Whether the client is a node's, whose endpoints may be stale. Any other client refuses endpoints of different clusters, and goes on with the

@@ -1,14 +1,9 @@
 import type { CallOptions } from '@flotilla/client';
-import type { CachedRegion, RegionCaller, RegionDirectory } from '@flotilla/client/routing';
-import type { errorpb, kvrpcpb, MethodDefinition, metapb } from '@flotilla/protocol';
+import type { CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
+import type { kvrpcpb, MethodDefinition, metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { Parting } from './parting.ts';
-
-/** Every answer can tell that the region refused the request. */
-export interface RegionResponse {
-  readonly regionError: errorpb.Error | undefined;
-}
 
 /** A request for the regions of some items' keys. */
 export interface GroupRequest<Item, Request, Response> {

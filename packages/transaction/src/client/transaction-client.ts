@@ -1,6 +1,6 @@
-import type { LocalStore, RawClientConfig, StoreChannels } from '@flotilla/client';
-import { createRouting } from '@flotilla/client/routing';
-import { optionCheck, type Runtime, TransientMap } from '@flotilla/runtime';
+import type { RawClientConfig } from '@flotilla/client';
+import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
+import { optionCheck, TransientMap } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { CollectionCallOptions } from '../collection/call-options.ts';
 import { ChangeFeeds } from '../collection/change-feed.ts';
@@ -31,17 +31,10 @@ import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
 
 /** The dependencies of a client of transactions. */
-export interface TransactionClientOptions {
-  /** Finds regions and stores, and gives out timestamps. The caller closes it. */
-  readonly schedulerClient: SchedulerClient;
-  readonly runtime: Runtime;
+export interface TransactionClientOptions extends ClusterReach {
   readonly config?: Partial<TransactionConfig> | undefined;
   /** How stores are asked. */
   readonly routing?: Partial<RawClientConfig> | undefined;
-  /** A store of this process: what it leads is read and written there without a connection. */
-  readonly localStore?: LocalStore | undefined;
-  /** How stores are reached: over gRPC unless given. Closed with the client. */
-  readonly channels?: StoreChannels | undefined;
 }
 
 /** How the closure of `transaction` is run. */
@@ -122,7 +115,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
   readonly #entries: CollectionParts;
   readonly #parts: ClientParts;
   readonly #codec: DataCodec<Data>;
-  readonly #routing: ReturnType<typeof createRouting>;
+  readonly #routing: Routing;
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
   readonly #retryQueue: RetryQueue;
@@ -130,16 +123,10 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
   #isClosed = false;
 
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
-    const { channels, localStore, runtime, schedulerClient } = options;
+    const { runtime, schedulerClient } = options;
     const config = resolveTransactionConfig(options.config);
     const routingConfig = routingConfigOf(options.routing);
-    const routing = createRouting({
-      channels,
-      localStore,
-      runtime,
-      schedulerClient,
-      config: routingConfig,
-    });
+    const routing = createRouting({ ...options, config: routingConfig });
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);

@@ -19,7 +19,7 @@ export const clientMutants: readonly Mutant[] = [
         module: 'client/region-call',
         find: 'reportUnknownOutcome(request);\n                if (!request.isWrite && isTooLarge(outcome.cause)) {',
         replace:
-          'reportUnknownOutcome(request); return later(brokenError(request, peer.storeId, deadline, outcome.cause)); {',
+          'reportUnknownOutcome(request); return later(brokenError(request, storeId, deadline, outcome.cause)); {',
       },
     ],
   },

@@ -1,0 +1,42 @@
+import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
+import { type ClusterReach, createRoutes } from '@flotilla/client/routing';
+import { coordinatorOver } from '@flotilla/coordination';
+import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
+import { Database } from './database.ts';
+
+/** What differs between the databases of `connect` and `open`. */
+export interface DatabasePlan {
+  /** The default timeout of calls. */
+  readonly timeoutMs: number;
+  /** The scheduler's addresses, for a cluster that is reached over the network alone. */
+  readonly schedulers?: readonly string[] | undefined;
+  /** Called with each client of transactions when it has been made. */
+  readonly onTransact?: ((client: TransactionClient<unknown>) => void) | undefined;
+  /** Closes what `reach` names, after all clients. */
+  readonly close: () => Promise<void>;
+}
+
+/** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
+export function databaseOver(
+  reach: ClusterReach,
+  { close, onTransact, schedulers, timeoutMs }: DatabasePlan,
+): Database {
+  const { runtime, schedulerClient } = reach;
+  const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
+  const routes = createRoutes({ ...reach, config });
+  const shared = { runtime, schedulerClient, routes };
+  return new Database({
+    client: createRawClient({ ...shared, config }),
+    transact(encoding) {
+      const client = createTransactionClient({ ...shared, encoding, config: { timeoutMs } });
+      onTransact?.(client);
+      return client;
+    },
+    coordinate: () => coordinatorOver({ ...shared, schedulers }),
+    cluster: shared,
+    close() {
+      routes.close();
+      return close();
+    },
+  });
+}
