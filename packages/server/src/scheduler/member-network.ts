@@ -1,57 +1,76 @@
 import { flotillapb } from '@flotilla/protocol';
 import { type Message, toWireMessage } from '@flotilla/raft';
-import type { Runtime } from '@flotilla/runtime';
+import { Connection, type ConnectionOptions } from '@flotilla/rpc/client';
+import { createSystemTimers, type Runtime } from '@flotilla/runtime';
 import type { MemberNetwork } from '@flotilla/scheduler';
-import { openClient } from '@flotilla/security/grpc';
-import { type Client, Metadata, status } from '@grpc/grpc-js';
-import { MemberFrames } from './member-frames.ts';
+import { status } from '@grpc/grpc-js';
 
 /** Bytes of a delivery in one message of its stream. */
 const pieceBytes = 1024 * 1024;
 /** How long a delivery may take: this, and so much more for each piece. */
 const deliveryTimeoutMs = 2000;
 const pieceTimeoutMs = 500;
+/** The time for one piece, which is all that a delivery over frames has. */
+const timeoutMs = deliveryTimeoutMs + pieceTimeoutMs;
+/** How often frames are tried with a member. They always fail with a member of an earlier version. */
+const framesRetryMs = 30_000;
+const connectionSettings = {
+  clusterId: undefined,
+  connectTimeoutMs: timeoutMs,
+  keepaliveTimeMs: 10_000,
+  keepaliveTimeoutMs: timeoutMs,
+  channelOptions: {
+    'grpc.initial_reconnect_backoff_ms': 100,
+    'grpc.max_reconnect_backoff_ms': 1000,
+    'grpc.enable_retries': 0,
+  },
+};
 
-/** Carries messages between members of a scheduler over gRPC, and small ones over frames once a member has answered. */
+/**
+ * Carries messages between members of a scheduler: as streams of gRPC, which every version takes, and small ones over frames once a member
+ * has answered. A stream for each heartbeat would be about a quarter of what an idle node does.
+ */
 export class GrpcMemberNetwork implements MemberNetwork {
-  readonly #runtime: Pick<Runtime, 'certificates' | 'clock'>;
-  readonly #clients = new Map<string, Client>();
-  readonly #frames: MemberFrames | undefined;
+  readonly #runtime: ConnectionOptions['runtime'];
+  readonly #connections = new Map<string, Connection>();
+  readonly #framesRetryAtMs = new Map<string, number>();
   #isClosed = false;
 
-  /** Without timers all deliveries go over gRPC. */
   constructor(runtime: Pick<Runtime, 'certificates' | 'clock'> & Partial<Pick<Runtime, 'timers'>>) {
-    const { timers } = runtime;
-    this.#runtime = runtime;
-    this.#frames = timers && new MemberFrames({ ...runtime, timers }, deliveryTimeoutMs + pieceTimeoutMs);
+    this.#runtime = { ...runtime, timers: runtime.timers ?? createSystemTimers() };
   }
 
   async send(address: string, clusterId: number, messages: readonly Message[]): Promise<boolean> {
     const wire = messages.map(toWireMessage).filter((message) => message !== undefined);
-    const bytes = flotillapb.MemberDelivery.encode({ clusterId, messages: wire });
-    const framed = bytes.length <= pieceBytes ? await this.#frames?.send(address, bytes) : undefined;
-    if (framed === 'answered') return true;
-    if (framed === 'broken') this.#drop(address, this.#clients.get(address));
-    if (framed === 'broken' || this.#isClosed) return false;
-    const hasArrived = await this.#stream(address, bytes);
-    if (hasArrived && !this.#isClosed) this.#frames?.noteReached(address);
+    const data = flotillapb.MemberDelivery.encode({ clusterId, messages: wire });
+    const known = this.#connections.get(address);
+    if (known?.usesFrames === true && data.length <= pieceBytes) {
+      const { type } = await known.call(flotillapb.Members.deliverWhole, { data }, { timeoutMs });
+      if (type === 'answered') return true;
+      this.#drop(known);
+      if (type === 'broken') return false;
+    }
+    if (this.#isClosed) return false;
+    const connection = this.#connections.get(address) ?? this.#open(address, false);
+    const hasArrived = await this.#stream(connection, data);
+    if (hasArrived) this.#tryFrames(connection);
     return hasArrived;
   }
 
-  #stream(address: string, bytes: Uint8Array): Promise<boolean> {
+  #stream(connection: Connection, bytes: Uint8Array): Promise<boolean> {
     const pieces = Math.ceil(bytes.length / pieceBytes);
     const deadline = this.#runtime.clock.wallMs() + deliveryTimeoutMs + pieces * pieceTimeoutMs;
     const { path, requestSerialize, responseDeserialize } = flotillapb.Members.deliver;
     return new Promise((resolve) => {
-      const client = this.#clientOf(address);
+      const { client, headers } = connection.grpc;
       const call = client.makeClientStreamRequest(
         path,
         requestSerialize,
         responseDeserialize,
-        new Metadata(),
+        headers,
         { deadline },
         (error) => {
-          if (error?.code === status.DEADLINE_EXCEEDED) this.#drop(address, client);
+          if (error?.code === status.DEADLINE_EXCEEDED) this.#drop(connection);
           resolve(error === null);
         },
       );
@@ -66,28 +85,29 @@ export class GrpcMemberNetwork implements MemberNetwork {
 
   close(): void {
     this.#isClosed = true;
-    this.#frames?.close();
-    for (const client of this.#clients.values()) client.close();
-    this.#clients.clear();
+    for (const connection of this.#connections.values()) this.#drop(connection);
   }
 
-  /** Gives up a silent connection, so that the next one looks the name up again: the member may be back elsewhere behind it. */
-  #drop(address: string, client: Client | undefined): void {
-    if (this.#clients.get(address) !== client) return;
-    this.#clients.delete(address);
-    client?.close();
+  /** Replaces a connection over gRPC whose member has answered by one that prefers frames. */
+  #tryFrames(connection: Connection): void {
+    const { address } = connection;
+    const nowMs = this.#runtime.clock.monotonicMs();
+    if (this.#connections.get(address) !== connection || connection.usesFrames) return;
+    if (nowMs < (this.#framesRetryAtMs.get(address) ?? nowMs)) return;
+    this.#framesRetryAtMs.set(address, nowMs + framesRetryMs);
+    this.#drop(connection);
+    this.#open(address, true);
   }
 
-  #clientOf(address: string): Client {
-    let client = this.#clients.get(address);
-    if (client === undefined) {
-      client = openClient(address, this.#runtime, {
-        'grpc.initial_reconnect_backoff_ms': 100,
-        'grpc.max_reconnect_backoff_ms': 1000,
-        'grpc.enable_retries': 0,
-      });
-      this.#clients.set(address, client);
-    }
-    return client;
+  /** Gives a connection up, so that the next one looks the name up again: a silent member may be back elsewhere behind it. */
+  #drop(connection: Connection): void {
+    if (this.#connections.get(connection.address) === connection) this.#connections.delete(connection.address);
+    connection.end();
+  }
+
+  #open(address: string, prefersFrames: boolean): Connection {
+    const connection = new Connection({ ...connectionSettings, address, runtime: this.#runtime }, { prefersFrames });
+    this.#connections.set(address, connection);
+    return connection;
   }
 }
