@@ -1,5 +1,4 @@
-import { keyText } from '@flotilla/region';
-import { createKeyTextMap } from './byte-map.ts';
+import { createKeyTextMap, keyText } from '@flotilla/region';
 import { compareBytes, hasEnd } from './byte-order.ts';
 import type { KeyRange } from './engine.ts';
 import type { EngineError } from './engine-error.ts';

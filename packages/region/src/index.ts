@@ -33,6 +33,7 @@ export {
 export { epochOf, isEpochStale, isSameEpoch } from './region-epoch.ts';
 export { type RegionEntry, RegionTree } from './region-tree.ts';
 export { isSnapshotHold, snapshotHoldPrefix } from './snapshot-hold-record.ts';
+export { createKeyTextMap, createSortedMap, type KeyTextMap, type SortedMap } from './sorted-map.ts';
 export {
   isForTransactions,
   mayBeBound,

@@ -7,13 +7,13 @@ export interface BackoffBounds {
 }
 
 /**
- * The pause after the `failures`-th failure in a row, counted from 1: doubles each time up to the maximum, and is then
+ * The pause after the `failures`-th failure in a row, counted from 1: doubles each time up to the maximum. With `random` it is then
  * shortened by up to half, so that clients that failed together do not come back together.
  */
-export function backoffMs(failures: number, bounds: BackoffBounds, random: Random): number {
+export function backoffMs(failures: number, bounds: BackoffBounds, random?: Random): number {
   const doublings = Math.min(failures - 1, 30);
   const fullMs = Math.min(bounds.backoffInitialMs * 2 ** doublings, bounds.backoffMaxMs);
-  return fullMs * (1 - random.fraction() / 2);
+  return random === undefined ? fullMs : fullMs * (1 - random.fraction() / 2);
 }
 
 /** {@link backoffMs} for the configurations of clients, which name its bounds `retryInitialMs` and `retryMaxMs`. */

@@ -11,6 +11,7 @@ export {
 } from './checked-file.ts';
 export { type Clock, processClock, systemClock } from './clock.ts';
 export { ConfigError, type ConfigRules, checkConfig, wholeNumberViolations } from './config.ts';
+export { Deadline, type DeadlineEnd, type DeadlineErrors, type DeadlineLimits } from './deadline.ts';
 export {
   makeDirectoryDurably,
   renameDurably,
@@ -21,16 +22,18 @@ export {
 } from './durable-files.ts';
 export { createElapsedClock } from './elapsed-clock.ts';
 export { hasCode } from './error-code.ts';
+export { firstWhere } from './first-where.ts';
 export { FlotillaError } from './flotilla-error.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
-export { onceAborted, untilAborted } from './once-aborted.ts';
+export { firstAborted, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
 export { namesIfThere, readIfThere } from './optional-files.ts';
 export { copyBytes, copyToBuffer, withOwnBytes } from './own-bytes.ts';
 export { createPinoLogger, type LogDestination, type PinoLoggerOptions } from './pino-logger.ts';
 export type { Random } from './random.ts';
+export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
 export { createSeededRandom } from './seeded-random.ts';
 export { silentLogger } from './silent-logger.ts';

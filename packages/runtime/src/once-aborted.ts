@@ -10,12 +10,35 @@ export function onceAborted(signal: AbortSignal | undefined, listener: () => voi
   signal.addEventListener('abort', listener, { once: true });
 }
 
-/** The promise's outcome, unless the signal aborts first: then its reason is thrown, and the promise is left to itself. */
-export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+/** Calls `listener` once the signal has aborted, at once if it has already. The returned function removes the listener. */
+export function whenAborted(signal: AbortSignal | undefined, listener: () => void): () => void {
+  if (signal?.aborted === true) listener();
+  else onceAborted(signal, listener);
+  return () => signal?.removeEventListener('abort', listener);
+}
+
+/**
+ * The promise's outcome, unless the signal aborts first: then its reason is thrown, or what `errorOf` makes of the reason, and the
+ * promise is left to itself. Leaves no listener on the signal.
+ */
+export function untilAborted<T>(
+  promise: Promise<T>,
+  signal: AbortSignal | undefined,
+  errorOf?: (reason: unknown) => unknown,
+): Promise<T> {
+  if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    else onceAborted(signal, onAbort);
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+    const unlisten = whenAborted(signal, () => reject(errorOf === undefined ? signal.reason : errorOf(signal.reason)));
+    promise.then(resolve, reject).finally(unlisten);
+  });
+}
+
+/** Resolves with the first of the signals to abort, and then leaves no listener on the others. */
+export function firstAborted(...signals: readonly AbortSignal[]): Promise<AbortSignal> {
+  const unlisten: (() => void)[] = [];
+  return new Promise<AbortSignal>((resolve) => {
+    for (const signal of signals) unlisten.push(whenAborted(signal, () => resolve(signal)));
+  }).finally(() => {
+    for (const remove of unlisten) remove();
   });
 }

@@ -1,12 +1,8 @@
-import { createRequire } from 'node:module';
 import { asBuffer } from '@flotilla/protocol';
-import { assert } from '@flotilla/runtime';
-import type { default as SortedBTree } from 'sorted-btree';
+import { createKeyTextMap, type KeyTextMap } from '@flotilla/region';
+import { assert, firstWhere } from '@flotilla/runtime';
 import type { RecordPlace } from './record-key.ts';
 import type { Steps } from './steps.ts';
-
-// A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
-const BTree = (createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree).default;
 
 /** A key as a string of one character for each byte: strings compare as the bytes do, and are the faster keys of maps. */
 export type KeyText = string;
@@ -109,23 +105,15 @@ export class KeyHistory {
 
   /** The last change before a place in the history. */
   before(place: RecordPlace): Version | undefined {
-    let low = this.#first;
-    let high = this.#versions.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const { revision, sub } = this.#versions[middle] as Version;
-      if (revision < place.revision || (revision === place.revision && sub < place.sub)) low = middle + 1;
-      else high = middle;
-    }
+    const low = firstWhere(this.#first, this.#versions.length, (index) => {
+      const { revision, sub } = this.#versions[index] as Version;
+      return revision > place.revision || (revision === place.revision && sub >= place.sub);
+    });
     return low === this.#first ? undefined : this.#versions[low - 1];
   }
 }
 
-type KeyTree = ReturnType<typeof createTree>;
-
-function createTree() {
-  return new BTree<KeyText, KeyHistory>(undefined, (left, right) => (left < right ? -1 : left === right ? 0 : 1));
-}
+type KeyTree = KeyTextMap<KeyHistory>;
 
 /** A node of sorted-btree 2.1: `keys` are those of a leaf, or the last one of each child. */
 interface TreeNode {
@@ -141,13 +129,7 @@ function rankOf(tree: KeyTree, key: KeyText): number {
   let node: TreeNode | undefined = (tree as unknown as { readonly _root: TreeNode })._root;
   while (node !== undefined) {
     const { children, keys }: TreeNode = node;
-    let low = 0;
-    let high = keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((keys[middle] as KeyText) < key) low = middle + 1;
-      else high = middle;
-    }
+    const low = firstWhere(0, keys.length, (index) => (keys[index] as KeyText) >= key);
     if (children === undefined) return rank + low;
     for (let before = 0; before < low; before += 1) rank += (children[before] as TreeNode).size();
     node = children[low];
@@ -166,9 +148,9 @@ const stepKeys = 8_192;
 
 /** Every key that has a change which is not purged, in byte order. */
 export class KeyIndex {
-  readonly #tree: KeyTree = createTree();
+  readonly #tree: KeyTree = createKeyTextMap();
   /** The keys whose last change is a deletion. */
-  readonly #deleted: KeyTree = createTree();
+  readonly #deleted: KeyTree = createKeyTextMap();
   #heapBytes = 0;
   #recordBytes = 0;
   #addedBytes = 0;

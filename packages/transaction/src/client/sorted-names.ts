@@ -1,8 +1,8 @@
-import { createNameMap } from '../name-map.ts';
+import { createKeyTextMap } from '@flotilla/region';
 
 /** The `keyText` of keys, in order. */
 export class SortedNames {
-  readonly #tree = createNameMap<undefined>();
+  readonly #tree = createKeyTextMap<undefined>();
 
   constructor(names: Iterable<string>) {
     for (const name of names) this.add(name);

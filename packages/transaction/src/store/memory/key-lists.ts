@@ -1,4 +1,4 @@
-import { createNameMap, type NameMap } from '../../name-map.ts';
+import { createKeyTextMap, type KeyTextMap } from '@flotilla/region';
 import type { TransactionLimits } from '../limits.ts';
 
 /** The keys from `from` to just before `to`, as `keyText`. No snapshot from `since` on has a key there that `names` lacks. */
@@ -11,7 +11,7 @@ export interface KeyList {
 }
 
 interface Owner {
-  readonly lists: NameMap<KeyList>;
+  readonly lists: KeyTextMap<KeyList>;
   /** What the list counts towards the store's limit. */
   weight: number;
 }
@@ -25,7 +25,7 @@ const listWeight = 8;
  */
 export class KeyLists {
   readonly #limits: TransactionLimits;
-  readonly #byLeader = new WeakMap<object, NameMap<KeyList>>();
+  readonly #byLeader = new WeakMap<object, KeyTextMap<KeyList>>();
   /** The oldest first. */
   readonly #owners = new Map<KeyList, Owner>();
   #weight = 0;
@@ -43,7 +43,7 @@ export class KeyLists {
   /** Takes what a scan has found. `written` are the keys that may have got a value or a lock since before the scan's snapshot. */
   add(leader: object, list: KeyList, written: readonly string[]): void {
     if (list.names.length < this.#limits.minKeysPerList) return;
-    const lists = this.#byLeader.get(leader) ?? createNameMap();
+    const lists = this.#byLeader.get(leader) ?? createKeyTextMap();
     this.#byLeader.set(leader, lists);
     for (const [, overlapped] of lists.getRange(list.from, list.to)) this.forget(overlapped);
     const before = listAround(lists, list.from);
@@ -98,7 +98,7 @@ export function positionIn({ names }: KeyList, name: string): number {
   return low;
 }
 
-function listAround(lists: NameMap<KeyList> | undefined, name: string): KeyList | undefined {
+function listAround(lists: KeyTextMap<KeyList> | undefined, name: string): KeyList | undefined {
   const list = lists?.getPairOrNextLower(name)?.[1];
   return list !== undefined && name < list.to ? list : undefined;
 }

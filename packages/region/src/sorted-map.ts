@@ -1,0 +1,29 @@
+import { createRequire } from 'node:module';
+import type { default as SortedBTree } from 'sorted-btree';
+
+/** A B-tree. Only for `require` does the library's type have the same name under every module resolution. */
+export type SortedMap<Key, Value> = import('sorted-btree', { with: { 'resolution-mode': 'require' }}).default<
+  Key,
+  Value
+>;
+
+let library: typeof SortedBTree | undefined;
+
+/** An empty map in the order of `compare`. The first call loads the library, which most clients never need. */
+export function createSortedMap<Key, Value>(compare: (left: Key, right: Key) => number): SortedMap<Key, Value> {
+  // A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
+  library ??= createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree;
+  return new library.default<Key, Value>(undefined, compare);
+}
+
+/** A sorted map whose keys are the `keyText` of byte strings, which V8 compares faster than the bytes. */
+export type KeyTextMap<Value> = SortedMap<string, Value>;
+
+/** An empty map. */
+export function createKeyTextMap<Value>(): KeyTextMap<Value> {
+  return createSortedMap(compareTexts);
+}
+
+function compareTexts(left: string, right: string): number {
+  return left < right ? -1 : left === right ? 0 : 1;
+}
