@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { checkDatabaseMark, openClassicLevelEngine, RaftLogStore } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createTransactionClient } from '@flotilla/transaction';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
 import { testStorageNodeConfig } from '../src/config.ts';
@@ -168,7 +169,7 @@ test.for(samples)('a node takes over the directory of $release', async ({ releas
   let count = 0;
   for await (const _pair of client.scan({})) count += 1;
   expect(count).toBe(rawKeys);
-  const transactions = node.createTransactionClient({ encoding: 'text' });
+  const transactions = createTransactionClient({ ...node.clientParts, encoding: 'text' });
   cleanup.push('the transactions', () => transactions.close());
   if (orders > 0) expect(await transactions.collection('orders').count()).toBe(orders);
   expect(await marker()).toMatchObject({ format: 4, clusterId, storeId });
