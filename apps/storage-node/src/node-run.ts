@@ -1,5 +1,5 @@
 import type { RaftStore } from '@flotilla/raftstore';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { AccessList } from '@flotilla/security';
 import {
   createLocalStore,
@@ -242,10 +242,8 @@ async function stop(
 ): Promise<void> {
   probe.phase = 'stopping';
   if (store !== undefined && config.shutdownTimeoutMs > 0) {
-    const deadline = new AbortController();
-    const timer = runtime.timers.after(config.shutdownTimeoutMs, () => deadline.abort());
+    using deadline = new Deadline(runtime, { timeoutMs: config.shutdownTimeoutMs });
     await Promise.all([store.transferLeadershipAway(deadline.signal), host.member?.handOver()]);
-    timer.cancel();
   }
   await cleanup.run();
 }

@@ -1,4 +1,4 @@
-import { assert, type TimerHandle } from '@flotilla/runtime';
+import { assert, backoffMs, type TimerHandle } from '@flotilla/runtime';
 import type { SendOutcome } from './mailbox.ts';
 import { Ring } from './ring.ts';
 import type { StartTaskHost, TaskHost, TaskHostEvents } from './task-host.ts';
@@ -171,10 +171,10 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     if (this.#closing !== undefined) {
       logger.warn('a task worker failed while it was being closed', fields);
     } else {
-      const backoffMs = this.#backoffMs();
-      logger.warn('a task worker failed and is being replaced', { ...fields, backoffMs });
+      const pauseMs = this.#pauseMs();
+      logger.warn('a task worker failed and is being replaced', { ...fields, backoffMs: pauseMs });
       this.#replaced += 1;
-      this.#restartAfter(backoffMs);
+      this.#restartAfter(pauseMs);
     }
     if (entry !== undefined && isFinal) this.#fail(entry, code, cause);
     else if (entry !== undefined) this.#retried += 1;
@@ -189,18 +189,18 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     return this.#current;
   }
 
-  #restartAfter(backoffMs: number): void {
+  #restartAfter(pauseMs: number): void {
     const epoch = this.#epoch;
     // The old host must have let go of its files before the new one opens them.
     void this.#killing.then(() => {
       if (epoch !== this.#epoch || this.#closing !== undefined) return;
-      this.#timer = this.#options.timers.after(backoffMs, () => this.#start());
+      this.#timer = this.#options.timers.after(pauseMs, () => this.#start());
     });
   }
 
-  #backoffMs(): number {
+  #pauseMs(): number {
     const { restartBackoffMs = 50, maxRestartBackoffMs = 5_000 } = this.#options;
-    return Math.min(restartBackoffMs * 2 ** (this.#failuresInARow - 1), maxRestartBackoffMs);
+    return backoffMs(this.#failuresInARow, { backoffInitialMs: restartBackoffMs, backoffMaxMs: maxRestartBackoffMs });
   }
 
   #fail(entry: Entry<Task>, code: TaskFailureCode, cause: unknown): void {

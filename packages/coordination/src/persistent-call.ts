@@ -1,10 +1,9 @@
-import type { Runtime } from '@flotilla/runtime';
+import { backoffMs, type Runtime } from '@flotilla/runtime';
 import { BackendError } from './backend/backend-error.ts';
 import type { CallOptions } from './backend/coordination-backend.ts';
 import { coordinationErrorOf } from './coordination-error.ts';
 
-const firstWaitMs = 50;
-const longestWaitMs = 1_000;
+const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 
 /**
  * Retries a call while no server answers it, until it has a result or `signal` aborts. Only for idempotent calls.
@@ -19,7 +18,7 @@ export async function callPersistently<T>(
   action: string,
   call: (options: CallOptions) => Promise<T>,
 ): Promise<T> {
-  for (let waitMs = firstWaitMs; ; waitMs = Math.min(longestWaitMs, waitMs * 2)) {
+  for (let attempt = 1; ; attempt += 1) {
     signal.throwIfAborted();
     try {
       return await call({ signal });
@@ -28,11 +27,16 @@ export async function callPersistently<T>(
       if (!(error instanceof BackendError)) throw error;
       if (!isPassing(error)) throw coordinationErrorOf(error, action);
     }
-    await runtime.timers.sleep(waitMs * (1 - runtime.random.fraction() / 2), signal);
+    await runtime.timers.sleep(backoffMs(attempt, pauseBounds, runtime.random), signal);
   }
 }
 
 /** Whether a failure is temporary, and the attempt is not known to have had an effect. */
 function isPassing({ code }: BackendError): boolean {
   return code === 'unavailable' || code === 'timeout' || code === 'outcomeUnknown';
+}
+
+/** Pauses after the `conflicts`-th lost race for a key. The whole pause is random, so that the rivals spread out. */
+export function pauseAfterConflict({ random, timers }: Runtime, conflicts: number, signal: AbortSignal): Promise<void> {
+  return timers.sleep(backoffMs(conflicts, { backoffInitialMs: 1, backoffMaxMs: 100 }) * random.fraction(), signal);
 }

@@ -1,3 +1,5 @@
+import { firstWhere } from '@flotilla/runtime';
+
 /** Length of an abbreviated key: six bytes fit a number exactly. */
 const abbreviatedBytes = 6;
 
@@ -42,15 +44,11 @@ export class KeyRun {
     let high = abbreviations.length;
     while (low + stride < high && (abbreviations[low + stride] as number) < wanted) low += stride;
     if (low + stride < high && (abbreviations[low + stride] as number) > wanted) high = low + stride;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const found = abbreviations[middle] as number;
-      const isBelow =
-        wanted === found && !isExact ? compareBytes(key, this.#keys[middle] as Uint8Array) < 0 : wanted < found;
-      if (isBelow) high = middle;
-      else low = middle + 1;
-    }
-    return low - 1;
+    const firstAbove = firstWhere(low, high, (index) => {
+      const found = abbreviations[index] as number;
+      return wanted === found && !isExact ? compareBytes(key, this.#keys[index] as Uint8Array) < 0 : wanted < found;
+    });
+    return firstAbove - 1;
   }
 
   /** Inserts `key` at `index`, which must be its place in the order. */

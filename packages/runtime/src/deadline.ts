@@ -8,8 +8,8 @@ export type DeadlineEnd = 'timeout' | 'cancelled' | 'other';
 export interface DeadlineErrors<Reason> {
   /** `limitMs` is the whole time that the call had. */
   timeout(limitMs: number): Reason;
-  /** `reason` is that of the caller's signal. */
-  cancelled(reason: unknown): Reason;
+  /** `reason` is that of the caller's signal, and is the call's error itself without this function. */
+  cancelled?(reason: unknown): Reason;
 }
 
 /** What ends a {@link Deadline}. */
@@ -26,7 +26,6 @@ export interface DeadlineLimits {
 
 const plainErrors: DeadlineErrors<unknown> = {
   timeout: (limitMs) => new DOMException(`not done within ${limitMs} ms`, 'TimeoutError'),
-  cancelled: (reason) => reason,
 };
 
 /**
@@ -47,7 +46,7 @@ export class Deadline<Reason = unknown> implements Disposable {
   #releases: (() => void)[] | undefined;
   #isDisposed = false;
 
-  /** Without `errors`, the time limit ends the call with a `TimeoutError` as that of `AbortSignal.timeout`, and a signal with its reason. */
+  /** Without `errors`, the time limit ends the call with a `TimeoutError` as that of `AbortSignal.timeout`. */
   constructor(
     runtime: Pick<Runtime, 'clock' | 'timers'>,
     limits: DeadlineLimits,
@@ -89,8 +88,8 @@ export class Deadline<Reason = unknown> implements Disposable {
     return this.#end?.by;
   }
 
-  /** Ends the call now, unless it has ended. */
-  end(reason: Reason): void {
+  /** Ends the call now, unless it has ended; without a reason, as if its caller had given up. */
+  end(reason: Reason = this.#cancelled(new DOMException('the call was ended', 'AbortError'))): void {
     this.#finish('other', reason);
   }
 
@@ -123,9 +122,13 @@ export class Deadline<Reason = unknown> implements Disposable {
 
   #checkSignals(): void {
     const { signal, others } = this.#limits;
-    if (signal?.aborted === true) this.#finish('cancelled', this.#errors.cancelled(signal.reason));
+    if (signal?.aborted === true) this.#finish('cancelled', this.#cancelled(signal.reason));
     const other = others?.find((source) => source?.aborted);
     if (other !== undefined) this.#finish('other', other.reason);
+  }
+
+  #cancelled(reason: unknown): Reason {
+    return this.#errors.cancelled?.(reason) ?? (reason as Reason);
   }
 
   #timeOut(): void {

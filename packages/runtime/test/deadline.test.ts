@@ -10,7 +10,7 @@ import {
   untilAborted,
 } from '../src/index.ts';
 
-const errors: DeadlineErrors<string> = {
+const errors: Required<DeadlineErrors<string>> = {
   timeout: (limitMs) => `late after ${limitMs}`,
   cancelled: (reason) => `cancelled for ${reason}`,
 };
@@ -35,6 +35,7 @@ describe('Deadline', () => {
     ['timeout', 'late after 100', ({ world }: Scene) => world.advance(1)],
     ['cancelled', 'cancelled for lunch', ({ caller }: Scene) => caller.abort('lunch')],
     ['other', 'closed', ({ other }: Scene) => other.abort('closed')],
+    ['other', 'cancelled for AbortError: the call was ended', ({ deadline }: Scene) => deadline.end()],
     ['other', 'enough', ({ deadline }: Scene) => deadline.end('enough')],
   ])('ended by %s with "%s"', (by, reason, end) => {
     it.each([true, false])('keeps that end and leaves no listener; signal read before: %s', async (isArmed) => {

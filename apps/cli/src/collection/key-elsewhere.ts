@@ -1,3 +1,4 @@
+import { Deadline } from '@flotilla/runtime';
 import { searchKey } from '@flotilla/transaction';
 import type { DataAccess } from '../cluster-connection.ts';
 import type { CommandContext } from '../command-context.ts';
@@ -18,11 +19,8 @@ export async function hintsAboutKey(
 ): Promise<readonly string[]> {
   const client = await connection.transactions().catch(() => undefined);
   if (client === undefined) return [];
-  const late = new AbortController();
-  const timer = runtime.timers.after(Math.min(patienceMs, options.timeoutMs), () => late.abort());
-  const signal = AbortSignal.any([interrupt, late.signal]);
-  const { collections, isTransactional } = await searchKey(client, key, { signal });
-  timer.cancel();
+  using deadline = new Deadline(runtime, { timeoutMs: Math.min(patienceMs, options.timeoutMs), signal: interrupt });
+  const { collections, isTransactional } = await searchKey(client, key, { signal: deadline.signal });
   const hints = collections.slice(0, maxNamed).map((name) => `collection ${name} has this key; --in reads it there`);
   if (isTransactional) hints.push('transactions have this key; `flotilla txn` reads it there');
   return hints;

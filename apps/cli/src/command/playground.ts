@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { firstAborted } from '@flotilla/runtime';
 import type { ClusterConnection } from '../cluster-connection.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -87,7 +88,7 @@ class PlaygroundSession {
     process.once('exit', onExit);
     try {
       await this.#start();
-      await aborted(this.#over.signal);
+      await firstAborted(this.#over.signal);
     } finally {
       await this.#stop();
       process.removeListener('exit', onExit);
@@ -228,11 +229,4 @@ class PlaygroundSession {
     const { terminal } = this.#context;
     terminal.writeError(`${terminal.style('error', 'bold', 'playground:')} ${text}\n`);
   }
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

@@ -1,7 +1,7 @@
 import type { Coordinator } from '@flotilla/coordination';
+import { firstAborted } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { firstAbort } from './first-abort.ts';
 import { withCoordinator } from './with-coordinator.ts';
 
 /** The election's name and the value that its leader announces. */
@@ -33,7 +33,7 @@ async function stand(
   const token = String(leadership.fencingToken);
   const text = context.options.json ? JSON.stringify({ value, fencingToken: token }) : `${value}\t${token}`;
   await terminal.write(`${text}\n`);
-  const ended = await firstAbort(signal, leadership.signal);
+  const ended = await firstAborted(signal, leadership.signal);
   if (ended === signal) {
     await leadership.resign();
     signal.throwIfAborted();

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
-import type { Timers } from '@flotilla/runtime';
+import { type Timers, whenAborted } from '@flotilla/runtime';
 import spawn from 'cross-spawn';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -52,16 +52,14 @@ export async function runGuarded(guarded: GuardedCommand): Promise<number> {
 async function outcomeOf(child: ChildProcess, tree: ProcessTree, guarded: GuardedCommand): Promise<number> {
   const { lost } = guarded;
   let ending: Promise<void> | undefined;
-  const onLost = (): void => {
+  const unlisten = whenAborted(lost, () => {
     ending = tree.end();
-  };
-  lost.addEventListener('abort', onLost, { once: true });
-  if (lost.aborted) onLost();
+  });
   const code = await new Promise<number>((resolve, reject) => {
     // On Windows a missing command shows only when cmd.exe has looked for it, and comes in the place of the exit.
     child.on('error', (cause) => reject(startFailure(guarded.command, cause)));
     child.once('exit', (status, signal) => resolve(status ?? 128 + (signal === null ? 0 : constants.signals[signal])));
-  }).finally(() => lost.removeEventListener('abort', onLost));
+  }).finally(unlisten);
   if (ending === undefined) return code;
   await ending;
   return exitCode.lockLost;

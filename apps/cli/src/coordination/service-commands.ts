@@ -1,7 +1,7 @@
 import type { HealthStatus, ServiceInfo, ServiceList } from '@flotilla/coordination';
+import { firstAborted } from '@flotilla/runtime';
 import type { Command, CommandContext } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
-import { firstAbort } from './first-abort.ts';
 import { withCoordinator } from './with-coordinator.ts';
 
 const healthy: HealthStatus = 'healthy';
@@ -23,7 +23,7 @@ export const serviceRegister: Command<RegisterArguments> = (context, { name, ins
       .register({ name, instanceId: instance, address, metadata }, { signal, check: 'none' });
     const { info } = registered;
     await terminal.write(options.json ? `${JSON.stringify(info)}\n` : `registered ${name}/${instance} at ${address}\n`);
-    const ended = await firstAbort(signal, registered.signal);
+    const ended = await firstAborted(signal, registered.signal);
     if (ended === signal) {
       // Taken out here, so that whoever watches hears of it before this program has ended.
       await registered.close();

@@ -5,6 +5,7 @@ import {
   PeerClient,
   RegistryOperator,
 } from '@flotilla/discovery/client';
+import { firstAborted } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
@@ -99,7 +100,7 @@ export const register: Command<RegisterArguments> = async (context, args) => {
     const instance = { name: app, instanceId: hostname, address: args.addrs[0] ?? '', addrs, metadata };
     const { info } = await client.register(instance, { signal }).catch((error) => refuse(error, registry));
     await terminal.write(options.json ? `${JSON.stringify(info)}\n` : `registered ${app}/${hostname} in ${zone}\n`);
-    await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+    await firstAborted(signal);
   } finally {
     // Taken out here, so that whoever watches hears of it before this program has ended.
     await client.close();

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '@flotilla/runtime';
+import { backoffMs, type Clock, type Timers } from '@flotilla/runtime';
 import type { WriteOutcome } from './loader.ts';
 
 /** How long and how often a record is tried. */
@@ -63,7 +63,7 @@ export class RecordWriter {
   }
 
   async write(key: Uint8Array, value: Uint8Array): Promise<WriteOutcome> {
-    for (let pauseMs = this.#config.minPauseMs; ; pauseMs = Math.min(pauseMs * 2, this.#config.maxPauseMs)) {
+    for (let attempt = 1; ; attempt += 1) {
       try {
         await this.#put(key, value);
         this.#lastSuccessMs = this.#clock.monotonicMs();
@@ -74,15 +74,16 @@ export class RecordWriter {
         if (kind.type === 'denied') return { type: 'gaveUp', cause };
         const silentMs = this.#clock.monotonicMs() - this.#lastSuccessMs;
         if (this.#interrupt.aborted || silentMs >= this.#config.patienceMs) return { type: 'gaveUp', cause };
-        if (!(await this.#pause(pauseMs))) return { type: 'gaveUp', cause };
+        if (!(await this.#pause(attempt))) return { type: 'gaveUp', cause };
       }
     }
   }
 
-  async #pause(pauseMs: number): Promise<boolean> {
+  async #pause(failures: number): Promise<boolean> {
+    const { minPauseMs: backoffInitialMs, maxPauseMs: backoffMaxMs } = this.#config;
     this.#waiting += 1;
     try {
-      await this.#timers.sleep(pauseMs, this.#interrupt);
+      await this.#timers.sleep(backoffMs(failures, { backoffInitialMs, backoffMaxMs }), this.#interrupt);
       return true;
     } catch {
       return false;

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { askToStop } from '@flotilla/program';
-import type { Clock, TimerHandle, Timers } from '@flotilla/runtime';
+import { backoffMs, type Clock, type TimerHandle, type Timers } from '@flotilla/runtime';
 import { LinePrefixer } from './line-prefixer.ts';
 import type { ProcessPlan } from './plan.ts';
 
@@ -53,7 +53,7 @@ export class SupervisedProcess {
   #child: ChildProcess | undefined;
   #exited: Promise<void> = Promise.resolve();
   #restart: TimerHandle | undefined;
-  #pauseMs = minRestartMs;
+  #exitsInARow = 0;
   #refusals = 0;
   #isReady = false;
   #isHeld = false;
@@ -181,10 +181,10 @@ export class SupervisedProcess {
       this.#options.onRefused(exit);
       return;
     }
-    if (ranMs >= stableMs) this.#pauseMs = minRestartMs;
-    this.#options.note(`${this.plan.name} ${how}; starting it again in ${this.#pauseMs / 1_000} s`);
-    this.#restart = this.#options.timers.after(this.#pauseMs, () => this.#startAgain());
-    this.#pauseMs = Math.min(this.#pauseMs * 2, maxRestartMs);
+    this.#exitsInARow = ranMs >= stableMs ? 1 : this.#exitsInARow + 1;
+    const pauseMs = backoffMs(this.#exitsInARow, { backoffInitialMs: minRestartMs, backoffMaxMs: maxRestartMs });
+    this.#options.note(`${this.plan.name} ${how}; starting it again in ${pauseMs / 1_000} s`);
+    this.#restart = this.#options.timers.after(pauseMs, () => this.#startAgain());
   }
 
   #startAgain(): void {

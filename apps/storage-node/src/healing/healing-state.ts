@@ -1,4 +1,4 @@
-import type { Clock } from '@flotilla/runtime';
+import { backoffMs, type Clock } from '@flotilla/runtime';
 import type { FoundDamage, NodePart } from './found-damage.ts';
 
 /** Events older than this no longer count against a node. */
@@ -26,7 +26,7 @@ export class HealingState {
   /** How long the node goes on serving before it reopens its database: not at all at first, then twice as long each time. */
   nextReopenDelayMs(): number {
     const earlier = this.#count('reopening') - 1;
-    return earlier === 0 ? 0 : Math.min(500 * 2 ** earlier, maxReopenDelayMs);
+    return earlier === 0 ? 0 : backoffMs(earlier, { backoffInitialMs: 1_000, backoffMaxMs: maxReopenDelayMs });
   }
 
   /** Notes damage that has ended a run. A store gets further starts, which may find that only single replicas need to be rebuilt. */

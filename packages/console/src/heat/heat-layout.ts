@@ -1,4 +1,5 @@
 import { compareKeys } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import type { HeatColumn, HeatRowHead } from '../api/regions.ts';
 import { type ClusterRange, labelOfRange } from '../cluster/key-label.ts';
 import type { HeatMinutes, StoreMinute } from './heat-memory.ts';
@@ -94,14 +95,7 @@ export class HeatLayout {
 
 /** The index of the first region for which `isBehind` holds, by binary search. */
 function search(regions: readonly KeyedRegion[], isBehind: (region: KeyedRegion) => boolean): number {
-  let low = 0;
-  let high = regions.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBehind(regions[middle] as KeyedRegion)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
+  return firstWhere(0, regions.length, (index) => isBehind(regions[index] as KeyedRegion));
 }
 
 /** Groups regions into rows: each of the busiest gets its own row, and the regions between them share rows. */

@@ -1,4 +1,4 @@
-import { onceAborted } from '@flotilla/runtime';
+import { whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import type { Watch, WatchEvent, WatchUpdate } from '../backend/watch.ts';
@@ -47,10 +47,7 @@ export class BackendConfigWatch implements ConfigWatch {
   constructor(context: ConfigWatchContext, range: KeyRange, { signal, initial, fromVersion }: ConfigWatchOptions) {
     this.#context = context;
     this.#range = range;
-    const onAbort = (): void => this.#end.abort(signal?.reason);
-    onceAborted(signal, onAbort);
-    this.#unlink = () => signal?.removeEventListener('abort', onAbort);
-    if (signal?.aborted === true) onAbort();
+    this.#unlink = whenAborted(signal, () => this.#end.abort(signal?.reason));
     this.#standing = initial === true ? this.#readAll() : this.#stand(this.#open(fromVersion));
     // The reader gets the error.
     this.#standing.catch(() => {});

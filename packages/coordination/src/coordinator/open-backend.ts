@@ -1,4 +1,4 @@
-import type { Logger, Runtime } from '@flotilla/runtime';
+import { Deadline, type Logger, type Runtime } from '@flotilla/runtime';
 import { withCertificates } from '@flotilla/security';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
@@ -83,16 +83,13 @@ async function connectInTime(
   runtime: Runtime,
   isShortLived: boolean | undefined,
 ): Promise<CoordinationBackend> {
-  const controller = new AbortController();
-  const timer = runtime.timers.after(dialTimeoutMs, () => controller.abort());
+  using dialing = new Deadline(runtime, { timeoutMs: dialTimeoutMs });
   try {
-    return await connectEmbedded({ schedulers, runtime, isShortLived, signal: controller.signal });
+    return await connectEmbedded({ schedulers, runtime, isShortLived, signal: dialing.signal });
   } catch (cause) {
-    if (!controller.signal.aborted) throw cause;
+    if (!dialing.signal.aborted) throw cause;
     const where = schedulers.join(', ');
     throw new BackendError('unavailable', `no cluster answered at ${where} within ${dialTimeoutMs} ms`, { cause });
-  } finally {
-    timer.cancel();
   }
 }
 

@@ -1,5 +1,5 @@
 import { coordinationpb } from '@flotilla/protocol';
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import { readAnswer } from './machine-answer.ts';
@@ -74,14 +74,13 @@ export class MachineCaller {
     if (this.#isClosed) throw closed();
     if (signal?.aborted === true) throw cancelled(signal.reason);
     const call = new AbortController();
-    const onAbort = (): void => call.abort(cancelled(signal?.reason));
-    onceAborted(signal, onAbort);
+    const unlisten = whenAborted(signal, () => call.abort(cancelled(signal?.reason)));
     this.#calls.add(call);
     try {
       return await this.#attempt(payload, kind, options.timeoutMs ?? this.#timeoutMs, call.signal);
     } finally {
       this.#calls.delete(call);
-      signal?.removeEventListener('abort', onAbort);
+      unlisten();
     }
   }
 

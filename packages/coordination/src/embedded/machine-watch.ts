@@ -1,5 +1,5 @@
 import { etcdserverpb, mvccpb } from '@flotilla/protocol';
-import { onceAborted, type Runtime, type TimerHandle, withOwnBytes } from '@flotilla/runtime';
+import { backoffMs, type Runtime, type TimerHandle, whenAborted, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import type { MachineCaller } from './machine-caller.ts';
@@ -20,8 +20,7 @@ export interface MachineWatchOptions {
 }
 
 /** The first pause before a lost connection is made anew; each doubles the one before. */
-const firstPauseMs = 50;
-const longestPauseMs = 2_000;
+const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 2_000 };
 
 const { WatchCreateRequestFilterType: FilterType } = etcdserverpb;
 const done = { done: true, value: undefined } as const;
@@ -54,16 +53,14 @@ export class MachineWatch implements Watch {
   /** Progress is asked for, up to this revision once it is known. */
   #wanted: { readonly revision: bigint | undefined } | undefined;
   #toldRevision = 0n;
-  #pauseMs = firstPauseMs;
+  #failures = 0;
   readonly #end = new AbortController();
   #isEnded = false;
 
   constructor(request: WatchRequest, options: MachineWatchOptions) {
     this.#request = withOwnBytes(request);
     this.#options = options;
-    const { signal } = options;
-    if (signal?.aborted === true) this.#finish();
-    else onceAborted(signal, this.#onAbort);
+    whenAborted(options.signal, this.#onAbort);
     this.#start = this.#findStart();
     // The reader gets the error.
     this.#start.catch(() => {});
@@ -216,7 +213,7 @@ export class MachineWatch implements Watch {
   }
 
   #takeIn(response: etcdserverpb.WatchResponse): void {
-    this.#pauseMs = firstPauseMs;
+    this.#failures = 0;
     if (response.canceled) {
       this.#unsubscribe();
       if (response.compactRevision === 0n) throw new BackendError('invalidArgument', response.cancelReason);
@@ -269,9 +266,8 @@ export class MachineWatch implements Watch {
 
   async #pause(): Promise<void> {
     const { timers, random } = this.#options.runtime;
-    const pauseMs = this.#pauseMs * (0.5 + random.fraction() / 2);
-    this.#pauseMs = Math.min(longestPauseMs, this.#pauseMs * 2);
-    await timers.sleep(pauseMs, this.#end.signal);
+    this.#failures += 1;
+    await timers.sleep(backoffMs(this.#failures, pauseBounds, random), this.#end.signal);
   }
 
   readonly #onAbort = (): void => this.#finish();

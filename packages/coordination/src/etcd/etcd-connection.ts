@@ -1,9 +1,7 @@
-import { setMaxListeners } from 'node:events';
-import { assert, backoffMs, type Runtime } from '@flotilla/runtime';
+import { assert, backoffMs, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
-import { CallScope, unlessAborted } from './call-scope.ts';
 import { callMetadata, duplexCall, type EtcdCall } from './etcd-call.ts';
 import type { EtcdService } from './etcd-clients.ts';
 import { EndpointError, EtcdEndpoint } from './etcd-endpoint.ts';
@@ -37,8 +35,6 @@ export class EtcdConnection {
   readonly #tokens: EtcdTokens;
 
   constructor(settings: EtcdSettings, runtime: Runtime) {
-    // As many as there are calls and watches.
-    setMaxListeners(0, this.#closing.signal);
     this.settings = settings;
     this.runtime = runtime;
     this.#endpoints = settings.addresses.map((address) => new EtcdEndpoint(address, settings, runtime));
@@ -57,12 +53,8 @@ export class EtcdConnection {
    * @throws {BackendError}
    */
   async call<Response>(call: EtcdCall<Response>, options: CallOptions = {}): Promise<Response> {
-    const scope = this.#scope(options);
-    try {
-      return await this.#run(call, scope, () => unlessAborted(this.#tokens.get(), scope.signal));
-    } finally {
-      scope[Symbol.dispose]();
-    }
+    using scope = this.#scope(options);
+    return await this.#run(call, scope, () => untilAborted(this.#tokens.get(), scope.signal));
   }
 
   /**
@@ -75,20 +67,18 @@ export class EtcdConnection {
     method: string,
     options: CallOptions = {},
   ): Promise<EtcdStream<Request, Response>> {
-    const scope = this.#scope(options);
+    using scope = this.#scope(options);
     const endpoint = this.#pick();
     try {
-      const token = await unlessAborted(this.#tokens.get(), scope.signal);
+      const token = await untilAborted(this.#tokens.get(), scope.signal);
       const client = await endpoint.connect(service, this.settings.dialTimeoutMs, scope.signal);
       return { call: duplexCall(client, method, callMetadata(token, false)), endpoint, token };
     } catch (error) {
-      if (scope.end === 'timeout') endpoint.unanswered();
-      if (scope.end !== undefined) throw scope.endError(error);
+      if (scope.endedBy === 'timeout') endpoint.unanswered();
+      if (scope.endedBy !== undefined) throw endError(scope, error);
       if (error instanceof BackendError) throw error;
       endpoint.markFailed();
       throw unreachable(error);
-    } finally {
-      scope[Symbol.dispose]();
     }
   }
 
@@ -111,28 +101,24 @@ export class EtcdConnection {
   }
 
   async #callWithoutToken<Response>(call: EtcdCall<Response>): Promise<Response> {
-    const scope = this.#scope({});
-    try {
-      return await this.#run(call, scope, () => Promise.resolve(undefined));
-    } finally {
-      scope[Symbol.dispose]();
-    }
+    using scope = this.#scope({});
+    return await this.#run(call, scope, () => Promise.resolve(undefined));
   }
 
-  #scope(options: CallOptions): CallScope {
-    return new CallScope(this.runtime, this.settings.requestTimeoutMs, options, this.#closing.signal);
+  #scope({ signal, timeoutMs = this.settings.requestTimeoutMs }: CallOptions): Deadline {
+    return new Deadline(this.runtime, { signal, timeoutMs, others: [this.#closing.signal] });
   }
 
   async #run<Response>(
     call: EtcdCall<Response>,
-    scope: CallScope,
+    scope: Deadline,
     tokenOf: () => Promise<string | undefined>,
   ): Promise<Response> {
     let failures = 0;
     let renewed = false;
     let last: BackendError | undefined;
     for (;;) {
-      if (scope.end !== undefined) throw endOf(scope, last);
+      if (scope.endedBy !== undefined) throw endOf(scope, last);
       const endpoint = this.#pick();
       const attempt = await this.#attempt(call, endpoint, scope, tokenOf);
       if (attempt.type === 'answered') return attempt.response;
@@ -155,7 +141,7 @@ export class EtcdConnection {
   async #attempt<Response>(
     call: EtcdCall<Response>,
     endpoint: EtcdEndpoint,
-    scope: CallScope,
+    scope: Deadline,
     tokenOf: () => Promise<string | undefined>,
   ): Promise<Attempt<Response>> {
     let client: Client;
@@ -164,8 +150,8 @@ export class EtcdConnection {
       token = await tokenOf();
       client = await endpoint.connect(call.service, this.settings.dialTimeoutMs, scope.signal);
     } catch (error) {
-      if (scope.end === 'timeout') endpoint.unanswered();
-      if (scope.end !== undefined) return { type: 'over', error: undefined };
+      if (scope.endedBy === 'timeout') endpoint.unanswered();
+      if (scope.endedBy !== undefined) return { type: 'over', error: undefined };
       if (error instanceof EndpointError) return { type: 'notTaken', error: unreachable(error) };
       if (error instanceof BackendError) return { type: 'refused', error };
       throw error;
@@ -177,22 +163,22 @@ export class EtcdConnection {
       return { type: 'answered', response };
     } catch (error) {
       pending.cancel();
-      if (error instanceof EndpointError || scope.end === 'timeout') endpoint.unanswered();
-      if (scope.end === undefined) return { ...etcdFailure(error), token };
+      if (error instanceof EndpointError || scope.endedBy === 'timeout') endpoint.unanswered();
+      if (scope.endedBy === undefined) return { ...etcdFailure(error), token };
       // It was sent: the server may carry out what nobody waits for any more.
-      return { type: 'over', error: call.repeatable ? scope.endError() : outcomeUnknown(scope.endError()) };
+      return { type: 'over', error: call.repeatable ? endError(scope) : outcomeUnknown(endError(scope)) };
     }
   }
 
   /** The response, unless the scope ends, or the share of its time that one attempt gets. */
-  async #inTime<Response>(call: EtcdCall<Response>, response: Promise<Response>, scope: CallScope): Promise<Response> {
-    if (!call.repeatable || this.#endpoints.length === 1) return unlessAborted(response, scope.signal);
+  async #inTime<Response>(call: EtcdCall<Response>, response: Promise<Response>, scope: Deadline): Promise<Response> {
+    if (!call.repeatable || this.#endpoints.length === 1) return untilAborted(response, scope.signal);
     const attempt = new AbortController();
     const timer = this.runtime.timers.after(Math.max(scope.remainingMs / 2, shortestAttemptMs), () =>
       attempt.abort(new EndpointError('the endpoint did not answer within its share of the timeout')),
     );
     try {
-      return await unlessAborted(unlessAborted(response, attempt.signal), scope.signal);
+      return await untilAborted(untilAborted(response, attempt.signal), scope.signal);
     } finally {
       timer.cancel();
     }
@@ -209,8 +195,20 @@ type Attempt<Response> =
   | { readonly type: 'over'; readonly error: BackendError | undefined }
   | (EtcdFailure & { readonly token?: string | undefined });
 
-function endOf(scope: CallScope, last: BackendError | undefined): BackendError {
-  if (scope.end !== 'timeout') return scope.endError(last);
+/** The error of a call that ended before it was sent, or that changes nothing. */
+function endError(scope: Deadline, cause?: unknown): BackendError {
+  switch (scope.endedBy) {
+    case 'other':
+      return new BackendError('closed', 'the backend is closed', { cause });
+    case 'cancelled':
+      return new BackendError('cancelled', 'the caller gave the call up', { cause: scope.ended });
+    default:
+      return new BackendError('timeout', 'the time of the call was over before an answer came', { cause });
+  }
+}
+
+function endOf(scope: Deadline, last: BackendError | undefined): BackendError {
+  if (scope.endedBy !== 'timeout') return endError(scope, last);
   return new BackendError('unavailable', last?.message ?? 'no endpoint could be reached in time', { cause: last });
 }
 

@@ -1,6 +1,5 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { type Client, connectivityState, type MethodDefinition } from '@grpc/grpc-js';
-import { onAbort } from './call-scope.ts';
 import { EtcdClients, type EtcdService, etcdClientClass } from './etcd-clients.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 
@@ -119,7 +118,7 @@ export class EtcdEndpoint {
         resolve();
       };
       const timer = this.#runtime.timers.after(timeoutMs, end);
-      const unlisten = onAbort(signal, () => this.#runtime.timers.defer(end));
+      const unlisten = whenAborted(signal, () => this.#runtime.timers.defer(end));
       void change.then(end);
     });
   }

@@ -1,6 +1,5 @@
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, whenAborted } from '@flotilla/runtime';
 import type { IWatchRequest, IWatchResponse } from 'etcd3';
-import { onAbort } from './call-scope.ts';
 import type { EtcdStream } from './etcd-connection.ts';
 
 /** Responses that may wait for the reader before the server has to. */
@@ -84,7 +83,7 @@ export class EtcdWatchStream {
         resolve();
       };
       const timer = this.#runtime.timers.after(timeoutMs, done);
-      const unlisten = onAbort(signal, () => this.#runtime.timers.defer(done));
+      const unlisten = whenAborted(signal, () => this.#runtime.timers.defer(done));
       this.#wake = done;
     });
   }

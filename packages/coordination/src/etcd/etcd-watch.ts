@@ -1,8 +1,7 @@
-import { withOwnBytes } from '@flotilla/runtime';
+import { whenAborted, withOwnBytes } from '@flotilla/runtime';
 import type { IWatchRequest, IWatchResponse } from 'etcd3';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
-import { onAbort } from './call-scope.ts';
 import type { EtcdConnection, EtcdStream } from './etcd-connection.ts';
 import { EndpointError } from './etcd-endpoint.ts';
 import { etcdFailure, watchRefusal } from './etcd-failure.ts';
@@ -54,7 +53,7 @@ export class EtcdWatch implements Watch {
     this.#currentRevision = currentRevision;
     this.#progress = new ProgressRounds(connection.runtime.clock.monotonicMs());
     const stop = (): void => this.#stopping.abort();
-    this.#unlisten = [onAbort(signal, stop), onAbort(connection.closing, stop)];
+    this.#unlisten = [whenAborted(signal, stop), whenAborted(connection.closing, stop)];
     this.#running = this.#run();
   }
 

@@ -1,8 +1,9 @@
 import { assert } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { OperationResult } from '../backend/transaction.ts';
-import { CallScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
+import { pauseAfterConflict } from '../persistent-call.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 
 interface Seen {
@@ -33,15 +34,15 @@ export class AtomicCounter {
   /** Adds to the counter, and returns its new value. */
   async add(by: bigint, options: ScopeOptions = {}): Promise<bigint> {
     const { runtime } = this.#options;
-    using scope = new CallScope(runtime.timers, `counting on ${this.#what}`, options);
+    using scope = callScope(runtime, `counting on ${this.#what}`, options);
     const { signal } = scope;
     try {
       let seen = await this.#read({ signal });
-      for (let waitMs = 1; ; waitMs = Math.min(100, waitMs * 2)) {
+      for (let attempts = 1; ; attempts += 1) {
         const next = await this.#write(seen, seen.value + by, signal);
         if (next === undefined) return seen.value + by;
         seen = next;
-        await runtime.timers.sleep(waitMs * runtime.random.fraction(), signal);
+        await pauseAfterConflict(runtime, attempts, signal);
       }
     } catch (error) {
       // A write that was on its way stays unknown, whoever gave it up.
@@ -52,7 +53,7 @@ export class AtomicCounter {
   /** Sets the counter if its value is `expected`; returns whether it was. */
   async compareAndSet(expected: bigint, value: bigint, options: ScopeOptions = {}): Promise<boolean> {
     const { runtime } = this.#options;
-    using scope = new CallScope(runtime.timers, `setting ${this.#what}`, options);
+    using scope = callScope(runtime, `setting ${this.#what}`, options);
     const { signal } = scope;
     try {
       let seen: Seen | undefined = await this.#read({ signal });

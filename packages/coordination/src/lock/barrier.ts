@@ -1,5 +1,5 @@
 import type { ScopeOptions } from '../call-scope.ts';
-import { CallScope } from '../call-scope.ts';
+import { callScope } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { awaitChange } from './await-change.ts';
@@ -38,7 +38,7 @@ export class Barrier {
   /** Lowers the barrier, which releases all waiters; idempotent. */
   async release(options: ScopeOptions = {}): Promise<void> {
     const { backend, runtime } = this.#options;
-    using scope = new CallScope(runtime.timers, `taking down ${this.#what}`, options);
+    using scope = callScope(runtime, `taking down ${this.#what}`, options);
     await callPersistently(runtime, scope.signal, `taking down ${this.#what}`, (call) =>
       backend.delete({ key: this.#key }, call),
     );
@@ -48,7 +48,7 @@ export class Barrier {
   async wait(options: ScopeOptions = {}): Promise<void> {
     const { backend, runtime } = this.#options;
     const action = `waiting at ${this.#what}`;
-    using scope = new CallScope(runtime.timers, action, options);
+    using scope = callScope(runtime, action, options);
     const { signal } = scope;
     for (;;) {
       const { count, revision } = await callPersistently(runtime, signal, action, (call) =>

@@ -1,6 +1,5 @@
-import { assert, onceAborted, optionCheck } from '@flotilla/runtime';
+import { assert, onceAborted, optionCheck, untilAborted } from '@flotilla/runtime';
 import type { ScopeOptions } from '../call-scope.ts';
-import { unlessAborted } from '../cancellation.ts';
 import { ValidationError } from '../coordination-error.ts';
 import { HeldLock } from './held-lock.ts';
 import { HoldKeeper } from './hold-keeper.ts';
@@ -125,10 +124,9 @@ export class DistributedLock implements AsyncDisposable {
       const present = this.#owned.get(ownership);
       if (present === undefined) return await this.#acquireOwned(ownership, key, inner);
       // Another call of the same owner is first; what it comes to serves both, and if it fails this one tries itself.
-      const lock = await unlessAborted(
+      const lock = await untilAborted(
         present.catch(() => undefined),
         scope.signal,
-        () => scope.signal.reason,
       );
       if (lock?.acquireIfHeld() === true) return lock;
       if (this.#owned.get(ownership) === present) this.#owned.delete(ownership);

@@ -1,6 +1,6 @@
 import { successorOf } from '@flotilla/region';
 import type { KeyValue } from '../backend/key-value.ts';
-import { CallScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { openSession } from '../session/open-session.ts';
@@ -58,7 +58,7 @@ export class DoubleBarrier {
   async enter(options: EnterOptions = {}): Promise<Participant> {
     const { backend, runtime, renewIntervalMs } = this.#options;
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
-    using bounds = new CallScope(runtime.timers, `entering ${this.#what}`, options);
+    using bounds = callScope(runtime, `entering ${this.#what}`, options);
     const interval = intervalWithin(renewIntervalMs, ttlMs);
     const session = await openSession(backend, {
       ttlMs,
@@ -69,7 +69,7 @@ export class DoubleBarrier {
       throw bounds.signal.aborted ? bounds.signal.reason : error;
     });
     try {
-      using scope = new CallScope(runtime.timers, `entering ${this.#what}`, {}, [bounds.signal, session.signal]);
+      using scope = callScope(runtime, `entering ${this.#what}`, {}, [bounds.signal, session.signal]);
       await this.#enter(session, scope.signal);
     } catch (error) {
       await session.close();
@@ -119,7 +119,7 @@ export class DoubleBarrier {
   async #leave(session: Session, { signal: given }: LockCallOptions): Promise<void> {
     const { backend, runtime } = this.#options;
     const action = `leaving ${this.#what}`;
-    using scope = new CallScope(runtime.timers, action, { signal: given });
+    using scope = callScope(runtime, action, { signal: given });
     const { signal } = scope;
     const key = this.#keyOf(session);
     for (;;) {

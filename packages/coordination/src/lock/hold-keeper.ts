@@ -1,5 +1,5 @@
-import { onceAborted } from '@flotilla/runtime';
-import { CallScope, type ScopeOptions } from '../call-scope.ts';
+import { type Deadline, whenAborted } from '@flotilla/runtime';
+import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ClosedError } from '../coordination-error.ts';
 import { defaultTtlMs, type LineOptions } from './line-options.ts';
 import type { PlaceRequest } from './place-in-line.ts';
@@ -34,8 +34,8 @@ export class HoldKeeper implements AsyncDisposable {
   }
 
   /** A scope for a call, which also ends when the keeper is closed. */
-  scope(action: string, options: ScopeOptions): CallScope {
-    return new CallScope(this.options.runtime.timers, action, options, [this.#closed.signal]);
+  scope(action: string, options: ScopeOptions): Deadline {
+    return callScope(this.options.runtime, action, options, [this.#closed.signal]);
   }
 
   /** Waits in line and tracks the resulting hold; `undefined` when `onlyIfFree` is set and the hold is taken. */
@@ -62,9 +62,7 @@ export class HoldKeeper implements AsyncDisposable {
       throw this.#closed.signal.reason;
     }
     this.#held.add(hold);
-    const forget = (): void => void this.#held.delete(hold);
-    onceAborted(hold.signal, forget);
-    if (hold.signal.aborted) forget();
+    whenAborted(hold.signal, () => this.#held.delete(hold));
     return hold;
   }
 

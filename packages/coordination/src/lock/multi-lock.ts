@@ -1,4 +1,4 @@
-import { onceAborted } from '@flotilla/runtime';
+import { whenAborted } from '@flotilla/runtime';
 import type { Lock, LockCallOptions } from './lock.ts';
 
 /** Several locks that are held together: all of them, or it does not count as held. */
@@ -10,11 +10,7 @@ export class MultiLock implements AsyncDisposable {
   /** @param locks At least one, all held. */
   constructor(locks: readonly Lock[]) {
     this.locks = locks;
-    for (const lock of locks) {
-      const onAbort = (): void => this.#controller.abort(lock.signal.reason);
-      onceAborted(lock.signal, onAbort);
-      if (lock.signal.aborted) onAbort();
-    }
+    for (const { signal } of locks) whenAborted(signal, () => this.#controller.abort(signal.reason));
   }
 
   get keys(): readonly string[] {

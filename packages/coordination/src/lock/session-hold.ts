@@ -1,8 +1,8 @@
-import { assert, onceAborted, optionCheck, type Runtime } from '@flotilla/runtime';
+import { assert, optionCheck, type Runtime, whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation, TransactionRequest, TransactionResult } from '../backend/transaction.ts';
-import { CallScope } from '../call-scope.ts';
-import { cancelledBy, unlessAborted } from '../cancellation.ts';
+import { callScope } from '../call-scope.ts';
+import { unlessCancelled } from '../cancellation.ts';
 import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
 import { openSession } from '../session/open-session.ts';
@@ -87,7 +87,7 @@ export class SessionHold implements AsyncDisposable {
     const { signal } = options;
     this.#releasing ??= this.#release();
     const { what } = this.#options;
-    await unlessAborted(this.#releasing, signal, () => cancelledBy(signal as AbortSignal, `releasing ${what}`));
+    await unlessCancelled(this.#releasing, signal, `releasing ${what}`);
   }
 
   async guardedPut(
@@ -148,7 +148,7 @@ export class SessionHold implements AsyncDisposable {
   async #moveToLease(ttlMs: number, signal: AbortSignal | undefined): Promise<void> {
     const { backend, runtime, key, what } = this.#options;
     const action = `renewing ${what}`;
-    using opening = new CallScope(runtime.timers, action, { signal }, [this.signal]);
+    using opening = callScope(runtime, action, { signal }, [this.signal]);
     const renewIntervalMs = intervalWithin(this.#options.renewIntervalMs, ttlMs);
     const options = { ttlMs, renewIntervalMs, runtime, signal: opening.signal };
     const next = await openSession(backend, options).catch((error: unknown) => {
@@ -157,7 +157,7 @@ export class SessionHold implements AsyncDisposable {
     this.#next = next;
     try {
       // The caller's signal is heard no more: from here on the move is done or the lock is lost.
-      using moving = new CallScope(runtime.timers, action, {}, [this.signal, next.signal]);
+      using moving = callScope(runtime, action, {}, [this.signal, next.signal]);
       const put = { type: 'put', key, keepValue: true, leaseId: next.leaseId } as const;
       const request = { compare: [this.#isOurs()], success: [put] };
       const result = await callPersistently(runtime, moving.signal, action, (call) => backend.transact(request, call));
@@ -188,10 +188,7 @@ export class SessionHold implements AsyncDisposable {
   #follow(session: Session): void {
     this.#unfollow();
     this.#session = session;
-    const onAbort = (): void => this.#end(session.signal.reason);
-    onceAborted(session.signal, onAbort);
-    this.#unfollow = () => session.signal.removeEventListener('abort', onAbort);
-    if (session.signal.aborted) onAbort();
+    this.#unfollow = whenAborted(session.signal, () => this.#end(session.signal.reason));
   }
 
   /** Ends a hold that is known to be lost, and the renewal of its lease; returns the reason. */

@@ -3,8 +3,9 @@ import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, RangeResult, TransactionRequest } from '../backend/transaction.ts';
-import { CallScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, coordinationErrorOf, withCoordinationErrors } from '../coordination-error.ts';
+import { pauseAfterConflict } from '../persistent-call.ts';
 
 /** The keys, as the body of a software transaction reads and writes them. Reads see the transaction's own writes. */
 export interface TransactionBody {
@@ -106,9 +107,9 @@ export async function runTransaction<T>(
   options: SoftwareTransactionOptions,
 ): Promise<T> {
   const { runtime, maxAttempts = Number.POSITIVE_INFINITY } = options;
-  using scope = new CallScope(runtime.timers, 'running a transaction', options);
+  using scope = callScope(runtime, 'running a transaction', options);
   const { signal } = scope;
-  for (let attempts = 1, waitMs = 1; attempts <= maxAttempts; attempts += 1, waitMs = Math.min(100, waitMs * 2)) {
+  for (let attempts = 1; attempts <= maxAttempts; attempts += 1) {
     try {
       const attempt = new Attempt(backend, signal);
       const outcome = await body(attempt);
@@ -123,7 +124,7 @@ export async function runTransaction<T>(
       if (signal.aborted && !isUnknown) throw signal.reason;
       if (!(error instanceof SnapshotLost)) throw error;
     }
-    await runtime.timers.sleep(waitMs * runtime.random.fraction(), signal);
+    await pauseAfterConflict(runtime, attempts, signal);
   }
   throw new ConflictError(`a transaction lost to concurrent writes ${maxAttempts} times`);
 }

@@ -1,6 +1,6 @@
 import type { Runtime, Timers } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
-import { CallScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
 import { openSession, type SessionOptions } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
@@ -77,7 +77,7 @@ export async function standInLine(
     throw new ValidationError(`timeoutMs must be a number of milliseconds of at least 0, not ${timeoutMs}`);
   }
   const renewIntervalMs = intervalWithin(options.renewIntervalMs, ttlMs);
-  using scope = new CallScope(runtime.timers, `acquiring ${what}`, options, [stand.closed]);
+  using scope = callScope(runtime, `acquiring ${what}`, options, [stand.closed]);
   for (let isAgain = false; ; isAgain = true) {
     const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime, signal: scope.signal }, isAgain);
     try {
@@ -121,7 +121,7 @@ async function waitForTurn(
   bounds: AbortSignal,
   onlyIfFree: boolean,
 ): Promise<HeldKey | undefined> {
-  using scope = new CallScope(runtime.timers, `acquiring ${what}`, {}, [bounds, session.signal]);
+  using scope = callScope(runtime, `acquiring ${what}`, {}, [bounds, session.signal]);
   const { signal } = scope;
   const take = onlyIfFree ? PlaceInLine.takeIfFirst : PlaceInLine.take;
   const place = await take(backend, runtime, session, request, signal);

@@ -1,3 +1,4 @@
+import { firstWhere } from '@flotilla/runtime';
 import type { KeyHistory, Version } from './key-index.ts';
 
 /** A change that no revision from `obsoleteAt` on needs. */
@@ -45,14 +46,11 @@ export class PurgeQueue {
   /** Counts the first changes that are obsolete and gone. Purges keep the queue's order, so `isGone` is asked about few of them. */
   countGone(compactRevision: number, isGone: (version: Version) => boolean): number {
     this.#endRevisionsBefore(compactRevision);
-    let [low, high] = [this.#first, this.#items.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const { obsoleteAt, version } = this.#items[middle] as ObsoleteVersion;
-      if (obsoleteAt <= compactRevision && isGone(version)) low = middle + 1;
-      else high = middle;
-    }
-    return low - this.#first;
+    const firstKept = firstWhere(this.#first, this.#items.length, (index) => {
+      const { obsoleteAt, version } = this.#items[index] as ObsoleteVersion;
+      return obsoleteAt > compactRevision || !isGone(version);
+    });
+    return firstKept - this.#first;
   }
 
   /** Takes the oldest change that is obsolete at `compactRevision`. */

@@ -1,4 +1,4 @@
-import { onceAborted, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { HealthCheck, HealthProber } from './health-check.ts';
 import { HealthTracker } from './health-tracker.ts';
@@ -58,19 +58,13 @@ export class HealthCheckLoop {
     const { runtime, config, prober, check, instance } = this.#options;
     const target = parseAddress(check.address ?? instance().address);
     if (target === undefined) return false;
-    const attempt = new AbortController();
-    const end = (): void => attempt.abort(this.#closing.signal.reason);
-    onceAborted(this.#closing.signal, end);
-    const timer = runtime.timers.after(config.healthCheckTimeoutMs, () => attempt.abort());
+    using attempt = new Deadline(runtime, { timeoutMs: config.healthCheckTimeoutMs, signal: this.#closing.signal });
     try {
       await prober.probe(check, target, attempt.signal);
       return !attempt.signal.aborted;
     } catch (error) {
       runtime.logger.debug('a health check failed', { service: instance().name, error });
       return false;
-    } finally {
-      timer.cancel();
-      this.#closing.signal.removeEventListener('abort', end);
     }
   }
 }

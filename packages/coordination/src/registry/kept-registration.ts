@@ -1,11 +1,10 @@
-import { backoffMs, optionCheck, type Runtime } from '@flotilla/runtime';
+import { backoffMs, Deadline, optionCheck, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
 import type { Session } from '../session/session.ts';
-import { linkAbort } from './abort-link.ts';
 import type { ServiceRegistryConfig } from './config.ts';
 import type { RecordStore } from './record-store.ts';
 import type {
@@ -205,8 +204,8 @@ export class KeptRegistration implements Registration {
     const { backend, layout, runtime, config } = this.#options;
     const { name, instanceId } = this.#target;
     const session = this.#session as Session;
-    const link = linkAbort(session.signal, this.#closing.signal);
-    const { signal } = link.controller;
+    using holding = new Deadline(runtime, { others: [session.signal, this.#closing.signal] });
+    const { signal } = holding;
     const key = layout.instanceKey(name, instanceId);
     try {
       await using watch = backend.watch({ key, startRevision: this.#revision + 1n }, { signal });
@@ -223,8 +222,6 @@ export class KeptRegistration implements Registration {
       if (isClosed(error)) return { type: 'ended', reason: 'backendClosed' };
       runtime.logger.warn('watching an own registration failed', { service: name, error });
       await runtime.timers.sleep(config.backoffMaxMs, signal).catch(() => undefined);
-    } finally {
-      link.release();
     }
     if (this.#closing.signal.aborted) return { type: 'ended', reason: 'closed' };
     return session.signal.aborted ? { type: 'lost', cause: session.signal.reason } : { type: 'unsure' };

@@ -1,12 +1,10 @@
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { backoffMs } from '@flotilla/runtime';
+import { backoffMs, Deadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import { Subject } from 'rxjs';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Watch, WatchUpdate } from '../backend/watch.ts';
-import { cancelledBy, throwIfCancelled, unlessAborted } from '../cancellation.ts';
+import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
 import { ClosedError } from '../coordination-error.ts';
-import { linkAbort } from './abort-link.ts';
 import type { ServiceRegistryConfig } from './config.ts';
 import { Freshness } from './freshness.ts';
 import type { InstanceFeed } from './instance-feed.ts';
@@ -46,7 +44,7 @@ export class ServiceFeed implements InstanceFeed {
   readonly #closing = new AbortController();
   #watch: Watch | undefined;
   /** Aborts the current read or watch, so that the feed begins with a list again. */
-  #round: AbortController | undefined;
+  #round: Deadline | undefined;
   #pause: AbortController | undefined;
   #failures = 0;
   #lastFailure: unknown;
@@ -199,10 +197,10 @@ export class ServiceFeed implements InstanceFeed {
   }
 
   async #follow(): Promise<void> {
-    const { backend, layout, name } = this.#options;
-    const link = linkAbort(this.#closing.signal);
-    this.#round = link.controller;
-    const { signal } = link.controller;
+    const { backend, layout, name, runtime } = this.#options;
+    const round = new Deadline(runtime, { signal: this.#closing.signal });
+    this.#round = round;
+    const { signal } = round;
     try {
       const range = layout.serviceRange(name);
       const list = await readPagedRange(backend, range, { signal });
@@ -213,7 +211,7 @@ export class ServiceFeed implements InstanceFeed {
     } catch (error) {
       if (!signal.aborted) throw error;
     } finally {
-      link.release();
+      round.dispose();
       const watch = this.#watch;
       this.#watch = undefined;
       await watch?.close();
@@ -271,7 +269,7 @@ export class ServiceFeed implements InstanceFeed {
   }
 
   #restart(): void {
-    this.#round?.abort();
+    this.#round?.end();
     this.#pause?.abort();
   }
 
@@ -303,7 +301,7 @@ export class ServiceFeed implements InstanceFeed {
       });
     });
     try {
-      await unlessAborted(done, signal, () => cancelledBy(signal as AbortSignal, this.#action));
+      await unlessCancelled(done, signal, this.#action);
     } finally {
       unsubscribe();
     }

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '@flotilla/runtime';
+import { type Clock, firstWhere, type Logger } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { WatchEvent } from '../backend/watch.ts';
 import { MassExpiryGuard, type MassExpiryRules } from './mass-expiry-guard.ts';
@@ -152,15 +152,9 @@ export class ServiceView {
   }
 
   #reorder(id: string, isThere: boolean): void {
-    let low = 0;
-    let high = this.#order.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#order[middle] as string) < id) low = middle + 1;
-      else high = middle;
-    }
-    if (isThere) this.#order.splice(low, 0, id);
-    else this.#order.splice(low, 1);
+    const at = firstWhere(0, this.#order.length, (index) => (this.#order[index] as string) >= id);
+    if (isThere) this.#order.splice(at, 0, id);
+    else this.#order.splice(at, 1);
   }
 
   #lose(vanished: readonly ServiceInfo[]): void {

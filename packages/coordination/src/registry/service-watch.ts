@@ -1,4 +1,4 @@
-import { onceAborted } from '@flotilla/runtime';
+import { whenAborted } from '@flotilla/runtime';
 import type { InstanceFeed } from './instance-feed.ts';
 import { callerError } from './registry-error.ts';
 import type { ServiceList, ServiceQuery } from './service-info.ts';
@@ -41,8 +41,7 @@ export class FeedWatch implements ServiceWatch {
     this.#refusals = options.feed.refusals;
     this.#unsubscribe = options.feed.subscribe(() => this.#serve());
     options.feed.hurry();
-    onceAborted(options.signal, this.#end);
-    if (options.signal?.aborted === true) this.#end();
+    whenAborted(options.signal, this.#end);
   }
 
   get isEnded(): boolean {

@@ -1,15 +1,14 @@
-import type { Clock, Runtime, TimerHandle } from '@flotilla/runtime';
+import { backoffMs, type Clock, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
-import { cancelledBy, throwIfCancelled, unlessAborted } from '../cancellation.ts';
+import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
 import { coordinationErrorOf } from '../coordination-error.ts';
 import type { Renewal, RenewalService } from './renewal-service.ts';
 import { type Session, SessionLostError } from './session.ts';
 import { type Moment, SharedDeadline } from './shared-deadline.ts';
 
 /** The wait before a failed revocation is tried again, at first; it doubles up to the longest. */
-const firstRetryMs = 50;
-const longestRetryMs = 1_000;
+const retryBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 /** The longest that one attempt may take. */
 const attemptMs = 1_000;
 
@@ -79,14 +78,14 @@ export class LeaseSession implements Session {
     const { signal } = options;
     throwIfCancelled(signal, 'renewing a session');
     if (!this.isAlive) throw this.#whyDead();
-    const renewed = unlessAborted(this.#renewal.renew(), this.signal, () => this.#whyDead());
-    await unlessAborted(renewed, signal, () => cancelledBy(signal as AbortSignal, 'renewing a session'));
+    const renewed = untilAborted(this.#renewal.renew(), this.signal, () => this.#whyDead());
+    await unlessCancelled(renewed, signal, 'renewing a session');
   }
 
   async close(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     const { signal } = options;
     this.#closing ??= this.#shutDown();
-    await unlessAborted(this.#closing, signal, () => cancelledBy(signal as AbortSignal, 'closing a session'));
+    await unlessCancelled(this.#closing, signal, 'closing a session');
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -119,7 +118,7 @@ export class LeaseSession implements Session {
   async #shutDown(): Promise<void> {
     if (!this.#controller.signal.aborted) this.#end(new DOMException('the session was closed', 'AbortError'));
     const giveUpAtMs = this.#endedAtMs + this.ttlMs + this.#marginMs;
-    for (let waitMs = firstRetryMs; ; waitMs = Math.min(longestRetryMs, waitMs * 2)) {
+    for (let attempt = 1; ; attempt += 1) {
       const leftMs = giveUpAtMs - this.#clock.monotonicMs();
       if (leftMs <= 0) return;
       try {
@@ -130,7 +129,7 @@ export class LeaseSession implements Session {
         if (error.code === 'leaseNotFound') return;
         if (error.code === 'closed') throw coordinationErrorOf(error, 'closing a session');
       }
-      await this.#runtime.timers.sleep(waitMs);
+      await this.#runtime.timers.sleep(backoffMs(attempt, retryBounds));
     }
   }
 }

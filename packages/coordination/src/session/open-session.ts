@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { CallOptions, CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
-import { cancelledBy, throwIfCancelled } from '../cancellation.ts';
+import { throwIfCancelled } from '../cancellation.ts';
 import {
   ConnectionError,
   OutcomeUnknownError,
@@ -76,7 +76,7 @@ async function grantLease(backend: CoordinationBackend, ttlMs: number, options: 
   } catch (error) {
     if (!(error instanceof OutcomeUnknownError)) throw error;
     // Nothing hangs on a lease that nobody knows of: it runs out, and to the caller it is as if it had never been.
-    if (options.signal?.aborted === true) throw cancelledBy(options.signal, action);
+    throwIfCancelled(options.signal, action);
     throw new ConnectionError(`${action}: no server answered`, { cause: error });
   }
 }

@@ -1,6 +1,6 @@
 import { stringify } from 'node:querystring';
 import { CancelledError, type KeptInstance } from '@flotilla/coordination/directory';
-import type { Runtime } from '@flotilla/runtime';
+import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { type Instance, instanceStatus } from '../instance.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
 import { resultCode } from '../wire/result-code.ts';
@@ -53,9 +53,7 @@ export class KeptAppInstance implements KeptInstance {
    * @throws {ValidationError} when the registry refuses the instance.
    */
   async open(signal: AbortSignal | undefined): Promise<void> {
-    const stop = (): void => this.#closing.abort();
-    if (signal?.aborted === true) stop();
-    signal?.addEventListener('abort', stop, { once: true });
+    const unlisten = whenAborted(signal, () => this.#closing.abort());
     try {
       await this.#ask('register', this.#form);
       this.#isRegistered = true;
@@ -64,7 +62,7 @@ export class KeptAppInstance implements KeptInstance {
         throw new CancelledError('registering: the signal aborted', { cause: signal.reason });
       throw error;
     } finally {
-      signal?.removeEventListener('abort', stop);
+      unlisten();
     }
     void this.#keep();
   }

@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import { backoffMs, type Runtime } from '@flotilla/runtime';
 import type { Durations } from '../durations.ts';
 import type { Instance } from '../instance.ts';
 import type { PeerNetwork } from '../peer/peer-network.ts';
@@ -79,11 +79,11 @@ export class Startup {
 
   async #copyLater(source: SyncSource): Promise<void> {
     const { runtime, durations, onLateCopy } = this.#options;
-    let pauseMs = durations.retryMs;
+    const bounds = { backoffInitialMs: durations.retryMs, backoffMaxMs: durations.maxSyncRetryMs };
     this.#pauses.set(source, new AbortController());
-    while (!this.#stop.signal.aborted) {
+    for (let failures = 1; !this.#stop.signal.aborted; failures += 1) {
       const { signal } = this.#pauses.get(source) ?? this.#stop;
-      await runtime.timers.sleep(pauseMs, signal).catch(() => this.#pauses.delete(source));
+      await runtime.timers.sleep(backoffMs(failures, bounds), signal).catch(() => this.#pauses.delete(source));
       if (this.#stop.signal.aborted) return;
       const address = await this.#copy(source);
       if (address !== undefined) {
@@ -91,7 +91,6 @@ export class Startup {
         onLateCopy(address, source);
         return;
       }
-      pauseMs = Math.min(durations.maxSyncRetryMs, pauseMs * 2);
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '@flotilla/runtime';
+import { backoffMs, type Clock, type Timers } from '@flotilla/runtime';
 import { type Instance, type InstanceId, instanceKey } from '../instance.ts';
 import type { InstanceRecord } from '../registry/app.ts';
 import { instanceOf, isObject, readAnswer, timestampOf } from '../wire/read-answer.ts';
@@ -233,7 +233,7 @@ export class Outbox {
       const tries = (delivery.tries ?? 0) + 1;
       delivery.tries = tries;
       if (tries % targets.length !== 0) continue;
-      const pauseMs = Math.min(times.maxRetryMs, times.retryMs * 2 ** (tries / targets.length - 1));
+      const pauseMs = pauseAfter(tries / targets.length, times);
       delivery.dueMs = clock.monotonicMs() + pauseMs;
       timers.after(pauseMs, () => this.flush());
     }
@@ -245,9 +245,9 @@ export class Outbox {
     if (this.#isChecking) return;
     this.#isChecking = true;
     const { timers, times } = this.#options;
-    for (let pauseMs = times.retryMs; !(await this.#findTarget()); pauseMs = Math.min(times.maxRetryMs, 2 * pauseMs)) {
+    for (let failures = 1; !(await this.#findTarget()); failures += 1) {
       this.#isDown = true;
-      await timers.sleep(pauseMs, this.#closing.signal).catch(() => undefined);
+      await timers.sleep(pauseAfter(failures, times), this.#closing.signal).catch(() => undefined);
       if (this.#isClosed) return;
     }
     this.#isChecking = false;
@@ -298,4 +298,8 @@ export class Outbox {
 
 function lineOf({ name, form }: Parcel): string {
   return `${name}?${form}`;
+}
+
+function pauseAfter(failures: number, { retryMs, maxRetryMs }: OutboxOptions['times']): number {
+  return backoffMs(failures, { backoffInitialMs: retryMs, backoffMaxMs: maxRetryMs });
 }

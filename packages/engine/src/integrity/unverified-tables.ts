@@ -1,4 +1,5 @@
 import { compareKeys } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import { type KeyRange, rangesOverlap } from '../key-range.ts';
 import type { TableFile } from '../level-format/manifest.ts';
 import type { TableIndex } from '../level-format/table-index.ts';
@@ -97,11 +98,5 @@ export class UnverifiedTables {
 }
 
 function firstEndingAfter(level: readonly TableFile[], key: Uint8Array): number {
-  let [low, high] = [0, level.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareKeys((level[middle] as TableFile).range.end, key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, level.length, (index) => compareKeys((level[index] as TableFile).range.end, key) > 0);
 }

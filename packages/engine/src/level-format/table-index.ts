@@ -4,7 +4,9 @@
 //
 // The footer has the offset and size of the meta block and of the index block (varints), zeros up to byte 40, and a magic number. The index
 // has one entry for each data block: the block's offset and size, under a key that separates it from the next block. Its keys share nothing.
+
 import { compareKeys, successorOf } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import { hasEnd } from '../byte-order.ts';
 import type { KeyRange } from '../key-range.ts';
 import { ByteReader, FormatError, keyTagBytes } from './byte-reader.ts';
@@ -84,13 +86,7 @@ export class TableIndex {
 
   /** The first block whose separator is not before `key`. */
   #firstReaching(key: Uint8Array): number {
-    let [low, high] = [0, this.blockCount];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compareKeys(this.#separator(middle), key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstWhere(0, this.blockCount, (block) => compareKeys(this.#separator(block), key) >= 0);
   }
 
   #separator(block: number): Buffer {

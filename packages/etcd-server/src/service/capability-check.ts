@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { metapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { createClusterAgent } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
 import type { StoreDirectory } from './cluster-members.ts';
@@ -21,7 +21,7 @@ const capable = new Set<string>();
 export async function checkCapabilities(
   stores: StoreDirectory,
   ownId: number,
-  runtime: Pick<Runtime, 'certificates' | 'timers'>,
+  runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>,
   signal: AbortSignal,
   wanted: 'accounts' | 'grants' = 'accounts',
 ): Promise<void> {
@@ -41,7 +41,7 @@ export async function checkCapabilities(
 export async function allKeepSecrets(
   stores: StoreDirectory,
   ownId: number,
-  runtime: Pick<Runtime, 'certificates' | 'timers'>,
+  runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>,
 ): Promise<boolean> {
   const all = await stores.getAllStores().catch(() => undefined);
   const others = all?.filter(({ id, state }) => id !== ownId && state !== metapb.StoreState.Tombstone);
@@ -53,10 +53,9 @@ export async function allKeepSecrets(
 async function askVersion(
   address: string,
   wanted: 'accounts' | 'grants' | 'secrets',
-  runtime: Pick<Runtime, 'certificates' | 'timers'>,
+  runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>,
 ): Promise<'current' | 'old' | 'down'> {
-  const patience = new AbortController();
-  const timer = runtime.timers.after(answerTimeoutMs, () => patience.abort());
+  using patience = new Deadline(runtime, { timeoutMs: answerTimeoutMs });
   try {
     const isCurrent = await new Promise<boolean>((resolve, reject) => {
       const agent = createClusterAgent(runtime);
@@ -72,7 +71,5 @@ async function askVersion(
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     return code === 'ECONNREFUSED' || patience.signal.aborted ? 'down' : 'old';
-  } finally {
-    timer.cancel();
   }
 }

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import type { CallStream } from '@flotilla/rpc/server';
-import { onceAborted, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
+import { type Runtime, type TimerHandle, untilAborted, whenAborted } from '@flotilla/runtime';
 import { EtcdError, errorToldTo, etcdError, grpcCode } from '../etcd-error.ts';
 import type { MachineCalls, ServiceContext } from '../machine/machine-calls.ts';
 import { ServedWatch } from './served-watch.ts';
@@ -52,8 +52,7 @@ export class WatchStream {
 
   /** Resolves when the caller has gone, and rejects when the stream has to end with an error. */
   ended(): Promise<void> {
-    const { signal } = this.#options.stream;
-    const gone = new Promise<void>((resolve) => (signal.aborted ? resolve() : onceAborted(signal, () => resolve())));
+    const gone = new Promise<void>((resolve) => whenAborted(this.#options.stream.signal, () => resolve()));
     return untilAborted(gone, this.#failure.signal);
   }
 

@@ -1,6 +1,6 @@
 import type { metapb } from '@flotilla/protocol';
 import { epochOf } from '@flotilla/region';
-import { type Runtime, unreachable } from '@flotilla/runtime';
+import { Deadline, type Runtime, unreachable } from '@flotilla/runtime';
 import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import type { RegionStart } from '../merge/region-start.ts';
 
@@ -30,7 +30,7 @@ const maxAsks = 16;
 /** Asks the scheduler whether peers that nobody leads are still members of their regions. */
 export class MemberCheck {
   readonly #options: MemberCheckOptions;
-  readonly #underWay = new Set<AbortController>();
+  readonly #underWay = new Set<Deadline>();
   /** The latest ask of each region that waits for its turn. Peers that start together ask together, each time. */
   readonly #waiting = new Map<number, MemberAsk>();
   #isClosed = false;
@@ -51,14 +51,13 @@ export class MemberCheck {
 
   async #ask(ask: MemberAsk): Promise<void> {
     const { client, onNoMember, runtime } = this.#options;
-    const controller = new AbortController();
-    this.#underWay.add(controller);
-    const timer = runtime.timers.after(askTimeoutMs, () => controller.abort());
+    using deadline = new Deadline(runtime, { timeoutMs: askTimeoutMs });
+    this.#underWay.add(deadline);
     try {
-      const found = await client.getRegionById(ask.regionId, controller.signal);
+      const found = await client.getRegionById(ask.regionId, deadline.signal);
       const successors: (RegionWithLeader | undefined)[] = [];
       if (found === undefined) {
-        for (const { key } of ask.starts) successors.push(await client.getRegion(key, controller.signal));
+        for (const { key } of ask.starts) successors.push(await client.getRegion(key, deadline.signal));
       }
       const verdict = judgeMember(ask, found, successors);
       switch (verdict.type) {
@@ -74,14 +73,13 @@ export class MemberCheck {
     } catch {
       // A scheduler that cannot be reached knows no better than the peer.
     } finally {
-      timer.cancel();
-      this.#underWay.delete(controller);
+      this.#underWay.delete(deadline);
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const controller of this.#underWay) controller.abort();
+    for (const deadline of this.#underWay) deadline.end();
   }
 }
 

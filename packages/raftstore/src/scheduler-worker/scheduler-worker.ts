@@ -1,6 +1,6 @@
 import type { ActorHandler } from '@flotilla/actor';
 import type { metapb, raft_cmdpb, raft_serverpb, schedulerpb } from '@flotilla/protocol';
-import { type Logger, type Runtime, unreachable } from '@flotilla/runtime';
+import { Deadline, type Logger, type Runtime, unreachable } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { Subscription } from 'rxjs';
 import { isOrder } from '../peer/scheduler-order.ts';
@@ -99,18 +99,16 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
     if (this.#isStoreHeartbeatUnderWay) return;
     this.#isStoreHeartbeatUnderWay = true;
     const { client, lineage, logger, mayWrite, onDismissed, runtime } = this.#options;
-    const controller = new AbortController();
-    const timer = runtime.timers.after(heartbeatTimeoutMs, () => controller.abort());
+    using deadline = new Deadline(runtime, { timeoutMs: heartbeatTimeoutMs });
     try {
       const told = await lineage.advance(mayWrite());
-      await client.storeHeartbeat({ ...stats, lineage: told }, controller.signal);
+      await client.storeHeartbeat({ ...stats, lineage: told }, deadline.signal);
       lineage.acknowledge(told);
     } catch (error) {
       if (this.#isClosed) return;
       if (error instanceof SchedulerError && dismissals.has(error.code)) onDismissed(error);
       else logger.warn('a store heartbeat failed', { error });
     } finally {
-      timer.cancel();
       this.#isStoreHeartbeatUnderWay = false;
     }
   }

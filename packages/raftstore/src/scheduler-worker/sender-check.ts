@@ -1,6 +1,6 @@
 import type { metapb, raft_serverpb } from '@flotilla/protocol';
 import { epochOf, findPeer, findPeerOnStore } from '@flotilla/region';
-import type { Logger, Runtime } from '@flotilla/runtime';
+import { Deadline, type Logger, type Runtime } from '@flotilla/runtime';
 import type { RegionWithLeader, SchedulerClient } from '@flotilla/scheduler-client';
 import { isVoteRequest } from '../peer/incoming-message.ts';
 
@@ -32,7 +32,7 @@ const maxUnreportedChanges = 16;
  */
 export class SenderCheck {
   readonly #options: SenderCheckOptions;
-  readonly #underWay = new Map<string, AbortController>();
+  readonly #underWay = new Map<string, Deadline>();
   readonly #refusals = new Map<string, number>();
   #isClosed = false;
 
@@ -45,11 +45,10 @@ export class SenderCheck {
     const name = `${message.regionId} ${message.fromPeer?.id} ${message.toPeer?.id}`;
     if (this.#isClosed || this.#underWay.size >= maxAsks || this.#underWay.has(name)) return;
     const { onVouched, runtime } = this.#options;
-    const controller = new AbortController();
-    this.#underWay.set(name, controller);
-    const timer = runtime.timers.after(askTimeoutMs, () => controller.abort());
+    using deadline = new Deadline(runtime, { timeoutMs: askTimeoutMs });
+    this.#underWay.set(name, deadline);
     try {
-      const { members, isFinal } = await this.#judge(message, controller.signal);
+      const { members, isFinal } = await this.#judge(message, deadline.signal);
       if (this.#isClosed) return;
       if (members === undefined) {
         this.#refuse(name, message, isFinal);
@@ -60,14 +59,13 @@ export class SenderCheck {
     } catch {
       // Without the scheduler nobody can tell; the region's known members go on among themselves.
     } finally {
-      timer.cancel();
       this.#underWay.delete(name);
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const controller of this.#underWay.values()) controller.abort();
+    for (const deadline of this.#underWay.values()) deadline.end();
   }
 
   async #judge(message: raft_serverpb.RaftMessage, signal: AbortSignal): Promise<SenderVerdict> {

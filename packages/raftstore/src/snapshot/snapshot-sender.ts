@@ -1,4 +1,5 @@
 import type { raft_serverpb } from '@flotilla/protocol';
+import { backoffMs, Deadline } from '@flotilla/runtime';
 import { crc32c } from '@node-rs/crc32';
 import { RateLimiter } from './rate-limiter.ts';
 import { readSnapshotContent } from './snapshot-content.ts';
@@ -111,11 +112,9 @@ export class SnapshotSender {
       });
       if (isFinal) return isDamaged ? 'damaged' : 'failed';
       metrics.snapshotSendRetries += 1;
-      const backoffMs = Math.min(config.snapshotRetryBackoffMs * 2 ** (attempt - 1), maxBackoffMs);
-      // Half of it by chance: receivers that refused many at once are not asked by all of them at once again.
-      const pauseMs = backoffMs * (0.5 + runtime.random.fraction() / 2);
+      const bounds = { backoffInitialMs: config.snapshotRetryBackoffMs, backoffMaxMs: maxBackoffMs };
       this.#paused.add(receiver);
-      await runtime.timers.sleep(pauseMs, signal).catch(() => {});
+      await runtime.timers.sleep(backoffMs(attempt, bounds, runtime.random), signal).catch(() => {});
       this.#paused.delete(receiver);
     }
   }
@@ -126,11 +125,10 @@ export class SnapshotSender {
     if (this.#sending >= config.maxSendingSnapshots) {
       return new SnapshotError('tooManySnapshots', `${this.#sending} snapshots are being sent`);
     }
-    const deadline = new AbortController();
-    const timer = runtime.timers.after(config.snapshotTransferTimeoutMs, () => {
-      deadline.abort(new SnapshotError('timeout', 'the snapshot took too long to be sent'));
-    });
-    const signal = AbortSignal.any([this.#closing.signal, deadline.signal]);
+    const limits = { timeoutMs: config.snapshotTransferTimeoutMs, signal: this.#closing.signal };
+    const timeout = () => new SnapshotError('timeout', 'the snapshot took too long to be sent');
+    using deadline = new Deadline(runtime, limits, { timeout });
+    const { signal } = deadline;
     this.#sending += 1;
     try {
       signal.throwIfAborted();
@@ -139,7 +137,6 @@ export class SnapshotSender {
     } catch (error) {
       return error ?? new SnapshotError('closed', 'the transfer ended');
     } finally {
-      timer.cancel();
       this.#sending -= 1;
     }
   }

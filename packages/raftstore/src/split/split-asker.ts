@@ -1,5 +1,5 @@
 import { type metapb, raft_cmdpb, type schedulerpb } from '@flotilla/protocol';
-import { type Logger, onceAborted, type Runtime } from '@flotilla/runtime';
+import { Deadline, type Logger, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { adminCommand } from '../admin-command.ts';
 import { failed, serverIsBusy } from '../region-error.ts';
@@ -33,7 +33,7 @@ const maxAsks = 64;
 /** Asks the scheduler for the ids that splits need, and tells it of splits that are done. */
 export class SplitAsker {
   readonly #options: SplitAskerOptions;
-  readonly #underWay = new Set<AbortController>();
+  readonly #underWay = new Set<Deadline>();
   #isClosed = false;
 
   constructor(options: SplitAskerOptions) {
@@ -72,27 +72,19 @@ export class SplitAsker {
 
   close(): void {
     this.#isClosed = true;
-    for (const controller of this.#underWay) controller.abort();
+    for (const deadline of this.#underWay) deadline.end();
   }
 
   async #call<Answer>(call: (signal: AbortSignal) => Promise<Answer>): Promise<Answer> {
-    const controller = new AbortController();
-    this.#underWay.add(controller);
-    const timer = this.#options.runtime.timers.after(askTimeoutMs, () => controller.abort());
+    using deadline = new Deadline(this.#options.runtime, { timeoutMs: askTimeoutMs });
+    this.#underWay.add(deadline);
     try {
-      return await Promise.race([call(controller.signal), aborted(controller.signal)]);
+      // Whoever asked is answered in time, whatever becomes of the call.
+      return await untilAborted(call(deadline.signal), deadline.signal);
     } finally {
-      timer.cancel();
-      this.#underWay.delete(controller);
+      this.#underWay.delete(deadline);
     }
   }
-}
-
-/** Rejects when the signal aborts: whoever asked is answered in time, whatever becomes of the call. */
-function aborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_resolve, reject) => {
-    onceAborted(signal, () => reject(signal.reason));
-  });
 }
 
 /**

@@ -1,6 +1,6 @@
 import { type raft_serverpb, tinykvpb } from '@flotilla/protocol';
 import { clusterHeaders } from '@flotilla/rpc/server';
-import { FlotillaError, onceAborted, type Runtime } from '@flotilla/runtime';
+import { Deadline, FlotillaError, onceAborted, type Runtime } from '@flotilla/runtime';
 import type { Client, ClientWritableStream } from '@grpc/grpc-js';
 import type { TransportConfig } from '../config.ts';
 import { openPeerClient } from './grpc-peer-link.ts';
@@ -42,11 +42,10 @@ export async function sendSnapshot(
 ): Promise<void> {
   const { config, runtime, clusterId, resolve } = options;
   const storeId = message.toPeer?.storeId ?? 0;
-  const deadline = new AbortController();
-  const timer = runtime.timers.after(config.snapshotTimeoutMs, () => {
-    deadline.abort(new SnapshotSendError('timeout', `the snapshot was not sent within ${config.snapshotTimeoutMs} ms`));
-  });
-  const ending = AbortSignal.any([signal, deadline.signal]);
+  const timeout = (limitMs: number) =>
+    new SnapshotSendError('timeout', `the snapshot was not sent within ${limitMs} ms`);
+  using deadline = new Deadline(runtime, { timeoutMs: config.snapshotTimeoutMs, signal }, { timeout });
+  const ending = deadline.signal;
   let client: Client | undefined;
   try {
     ending.throwIfAborted();
@@ -56,12 +55,11 @@ export async function sendSnapshot(
     await stream(client, clusterId, chunksOf(message, files, config.snapshotChunkBytes), ending);
   } catch (error) {
     if (error instanceof SnapshotSendError) throw error;
-    if (deadline.signal.aborted) throw deadline.signal.reason;
+    if (deadline.endedBy === 'timeout') throw deadline.ended;
     const code = signal.aborted ? 'aborted' : 'rejected';
     const reason = error instanceof Error ? error.message : String(error);
     throw new SnapshotSendError(code, `store ${storeId} did not take the snapshot: ${reason}`, { cause: error });
   } finally {
-    timer.cancel();
     client?.close();
   }
 }

@@ -1,5 +1,5 @@
 import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
-import { backoffMs, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { backoffMs, Deadline, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { TransportConfig } from '../config.ts';
 import { openGrpcPeerLink } from './grpc-peer-link.ts';
 import type { PeerLink, PeerLinkEvents } from './peer-link.ts';
@@ -152,21 +152,15 @@ export class TransportStream {
 
   async #resolveAddress(): Promise<string | undefined> {
     const { runtime, config, storeId, resolve } = this.#options;
-    const deadline = new AbortController();
-    const timer = runtime.timers.after(config.resolveTimeoutMs, () =>
-      deadline.abort(new Error('resolving took too long')),
-    );
-    const signal = AbortSignal.any([deadline.signal, this.#closing.signal]);
+    using deadline = new Deadline(runtime, { timeoutMs: config.resolveTimeoutMs, signal: this.#closing.signal });
     try {
-      const address = await resolve(storeId, signal);
+      const address = await resolve(storeId, deadline.signal);
       this.#isUnknownStore = address === undefined;
       return address;
     } catch (error) {
       this.#isUnknownStore = false;
       runtime.logger.debug("a store's address could not be found", { toStoreId: storeId, error });
       return undefined;
-    } finally {
-      timer.cancel();
     }
   }
 

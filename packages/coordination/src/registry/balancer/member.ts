@@ -1,3 +1,4 @@
+import { firstWhere } from '@flotilla/runtime';
 import type { ServiceInfo } from '../service-info.ts';
 
 /** An instance that requests can be sent to. */
@@ -29,12 +30,5 @@ export function weightOf({ metadata }: ServiceInfo): number {
 
 /** The index of the first member whose id comes after `id`; the number of members when there is none. */
 export function indexAfter(members: readonly Member[], id: string): number {
-  let low = 0;
-  let high = members.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((members[middle] as Member).instance.instanceId <= id) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, members.length, (index) => (members[index] as Member).instance.instanceId > id);
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
-import { processClock, type Runtime, unreachable } from '@flotilla/runtime';
+import { backoffMs, processClock, type Runtime, unreachable } from '@flotilla/runtime';
 import type { BackendLocation } from '../../backend/coordination-backend.ts';
 import type { RenewerEvent, RenewerMessage, ThreadEvent, ThreadMessage, ThreadStart } from './message.ts';
 import type { Renewer } from './renewer.ts';
@@ -158,7 +158,7 @@ export class ThreadRenewer implements Renewer {
       logger.error('leases are renewed in this thread: no other could be started', { error: cause });
       return;
     }
-    const waitMs = restartMs * 2 ** (this.#failuresInARow - 1);
+    const waitMs = backoffMs(this.#failuresInARow, { backoffInitialMs: restartMs, backoffMaxMs: Infinity });
     logger.warn('the thread that renews leases ended, and is started again', { error: cause, waitMs });
     this.#isRestarting = true;
     timers.after(waitMs, () => {
