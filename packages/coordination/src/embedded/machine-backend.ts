@@ -20,9 +20,6 @@ import type {
   TransactionResult,
 } from '../backend/transaction.ts';
 import type { Watch, WatchRequest } from '../backend/watch.ts';
-import { datedLeaseId } from '../session/dated-lease-id.ts';
-import { MachineCaller } from './machine-caller.ts';
-import type { MachineChannel } from './machine-channel.ts';
 import {
   fromWireDelete,
   fromWirePut,
@@ -32,7 +29,10 @@ import {
   toWireDelete,
   toWirePut,
   toWireTransaction,
-} from './machine-message.ts';
+} from '../backend/wire-message.ts';
+import { datedLeaseId } from '../session/dated-lease-id.ts';
+import { MachineCaller } from './machine-caller.ts';
+import type { MachineChannel } from './machine-channel.ts';
 import { MachineWatch } from './machine-watch.ts';
 import { readInPages } from './paged-range.ts';
 
@@ -78,6 +78,7 @@ export class MachineBackend implements CoordinationBackend {
   }
 
   async put(request: PutRequest, options: CallOptions = {}): Promise<PutResult> {
+    checkHasValue(request);
     return fromWirePut(await this.#caller.command('put', toWirePut(request), options));
   }
 
@@ -86,6 +87,7 @@ export class MachineBackend implements CoordinationBackend {
   }
 
   async transact(request: TransactionRequest, options: CallOptions = {}): Promise<TransactionResult> {
+    checkHaveValues(request);
     const txn = toWireTransaction(request);
     const response = isReadOnlyTransaction(request)
       ? await this.#caller.query('txn', txn, options)
@@ -179,6 +181,17 @@ export class MachineBackend implements CoordinationBackend {
   #randomId(): bigint {
     const { random } = this.#runtime;
     return (BigInt(random.integer(0, 2 ** 31)) << 31n) + BigInt(random.integer(1, 2 ** 31));
+  }
+}
+
+function checkHasValue({ value, keepValue }: PutRequest): void {
+  if (value === undefined && keepValue !== true) throw new BackendError('invalidArgument', 'a put has no value');
+}
+
+function checkHaveValues({ success, failure = [] }: TransactionRequest): void {
+  for (const operation of [...success, ...failure]) {
+    if (operation.type === 'put') checkHasValue(operation);
+    else if (operation.type === 'transaction') checkHaveValues(operation);
   }
 }
 

@@ -2,6 +2,7 @@ import { coordinationpb } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
+import { encodeRequest } from '../backend/wire-message.ts';
 import { readAnswer } from './machine-answer.ts';
 import type { MachineCallKind, MachineChannel } from './machine-channel.ts';
 
@@ -33,7 +34,9 @@ export class MachineCaller {
     request: NonNullable<Command[Name]>,
     options: CallOptions,
   ): Promise<NonNullable<Answer[Name]>> {
-    const payload = encode(() => coordinationpb.Command.encode(coordinationpb.Command.create({ [name]: request })));
+    const payload = encodeRequest(() =>
+      coordinationpb.Command.encode(coordinationpb.Command.create({ [name]: request })),
+    );
     return partOf(await this.#call(payload, 'write', options), name);
   }
 
@@ -50,7 +53,7 @@ export class MachineCaller {
   /** Sends a query and returns its successful answer. Rejects with a `BackendError`. */
   ask(query: Query, options: CallOptions, kind: MachineCallKind = 'read'): Promise<Answer> {
     return this.#call(
-      encode(() => coordinationpb.Query.encode(query)),
+      encodeRequest(() => coordinationpb.Query.encode(query)),
       kind,
       options,
     );
@@ -112,15 +115,6 @@ function cancelled(cause: unknown): BackendError {
 
 function isCode(error: unknown, code: BackendErrorCode): boolean {
   return error instanceof BackendError && error.code === code;
-}
-
-/** @throws {BackendError} `invalidArgument` when the codec cannot write the request: a number is out of range. */
-function encode(write: () => Uint8Array): Uint8Array {
-  try {
-    return write();
-  } catch (cause) {
-    throw new BackendError('invalidArgument', 'the request has a number that is out of range', { cause });
-  }
 }
 
 function partOf<Name extends keyof Answer>(answer: Answer, name: Name): NonNullable<Answer[Name]> {

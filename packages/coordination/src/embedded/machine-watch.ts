@@ -1,10 +1,10 @@
-import { etcdserverpb, mvccpb } from '@flotilla/protocol';
+import { etcdserverpb } from '@flotilla/protocol';
 import { backoffMs, type Runtime, type TimerHandle, whenAborted, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
+import { fromWireEvent, toWireWatch } from '../backend/wire-message.ts';
 import type { MachineCaller } from './machine-caller.ts';
 import type { MachineChannel } from './machine-channel.ts';
-import { fromWireKeyValue, toWireRange } from './machine-message.ts';
 
 /** The dependencies of a {@link MachineWatch}. */
 export interface MachineWatchOptions {
@@ -22,7 +22,6 @@ export interface MachineWatchOptions {
 /** The first pause before a lost connection is made anew; each doubles the one before. */
 const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 2_000 };
 
-const { WatchCreateRequestFilterType: FilterType } = etcdserverpb;
 const done = { done: true, value: undefined } as const;
 
 /** The outcome of waiting for the next piece. */
@@ -184,15 +183,10 @@ export class MachineWatch implements Watch {
   }
 
   #subscribe(): { readonly pieces: AsyncIterator<Uint8Array>; readonly abort: AbortController } {
-    const { ignore, previous } = this.#request;
     const payload = etcdserverpb.WatchCreateRequest.encode({
-      ...toWireRange(this.#request),
-      startRevision: this.#position ?? 0n,
+      ...toWireWatch(this.#request, this.#position ?? 0n),
       progressNotify: true,
-      filters: ignore === undefined ? [] : [ignore === 'put' ? FilterType.NOPUT : FilterType.NODELETE],
-      prevKv: previous ?? false,
       watchId: this.#options.watchId,
-      fragment: true,
     });
     const abort = new AbortController();
     const pieces = this.#options.channel.subscribe(payload, abort.signal)[Symbol.asyncIterator]();
@@ -287,12 +281,4 @@ export class MachineWatch implements Watch {
 /** Whether a failure is temporary. */
 function canPass(error: unknown): boolean {
   return error instanceof BackendError && ['unavailable', 'timeout', 'outcomeUnknown'].includes(error.code);
-}
-
-function fromWireEvent({ type, kv, prevKv }: mvccpb.Event): WatchEvent {
-  return {
-    type: type === mvccpb.EventEventType.DELETE ? 'delete' : 'put',
-    kv: fromWireKeyValue(kv ?? mvccpb.KeyValue.create()),
-    ...(prevKv === undefined ? {} : { previous: fromWireKeyValue(prevKv) }),
-  };
 }

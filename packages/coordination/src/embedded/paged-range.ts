@@ -4,8 +4,8 @@ import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { RangeRequest, RangeResult } from '../backend/transaction.ts';
+import { fromWireRange, toWireRangeRequest } from '../backend/wire-message.ts';
 import type { MachineCaller } from './machine-caller.ts';
-import { fromWireRange, toWireRangeRequest } from './machine-message.ts';
 
 /** A page ends with the key that brings it to this size, so it may be larger by one key and value. */
 const pageBytes = 4 * 1024 * 1024;

@@ -1,15 +1,5 @@
+import { etcdserverpb, type MethodDefinition } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type {
-  IDeleteRangeResponse,
-  ILeaseGrantResponse,
-  ILeaseLeasesResponse,
-  ILeaseTimeToLiveResponse,
-  IPutResponse,
-  IRangeResponse,
-  ITxnResponse,
-  IWatchRequest,
-  IWatchResponse,
-} from 'etcd3';
 import { BackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
@@ -30,22 +20,27 @@ import type {
   TransactionResult,
 } from '../backend/transaction.ts';
 import type { Watch, WatchRequest } from '../backend/watch.ts';
-import { keepAliveCall, unaryCall } from './etcd-call.ts';
+import {
+  fromWireDelete,
+  fromWirePut,
+  fromWireRange,
+  fromWireTransaction,
+  isReadOnlyTransaction,
+  plainBytes,
+  revisionOf,
+  toWireDelete,
+  toWirePut,
+  toWireRangeRequest,
+  toWireTransaction,
+  toWireWatch,
+} from '../backend/wire-message.ts';
+import { type CallTraits, keepAliveCall, unaryCall } from './etcd-call.ts';
 import { EtcdConnection } from './etcd-connection.ts';
 import { type EtcdBackendOptions, type EtcdLocation, etcdSettings } from './etcd-options.ts';
-import {
-  deleteRequest,
-  isReadOnly,
-  putRequest,
-  rangeRequest,
-  transactionRequest,
-  watchCreateRequest,
-  wireInteger,
-} from './etcd-request.ts';
-import { deleteResult, putResult, rangeResult, transactionResult } from './etcd-response.ts';
 import { EtcdWatch } from './etcd-watch.ts';
 import { EtcdWatchStream } from './etcd-watch-stream.ts';
 
+const { KV, Lease } = etcdserverpb;
 const once = { repeatable: false } as const;
 const repeatable = { repeatable: true } as const;
 /** The key that `ping` reads from a quorum; its value is ignored. */
@@ -80,51 +75,37 @@ class EtcdBackend implements CoordinationBackend {
   }
 
   async range(request: RangeRequest, options?: CallOptions): Promise<RangeResult> {
-    const traits = { repeatable: true, leaderless: request.serializable === true };
-    const call = unaryCall<IRangeResponse>('KV', 'range', rangeRequest(request), traits);
-    return rangeResult(await this.#withCompactRevision(this.#connection.call(call, options), request.key));
+    const traits = { repeatable: true, leaderless: request.serializable };
+    const response = this.#call(KV.range, toWireRangeRequest(request), traits, options);
+    return fromWireRange(await this.#withCompactRevision(response, request.key));
   }
 
   async put(request: PutRequest, options?: CallOptions): Promise<PutResult> {
     if (request.keepValue === true && request.value !== undefined) throw invalid('keepValue goes without a value');
     if (request.keepLease === true && (request.leaseId ?? 0n) !== 0n) throw invalid('keepLease goes without a lease');
-    return putResult(
-      await this.#connection.call(unaryCall<IPutResponse>('KV', 'put', putRequest(request), once), options),
-    );
+    return fromWirePut(await this.#call(KV.put, toWirePut(request), once, options));
   }
 
   async delete(request: DeleteRequest, options?: CallOptions): Promise<DeleteResult> {
-    const call = unaryCall<IDeleteRangeResponse>('KV', 'deleteRange', deleteRequest(request), once);
-    return deleteResult(await this.#connection.call(call, options));
+    return fromWireDelete(await this.#call(KV.deleteRange, toWireDelete(request), once, options));
   }
 
   async transact(request: TransactionRequest, options?: CallOptions): Promise<TransactionResult> {
-    const traits = { repeatable: isReadOnly(request) };
-    const call = unaryCall<ITxnResponse>('KV', 'txn', transactionRequest(request), traits);
-    return transactionResult(await this.#withCompactRevision(this.#connection.call(call, options), anyKey));
+    const traits = { repeatable: isReadOnlyTransaction(request) };
+    const response = this.#call(KV.txn, toWireTransaction(request), traits, options);
+    return fromWireTransaction(await this.#withCompactRevision(response, anyKey));
   }
 
   async compact(revision: bigint, options?: CallOptions): Promise<void> {
-    const request = { revision: wireInteger(revision), physical: false };
-    await this.#withCompactRevision(
-      this.#connection.call(unaryCall<unknown>('KV', 'compact', request, once), options),
-      anyKey,
-    );
+    await this.#withCompactRevision(this.#call(KV.compact, { revision, physical: false }, once, options), anyKey);
   }
 
   async grantLease({ ttlMs, leaseId }: LeaseRequest, options?: CallOptions): Promise<LeaseGrant> {
     if (!(ttlMs >= 1)) throw invalid('ttlMs: must be at least 1');
     if (leaseId !== undefined && leaseId <= 0n) throw invalid('leaseId: must be above 0');
-    const request = { TTL: Math.ceil(ttlMs / 1000).toString(), ID: wireInteger(leaseId) };
-    const response = await this.#connection.call(
-      unaryCall<ILeaseGrantResponse>('Lease', 'leaseGrant', request, once),
-      options,
-    );
-    return {
-      leaseId: BigInt(response.ID),
-      ttlMs: Number(response.TTL) * 1000,
-      revision: BigInt(response.header.revision),
-    };
+    const request = { TTL: BigInt(Math.ceil(ttlMs / 1000)), ID: leaseId ?? 0n };
+    const response = await this.#call(Lease.leaseGrant, request, once, options);
+    return { leaseId: response.ID, ttlMs: Number(response.TTL) * 1000, revision: revisionOf(response) };
   }
 
   async keepLeaseAlive(leaseId: bigint, options?: CallOptions): Promise<number> {
@@ -135,30 +116,24 @@ class EtcdBackend implements CoordinationBackend {
   }
 
   async revokeLease(leaseId: bigint, options?: CallOptions): Promise<void> {
-    const request = { ID: wireInteger(leaseId) };
-    await this.#connection.call(unaryCall<unknown>('Lease', 'leaseRevoke', request, once), options);
+    await this.#call(Lease.leaseRevoke, { ID: leaseId }, once, options);
   }
 
   async leaseStatus(leaseId: bigint, options?: CallOptions & { readonly keys?: boolean }): Promise<LeaseStatus> {
-    const request = { ID: wireInteger(leaseId), keys: options?.keys === true };
-    const call = unaryCall<ILeaseTimeToLiveResponse>('Lease', 'leaseTimeToLive', request, repeatable);
-    const response = await this.#connection.call(call, options);
-    const seconds = Number(response.TTL);
-    if (seconds < 0) throw leaseNotFound(leaseId);
+    const request = { ID: leaseId, keys: options?.keys === true };
+    const { TTL, grantedTTL, keys } = await this.#call(Lease.leaseTimeToLive, request, repeatable, options);
+    if (TTL < 0n) throw leaseNotFound(leaseId);
     return {
       leaseId,
-      grantedTtlMs: Number(response.grantedTTL) * 1000,
-      remainingMs: seconds * 1000,
-      keys: response.keys.map((key) => new Uint8Array(key)),
+      grantedTtlMs: Number(grantedTTL) * 1000,
+      remainingMs: Number(TTL) * 1000,
+      keys: keys.map(plainBytes),
     };
   }
 
   async leases(options?: CallOptions): Promise<readonly bigint[]> {
-    const response = await this.#connection.call(
-      unaryCall<ILeaseLeasesResponse>('Lease', 'leaseLeases', {}, repeatable),
-      options,
-    );
-    return response.leases.map((lease) => BigInt(lease.ID));
+    const { leases } = await this.#call(Lease.leaseLeases, {}, repeatable, options);
+    return leases.map(({ ID }) => ID);
   }
 
   watch(request: WatchRequest, options?: { readonly signal?: AbortSignal | undefined }): Watch {
@@ -172,10 +147,7 @@ class EtcdBackend implements CoordinationBackend {
 
   async ping(options?: CallOptions): Promise<void> {
     try {
-      await this.#connection.call(
-        unaryCall('KV', 'range', rangeRequest({ key: anyKey, countOnly: true }), repeatable),
-        options,
-      );
+      await this.range({ key: anyKey, countOnly: true }, options);
     } catch (error) {
       // A quorum has agreed that this user may not read it.
       if (!(error instanceof BackendError && error.code === 'permissionDenied')) throw error;
@@ -189,6 +161,15 @@ class EtcdBackend implements CoordinationBackend {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #call<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    traits: CallTraits,
+    options: CallOptions | undefined,
+  ): Promise<Response> {
+    return this.#connection.call(unaryCall(method, request, traits), options);
   }
 
   async #currentRevision(key: Uint8Array, signal: AbortSignal): Promise<bigint> {
@@ -208,17 +189,14 @@ class EtcdBackend implements CoordinationBackend {
   }
 
   async #compactRevision(key: Uint8Array): Promise<bigint | undefined> {
-    const opened = await this.#connection.openStream<IWatchRequest, IWatchResponse>('Watch', 'watch');
+    const opened = await this.#connection.openStream();
     const stream = new EtcdWatchStream(opened, this.#connection.runtime);
     try {
-      stream.send({ create_request: watchCreateRequest({ key }, 1n) });
+      stream.send({ createRequest: toWireWatch({ key }, 1n) });
       for (;;) {
         const received = await stream.receive(this.#connection.settings.requestTimeoutMs, this.#connection.closing);
         if (typeof received === 'string') return undefined;
-        if (received.canceled) {
-          const revision = BigInt(received.compact_revision);
-          return revision > 0n ? revision : undefined;
-        }
+        if (received.canceled) return received.compactRevision > 0n ? received.compactRevision : undefined;
       }
     } finally {
       stream.close();

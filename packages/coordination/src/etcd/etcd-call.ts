@@ -1,73 +1,58 @@
-import {
-  type CallOptions,
-  type Client,
-  type ClientDuplexStream,
-  type ClientUnaryCall,
-  Metadata,
-  type ServiceError,
-  status,
-} from '@grpc/grpc-js';
-import type { ILeaseKeepAliveRequest, ILeaseKeepAliveResponse } from 'etcd3';
-import type { EtcdService } from './etcd-clients.ts';
+import { etcdserverpb, type MethodDefinition } from '@flotilla/protocol';
+import { withOwnBytes } from '@flotilla/runtime';
+import { type Client, type ClientDuplexStream, Metadata, status } from '@grpc/grpc-js';
+import { encodeRequest } from '../backend/wire-message.ts';
 
-/** The calls that are under way on one connection. */
+/** A call that is under way. */
 export interface PendingCall<Response> {
   readonly response: Promise<Response>;
   cancel(): void;
 }
 
-/** One call of a server. */
-export interface EtcdCall<Response> {
-  readonly service: EtcdService;
+/** How a call may be sent. */
+export interface CallTraits {
   /** Whether the call is idempotent. */
   readonly repeatable: boolean;
   /** Whether a member without a leader may answer. */
-  readonly leaderless: boolean;
+  readonly leaderless?: boolean | undefined;
+}
+
+/** One call of a server. */
+export interface EtcdCall<Response> extends CallTraits {
   start(client: Client, metadata: Metadata): PendingCall<Response>;
 }
 
-type UnaryMethod = (
-  request: unknown,
-  metadata: Metadata,
-  options: CallOptions,
-  callback: (error: ServiceError | null, response: unknown) => void,
-) => ClientUnaryCall;
-
-/** A call of one request and one answer. */
-export function unaryCall<Response>(
-  service: EtcdService,
-  method: string,
-  request: unknown,
-  traits: { readonly repeatable: boolean; readonly leaderless?: boolean },
+/**
+ * A call of one request and one answer. The request is encoded at once: it may wait for a connection, or be sent again, after the caller
+ * has reused its buffers.
+ */
+export function unaryCall<Request, Response>(
+  method: MethodDefinition<Request, Response>,
+  request: Request,
+  traits: CallTraits,
 ): EtcdCall<Response> {
-  return {
-    service,
-    repeatable: traits.repeatable,
-    leaderless: traits.leaderless === true,
-    start: (client, metadata) => {
-      const send = (client as unknown as Record<string, UnaryMethod>)[method] as UnaryMethod;
-      let cancel = (): void => undefined;
-      const response = new Promise<Response>((resolve, reject) => {
-        const call = send.call(client, request, metadata, {}, (error, answer) => {
-          if (error === null) resolve(answer as Response);
-          else reject(error);
-        });
-        cancel = () => call.cancel();
-      });
-      return { response, cancel: () => cancel() };
-    },
+  const bytes = encodeRequest(() => method.requestSerialize(request));
+  const start = (client: Client, metadata: Metadata): PendingCall<Response> => {
+    let cancel = (): void => undefined;
+    const response = new Promise<Response>((resolve, reject) => {
+      const answered = (error: unknown, answer?: Response) => (answer === undefined ? reject(error) : resolve(answer));
+      const call = client.makeUnaryRequest(method.path, () => bytes, decoderOf(method), request, metadata, answered);
+      cancel = () => call.cancel();
+    });
+    return { response, cancel };
   };
+  return { ...traits, start };
 }
 
 /** A lease renewal on its own stream, so that no stream outlives the call and no answer reaches another caller. */
-export function keepAliveCall(leaseId: bigint): EtcdCall<ILeaseKeepAliveResponse> {
+export function keepAliveCall(leaseId: bigint): EtcdCall<etcdserverpb.LeaseKeepAliveResponse> {
+  const method = etcdserverpb.Lease.leaseKeepAlive;
+  const bytes = encodeRequest(() => method.requestSerialize({ ID: leaseId }));
   return {
-    service: 'Lease',
     repeatable: true,
-    leaderless: false,
     start: (client, metadata) => {
-      const stream = duplexCall<ILeaseKeepAliveRequest, ILeaseKeepAliveResponse>(client, 'leaseKeepAlive', metadata);
-      const response = new Promise<ILeaseKeepAliveResponse>((resolve, reject) => {
+      const stream = client.makeBidiStreamRequest(method.path, () => bytes, method.responseDeserialize, metadata);
+      const response = new Promise<etcdserverpb.LeaseKeepAliveResponse>((resolve, reject) => {
         stream.on('data', (answer) => {
           resolve(answer);
           stream.cancel();
@@ -75,29 +60,28 @@ export function keepAliveCall(leaseId: bigint): EtcdCall<ILeaseKeepAliveResponse
         stream.on('error', reject);
         stream.on('end', () => reject({ code: status.UNAVAILABLE, details: 'the stream ended without an answer' }));
       });
-      stream.write({ ID: leaseId.toString() });
+      stream.write(bytes);
       return { response, cancel: () => stream.cancel() };
     },
   };
 }
 
-type DuplexMethod<Request, Response> = (
-  metadata: Metadata,
-  options: CallOptions,
-) => ClientDuplexStream<Request, Response>;
+/** The stream of a watch. */
+export type WatchCall = ClientDuplexStream<etcdserverpb.WatchRequest, etcdserverpb.WatchResponse>;
 
-/** Opens a stream that goes both ways. */
-export function duplexCall<Request, Response>(
-  client: Client,
-  method: string,
-  metadata: Metadata,
-): ClientDuplexStream<Request, Response> {
-  const open = (client as unknown as Record<string, DuplexMethod<Request, Response>>)[method];
-  return (open as DuplexMethod<Request, Response>).call(client, metadata, {});
+/** Opens the stream of a watch. */
+export function watchCall(client: Client, metadata: Metadata): WatchCall {
+  const method = etcdserverpb.Watch.watch;
+  return client.makeBidiStreamRequest(method.path, method.requestSerialize, decoderOf(method), metadata);
+}
+
+/** Keys and values are copied out, so that one which the caller keeps does not keep the memory of the whole message. */
+function decoderOf<Response>(method: { responseDeserialize(bytes: Buffer): Response }): (bytes: Buffer) => Response {
+  return (bytes) => withOwnBytes(method.responseDeserialize(bytes));
 }
 
 /** The metadata of every call; they make a member without a leader refuse the call at once instead of letting it run out of time. */
-export function callMetadata(token: string | undefined, leaderless: boolean): Metadata {
+export function callMetadata(token: string | undefined, leaderless = false): Metadata {
   const metadata = new Metadata();
   if (!leaderless) metadata.set('hasleader', 'true');
   if (token !== undefined) metadata.set('token', token);

@@ -1,17 +1,16 @@
-import { assert, backoffMs, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
-import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
+import { backoffMs, Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import type { Client } from '@grpc/grpc-js';
 import { BackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
-import { callMetadata, duplexCall, type EtcdCall } from './etcd-call.ts';
-import type { EtcdService } from './etcd-clients.ts';
+import { callMetadata, type EtcdCall, type WatchCall, watchCall } from './etcd-call.ts';
 import { EndpointError, EtcdEndpoint } from './etcd-endpoint.ts';
 import { type EtcdFailure, etcdFailure } from './etcd-failure.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 import { EtcdTokens } from './etcd-tokens.ts';
 
-/** A stream that is open on an endpoint. */
-export interface EtcdStream<Request, Response> {
-  readonly call: ClientDuplexStream<Request, Response>;
+/** A watch's stream that is open on an endpoint. */
+export interface EtcdStream {
+  readonly call: WatchCall;
   readonly endpoint: EtcdEndpoint;
   readonly token: string | undefined;
 }
@@ -38,7 +37,6 @@ export class EtcdConnection {
     this.settings = settings;
     this.runtime = runtime;
     this.#endpoints = settings.addresses.map((address) => new EtcdEndpoint(address, settings, runtime));
-    assert(this.#endpoints[0]?.keepsWideIntegers === true, 'etcd3 rounds 64-bit numbers in this environment');
     this.#tokens = new EtcdTokens(settings.user, (call) => this.#callWithoutToken(call));
   }
 
@@ -58,21 +56,17 @@ export class EtcdConnection {
   }
 
   /**
-   * Opens a stream on the endpoint that seems best, in one attempt.
+   * Opens a watch's stream on the endpoint that seems best, in one attempt.
    *
    * @throws {BackendError} `unavailable` when it cannot be reached; errors of the server arrive on the stream.
    */
-  async openStream<Request, Response>(
-    service: EtcdService,
-    method: string,
-    options: CallOptions = {},
-  ): Promise<EtcdStream<Request, Response>> {
+  async openStream(options: CallOptions = {}): Promise<EtcdStream> {
     using scope = this.#scope(options);
     const endpoint = this.#pick();
     try {
       const token = await untilAborted(this.#tokens.get(), scope.signal);
-      const client = await endpoint.connect(service, this.settings.dialTimeoutMs, scope.signal);
-      return { call: duplexCall(client, method, callMetadata(token, false)), endpoint, token };
+      const client = await endpoint.connect(this.settings.dialTimeoutMs, scope.signal);
+      return { call: watchCall(client, callMetadata(token)), endpoint, token };
     } catch (error) {
       if (scope.endedBy === 'timeout') endpoint.unanswered();
       if (scope.endedBy !== undefined) throw endError(scope, error);
@@ -148,7 +142,7 @@ export class EtcdConnection {
     let token: string | undefined;
     try {
       token = await tokenOf();
-      client = await endpoint.connect(call.service, this.settings.dialTimeoutMs, scope.signal);
+      client = await endpoint.connect(this.settings.dialTimeoutMs, scope.signal);
     } catch (error) {
       if (scope.endedBy === 'timeout') endpoint.unanswered();
       if (scope.endedBy !== undefined) return { type: 'over', error: undefined };
@@ -173,15 +167,10 @@ export class EtcdConnection {
   /** The response, unless the scope ends, or the share of its time that one attempt gets. */
   async #inTime<Response>(call: EtcdCall<Response>, response: Promise<Response>, scope: Deadline): Promise<Response> {
     if (!call.repeatable || this.#endpoints.length === 1) return untilAborted(response, scope.signal);
-    const attempt = new AbortController();
-    const timer = this.runtime.timers.after(Math.max(scope.remainingMs / 2, shortestAttemptMs), () =>
-      attempt.abort(new EndpointError('the endpoint did not answer within its share of the timeout')),
-    );
-    try {
-      return await untilAborted(untilAborted(response, attempt.signal), scope.signal);
-    } finally {
-      timer.cancel();
-    }
+    const limits = { timeoutMs: Math.max(scope.remainingMs / 2, shortestAttemptMs), signal: scope.signal };
+    const timeout = () => new EndpointError('the endpoint did not answer within its share of the timeout');
+    using attempt = new Deadline(this.runtime, limits, { timeout });
+    return await untilAborted(response, attempt.signal);
   }
 
   /** The first endpoint that has not failed, or else the one whose failure is longest ago. */

@@ -68,6 +68,8 @@ export function etcdSettings(location: EtcdLocation): EtcdSettings {
       'grpc.initial_reconnect_backoff_ms': 100,
       'grpc.max_reconnect_backoff_ms': 1000,
       'grpc.max_receive_message_length': -1,
+      // Else channels with equal options share their connections in the whole process, and a dead one could not be replaced.
+      'grpc.use_local_subchannel_pool': 1,
       'grpc.enable_retries': 0,
       'grpc.enable_http_proxy': 0,
       // A member may come back elsewhere behind its name.

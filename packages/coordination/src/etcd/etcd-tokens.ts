@@ -1,5 +1,5 @@
-import type { EtcdCall } from './etcd-call.ts';
-import { unaryCall } from './etcd-call.ts';
+import { etcdserverpb } from '@flotilla/protocol';
+import { type EtcdCall, unaryCall } from './etcd-call.ts';
 import type { EtcdSettings } from './etcd-options.ts';
 
 /** The token that stands for user and password, fetched once for all who need it, and again when the server wants another. */
@@ -44,7 +44,7 @@ export class EtcdTokens {
 }
 
 function authenticateCall(name: string, password: string): EtcdCall<string | undefined> {
-  const call = unaryCall<{ readonly token: string }>('Auth', 'authenticate', { name, password }, { repeatable: true });
+  const call = unaryCall(etcdserverpb.Auth.authenticate, { name, password }, { repeatable: true });
   return {
     ...call,
     start: (client, metadata) => {

@@ -1,29 +1,29 @@
+import { etcdserverpb } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
-import type { IWatchRequest, IWatchResponse } from 'etcd3';
 import type { EtcdStream } from './etcd-connection.ts';
 
 /** Responses that may wait for the reader before the server has to. */
 const roomForResponses = 8;
 
 /** The result of a read from a stream: a response, nothing within the time, or nothing because the reader was woken. */
-export type Received = IWatchResponse | 'nothing' | 'woken';
+export type Received = etcdserverpb.WatchResponse | 'nothing' | 'woken';
 
 /**
  * A watch stream as one reader sees it: responses are fetched, not pushed, and while nobody fetches the flow control of HTTP/2
  * holds the server back.
  */
 export class EtcdWatchStream {
-  readonly #stream: EtcdStream<IWatchRequest, IWatchResponse>;
+  readonly #stream: EtcdStream;
   readonly #runtime: Runtime;
-  readonly #responses: IWatchResponse[] = [];
+  readonly #responses: etcdserverpb.WatchResponse[] = [];
   #ended: { readonly error: unknown } | undefined;
   #woken = false;
   #wake: () => void = () => undefined;
 
-  constructor(stream: EtcdStream<IWatchRequest, IWatchResponse>, runtime: Runtime) {
+  constructor(stream: EtcdStream, runtime: Runtime) {
     this.#stream = stream;
     this.#runtime = runtime;
-    stream.call.on('data', (response: IWatchResponse) => {
+    stream.call.on('data', (response: etcdserverpb.WatchResponse) => {
       this.#responses.push(response);
       if (this.#responses.length >= roomForResponses) stream.call.pause();
       this.#wake();
@@ -32,8 +32,8 @@ export class EtcdWatchStream {
     stream.call.on('end', () => this.#end({ code: 14, details: 'the server ended the watch stream' }));
   }
 
-  send(request: IWatchRequest): void {
-    if (this.#ended === undefined) this.#stream.call.write(request);
+  send(request: Partial<etcdserverpb.WatchRequest>): void {
+    if (this.#ended === undefined) this.#stream.call.write(etcdserverpb.WatchRequest.create(request));
   }
 
   /** Has the `receive` that is under way, or else the next one, come back with `woken`. */

@@ -1,12 +1,11 @@
+import type { etcdserverpb } from '@flotilla/protocol';
 import { whenAborted, withOwnBytes } from '@flotilla/runtime';
-import type { IWatchRequest, IWatchResponse } from 'etcd3';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
+import { fromWireEvent, revisionOf, toWireWatch } from '../backend/wire-message.ts';
 import type { EtcdConnection, EtcdStream } from './etcd-connection.ts';
 import { EndpointError } from './etcd-endpoint.ts';
 import { etcdFailure, watchRefusal } from './etcd-failure.ts';
-import { watchCreateRequest } from './etcd-request.ts';
-import { watchEvent } from './etcd-response.ts';
 import { EtcdWatchStream } from './etcd-watch-stream.ts';
 import { ProgressRounds, requestsPerRound } from './progress-rounds.ts';
 import { UpdateQueue } from './update-queue.ts';
@@ -109,10 +108,10 @@ export class EtcdWatch implements Watch {
 
   /** Follows one stream to its end. Rejects on a permanent failure. */
   async #follow(): Promise<StreamEnd> {
-    let opened: EtcdStream<IWatchRequest, IWatchResponse>;
+    let opened: EtcdStream;
     const { signal } = this.#stopping;
     try {
-      opened = await this.#connection.openStream('Watch', 'watch', { signal });
+      opened = await this.#connection.openStream({ signal });
     } catch (error) {
       if (!(error instanceof BackendError) || error.code === 'unavailable' || error.code === 'timeout') return 'again';
       throw error;
@@ -130,7 +129,7 @@ export class EtcdWatch implements Watch {
     }
   }
 
-  async #broken(error: unknown, opened: EtcdStream<IWatchRequest, IWatchResponse>): Promise<StreamEnd> {
+  async #broken(error: unknown, opened: EtcdStream): Promise<StreamEnd> {
     if (this.#stopping.signal.aborted) return 'over';
     const failure = etcdFailure(error);
     this.#connection.runtime.logger.debug('a watch stream of etcd broke', { endpoint: opened.endpoint.address, error });
@@ -141,16 +140,16 @@ export class EtcdWatch implements Watch {
     return 'again';
   }
 
-  async #renewToken(opened: EtcdStream<IWatchRequest, IWatchResponse>, refusal: BackendError): Promise<StreamEnd> {
+  async #renewToken(opened: EtcdStream, refusal: BackendError): Promise<StreamEnd> {
     if (this.#tokenRenewed || !(await this.#connection.renewToken(opened.token))) throw refusal;
     this.#tokenRenewed = true;
     return 'again';
   }
 
-  async #read(stream: EtcdWatchStream, opened: EtcdStream<IWatchRequest, IWatchResponse>): Promise<StreamEnd> {
+  async #read(stream: EtcdWatchStream, opened: EtcdStream): Promise<StreamEnd> {
     const { signal } = this.#stopping;
     const start = this.#startRevision();
-    stream.send({ create_request: watchCreateRequest(this.#request, start) });
+    stream.send({ createRequest: toWireWatch(this.#request, start ?? 0n) });
     let fragments: WatchEvent[] = [];
     let asked = false;
     for (;;) {
@@ -163,7 +162,7 @@ export class EtcdWatch implements Watch {
       if (received === 'nothing') {
         if (due !== undefined && due > 0) continue;
         if (asked || !this.#announced) throw new EndpointError('the stream is silent');
-        stream.send({ progress_request: {} });
+        stream.send({ progressRequest: {} });
         asked = true;
         continue;
       }
@@ -175,10 +174,10 @@ export class EtcdWatch implements Watch {
         this.#created(received, start);
         continue;
       }
-      fragments.push(...received.events.map(watchEvent));
+      fragments.push(...received.events.map(fromWireEvent));
       if (received.fragment) continue;
       if (fragments.length > 0) this.#sawEvents(fragments);
-      else this.#sawProgress(BigInt(received.header.revision));
+      else this.#sawProgress(revisionOf(received));
       fragments = [];
     }
   }
@@ -195,16 +194,16 @@ export class EtcdWatch implements Watch {
   }
 
   /** Whether the watch starts further ahead of the store, and has to begin again where the store is. */
-  #startsAhead(response: IWatchResponse, start: bigint | undefined): boolean {
-    const revision = BigInt(response.header.revision);
+  #startsAhead(response: etcdserverpb.WatchResponse, start: bigint | undefined): boolean {
+    const revision = revisionOf(response);
     if (start === undefined || start <= revision || this.#latest !== undefined) return false;
     this.#latest = revision;
     this.#failures = -1;
     return true;
   }
 
-  #created(response: IWatchResponse, start: bigint | undefined): void {
-    const revision = BigInt(response.header.revision);
+  #created(response: etcdserverpb.WatchResponse, start: bigint | undefined): void {
+    const revision = revisionOf(response);
     this.#failures = 0;
     this.#tokenRenewed = false;
     this.#latest = undefined;
@@ -215,13 +214,13 @@ export class EtcdWatch implements Watch {
     this.#updates.push({ type: 'progress', revision: before < revision ? before : revision });
   }
 
-  async #canceled(response: IWatchResponse, opened: EtcdStream<IWatchRequest, IWatchResponse>): Promise<StreamEnd> {
-    const compactRevision = BigInt(response.compact_revision);
+  async #canceled(response: etcdserverpb.WatchResponse, opened: EtcdStream): Promise<StreamEnd> {
+    const { compactRevision, cancelReason } = response;
     if (compactRevision > 0n) {
       this.#updates.push({ type: 'compacted', compactRevision });
       return 'over';
     }
-    const refusal = watchRefusal(response.cancel_reason);
+    const refusal = watchRefusal(cancelReason);
     // A token that has run out looks like a lack of rights here.
     if (refusal.type === 'token' || refusal.error.code === 'permissionDenied') {
       return await this.#renewToken(opened, refusal.error);
@@ -252,7 +251,7 @@ export class EtcdWatch implements Watch {
 
   #beginRound(stream: EtcdWatchStream): void {
     this.#progress.begin(this.#nowMs());
-    for (let request = 0; request < requestsPerRound; request += 1) stream.send({ progress_request: {} });
+    for (let request = 0; request < requestsPerRound; request += 1) stream.send({ progressRequest: {} });
   }
 
   async #wantProgress(): Promise<void> {

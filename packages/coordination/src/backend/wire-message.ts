@@ -1,7 +1,8 @@
-import { etcdserverpb, type mvccpb } from '@flotilla/protocol';
+// Both backends speak etcd's messages: one to a coordination machine, the other to etcd.
+import { etcdserverpb, mvccpb } from '@flotilla/protocol';
 import { assert } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
-import type { KeyRange, KeyValue } from '../backend/key-value.ts';
+import { BackendError } from './backend-error.ts';
+import type { KeyRange, KeyValue } from './key-value.ts';
 import type {
   Compare,
   DeleteRequest,
@@ -14,13 +15,15 @@ import type {
   RangeResult,
   TransactionRequest,
   TransactionResult,
-} from '../backend/transaction.ts';
+} from './transaction.ts';
+import type { WatchEvent, WatchRequest } from './watch.ts';
 
 const {
   CompareCompareResult: CompareResult,
   CompareCompareTarget: CompareTarget,
   RangeRequestSortOrder: SortOrder,
   RangeRequestSortTarget: SortTarget,
+  WatchCreateRequestFilterType: FilterType,
 } = etcdserverpb;
 
 const nothing = new Uint8Array(0);
@@ -41,8 +44,17 @@ const compareResults = {
   '>': CompareResult.GREATER,
 } as const;
 
+/** @throws {BackendError} `invalidArgument` when the codec cannot write the request: a number is out of range. */
+export function encodeRequest<Bytes>(write: () => Bytes): Bytes {
+  try {
+    return write();
+  } catch (cause) {
+    throw new BackendError('invalidArgument', 'the request has a number that is out of range', { cause });
+  }
+}
+
 /** Key and end as etcd's messages have them: no end for one key, a zero byte for the end of the key space. */
-export function toWireRange({ key, end }: KeyRange): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
+function toWireRange({ key, end }: KeyRange): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   if (end === undefined) return { key, rangeEnd: nothing };
   if (end.length === 0) return { key, rangeEnd: zeroByte };
   // No key is below a zero byte, but on the wire it would be the end of the key space.
@@ -70,11 +82,8 @@ export function toWireRangeRequest(request: RangeRequest): etcdserverpb.RangeReq
   };
 }
 
-/** A put as etcd's message. @throws {BackendError} `invalidArgument` for a put without a value that keeps none. */
+/** A put as etcd's message. */
 export function toWirePut(request: PutRequest): etcdserverpb.PutRequest {
-  if (request.value === undefined && request.keepValue !== true) {
-    throw new BackendError('invalidArgument', 'a put has no value');
-  }
   return {
     key: request.key,
     value: request.value ?? nothing,
@@ -90,13 +99,25 @@ export function toWireDelete(request: DeleteRequest): etcdserverpb.DeleteRangeRe
   return { ...toWireRange(request), prevKv: request.previous ?? false };
 }
 
-/** A transaction as etcd's message. @throws {BackendError} as `toWirePut` does. */
+/** A transaction as etcd's message. */
 export function toWireTransaction(request: TransactionRequest): etcdserverpb.TxnRequest {
   return {
     compare: request.compare.map(toWireCompare),
     success: request.success.map(toWireOperation),
     failure: (request.failure ?? []).map(toWireOperation),
   };
+}
+
+/** A watch as etcd's message, from `startRevision` on, or with 0 from now on. */
+export function toWireWatch(request: WatchRequest, startRevision: bigint): etcdserverpb.WatchCreateRequest {
+  const { ignore, previous = false } = request;
+  return etcdserverpb.WatchCreateRequest.create({
+    ...toWireRange(request),
+    startRevision,
+    filters: ignore === undefined ? [] : [ignore === 'put' ? FilterType.NOPUT : FilterType.NODELETE],
+    prevKv: previous,
+    fragment: true,
+  });
 }
 
 /** Whether nothing in the transaction can write. */
@@ -138,7 +159,7 @@ function toWireCompare(compare: Compare): etcdserverpb.Compare {
 }
 
 /** A key with its value, read from the wire; the caller's own. */
-export function fromWireKeyValue(kv: mvccpb.KeyValue): KeyValue {
+function fromWireKeyValue(kv: mvccpb.KeyValue): KeyValue {
   return {
     key: plainBytes(kv.key),
     value: plainBytes(kv.value),
@@ -154,14 +175,18 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-function revisionOf(header: etcdserverpb.ResponseHeader | undefined): bigint {
-  return header?.revision ?? 0n;
+/** The revision of a response. etcd may leave out that of a response inside a transaction, for which `outer` then stands. */
+export function revisionOf(
+  { header }: { readonly header?: etcdserverpb.ResponseHeader | undefined },
+  outer = 0n,
+): bigint {
+  return header?.revision || outer;
 }
 
 /** The result of a range read, from the wire. */
-export function fromWireRange(response: etcdserverpb.RangeResponse): RangeResult {
+export function fromWireRange(response: etcdserverpb.RangeResponse, outer?: bigint): RangeResult {
   return {
-    revision: revisionOf(response.header),
+    revision: revisionOf(response, outer),
     kvs: response.kvs.map(fromWireKeyValue),
     more: response.more,
     count: Number(response.count),
@@ -169,33 +194,44 @@ export function fromWireRange(response: etcdserverpb.RangeResponse): RangeResult
 }
 
 /** The result of a put, from the wire. */
-export function fromWirePut({ header, prevKv }: etcdserverpb.PutResponse): PutResult {
-  return { revision: revisionOf(header), ...(prevKv === undefined ? {} : { previous: fromWireKeyValue(prevKv) }) };
+export function fromWirePut(response: etcdserverpb.PutResponse, outer?: bigint): PutResult {
+  return { revision: revisionOf(response, outer), ...previousOf(response) };
 }
 
 /** The result of a delete, from the wire. */
-export function fromWireDelete(response: etcdserverpb.DeleteRangeResponse): DeleteResult {
+export function fromWireDelete(response: etcdserverpb.DeleteRangeResponse, outer?: bigint): DeleteResult {
   return {
-    revision: revisionOf(response.header),
+    revision: revisionOf(response, outer),
     deleted: Number(response.deleted),
     previous: response.prevKvs.map(fromWireKeyValue),
   };
 }
 
 /** The result of a transaction, from the wire. */
-export function fromWireTransaction(response: etcdserverpb.TxnResponse): TransactionResult {
+export function fromWireTransaction(response: etcdserverpb.TxnResponse, outer?: bigint): TransactionResult {
+  const revision = revisionOf(response, outer);
   return {
-    revision: revisionOf(response.header),
+    revision,
     succeeded: response.succeeded,
-    results: response.responses.map(fromWireOperation),
+    results: response.responses.map((each) => fromWireOperation(each, revision)),
   };
 }
 
-function fromWireOperation(response: etcdserverpb.ResponseOp): OperationResult {
+function fromWireOperation(response: etcdserverpb.ResponseOp, revision: bigint): OperationResult {
   const { responseRange, responsePut, responseDeleteRange, responseTxn } = response;
-  if (responseRange !== undefined) return { type: 'range', ...fromWireRange(responseRange) };
-  if (responsePut !== undefined) return { type: 'put', ...fromWirePut(responsePut) };
-  if (responseDeleteRange !== undefined) return { type: 'delete', ...fromWireDelete(responseDeleteRange) };
+  if (responseRange !== undefined) return { type: 'range', ...fromWireRange(responseRange, revision) };
+  if (responsePut !== undefined) return { type: 'put', ...fromWirePut(responsePut, revision) };
+  if (responseDeleteRange !== undefined) return { type: 'delete', ...fromWireDelete(responseDeleteRange, revision) };
   assert(responseTxn !== undefined, 'an operation of a transaction has no response');
-  return { type: 'transaction', ...fromWireTransaction(responseTxn) };
+  return { type: 'transaction', ...fromWireTransaction(responseTxn, revision) };
+}
+
+/** A change that a watch saw, from the wire. */
+export function fromWireEvent(event: mvccpb.Event): WatchEvent {
+  const type = event.type === mvccpb.EventEventType.DELETE ? 'delete' : 'put';
+  return { type, kv: fromWireKeyValue(event.kv ?? mvccpb.KeyValue.create()), ...previousOf(event) };
+}
+
+function previousOf({ prevKv }: { readonly prevKv?: mvccpb.KeyValue | undefined }): { readonly previous?: KeyValue } {
+  return prevKv === undefined ? {} : { previous: fromWireKeyValue(prevKv) };
 }
