@@ -1,6 +1,15 @@
 import type { Command } from 'commander';
 import type { Command as Runnable } from './command-context.ts';
-import type { Run } from './region/region-program.ts';
+
+/**
+ * Runs what a command line asks for. The module of a command is loaded when the command is run: each costs time to load, and a command
+ * line needs one of them.
+ */
+export type Run = <Arguments>(
+  command: Command,
+  load: () => Promise<Runnable<Arguments>>,
+  own: Arguments,
+) => Promise<void>;
 
 /**
  * The handler for commander's `action`. The command that `load` gives is run with its options, those of its group such as `discovery`,

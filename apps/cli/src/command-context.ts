@@ -1,7 +1,7 @@
 import type { Coordinator } from '@flotilla/coordination';
 import type { Runtime } from '@flotilla/runtime';
-import type { ClusterConnection } from './cluster-connection.ts';
-import type { ExitCode } from './exit-code.ts';
+import type { ClusterConnection, ClusterOperators } from './cluster-connection.ts';
+import { type ExitCode, exitCode } from './exit-code.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Options that stand before or after any command. */
@@ -56,6 +56,30 @@ export async function withConnection<T>(
   } finally {
     await connection.close();
   }
+}
+
+/** Runs `work` with the scheduler's administration client. */
+export function withOperators<T>(
+  context: CommandContext,
+  work: (operators: ClusterOperators) => Promise<T>,
+): Promise<T> {
+  return withConnection(context, async (connection) => work(await connection.operators(context.interrupt)));
+}
+
+/** Ends a command that has succeeded by printing its result: `json` in one line with `--json`, or else `text`. */
+export async function printResult(
+  { options, terminal }: CommandContext,
+  json: unknown,
+  text: string,
+): Promise<ExitCode> {
+  await terminal.write(options.json ? `${JSON.stringify(json)}\n` : text);
+  return exitCode.ok;
+}
+
+/** Ends a command that has written something and has no result. Only a person at a terminal gets a text. */
+export function printOk(context: CommandContext): Promise<ExitCode> {
+  const { terminal } = context;
+  return printResult(context, { ok: true }, terminal.isOutputTty ? `${terminal.style('output', 'green', 'ok')}\n` : '');
 }
 
 /** The command line or its input asks for something that cannot be; shown without a stack. */

@@ -2,16 +2,10 @@ import { userNamePattern } from '@flotilla/security';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
-import type { CheckArguments } from './check/check.ts';
 import { inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
-import type { BackupArguments } from './command/backup.ts';
 import type { CompletionArguments } from './command/completion.ts';
-import type { DeleteArguments } from './command/delete.ts';
-import type { ExportArguments } from './command/export.ts';
-import type { LoadArguments } from './command/load.ts';
-import type { RestoreArguments } from './command/restore.ts';
-import type { ScanArguments } from './command/scan.ts';
+import { type Run, runs } from './command-action.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
 import { withSuggestion } from './command-suggestion.ts';
 import { addCoordinationCommands } from './coordination/coordination-program.ts';
@@ -20,12 +14,9 @@ import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
 import { wholeNumber } from './option-number.ts';
-import type { PlaygroundOptions } from './playground/plan.ts';
-import type { RecoverArguments } from './recover/recover.ts';
-import { addRegionCommands, addStoreCommands, type Run } from './region/region-program.ts';
+import { addRegionCommands, addStoreCommands } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
 import type { Terminal } from './terminal.ts';
-import type { EncodingOptions } from './text-argument.ts';
 
 /** How the program reaches the world beyond its arguments. */
 export interface ProgramWorld {
@@ -61,9 +52,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   program
     .command('status')
     .description('show stores, regions, leaders, terms and log indexes')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./command/status.ts')).status, {}),
-    );
+    .action(runs(run, async () => (await import('./command/status.ts')).status));
   addRegionCommands(program, run);
   addStoreCommands(program, run);
   addSchedulingCommands(program, run);
@@ -177,26 +166,20 @@ function addDataCommands(program: Command, run: Run): void {
     .argument('<key>', 'key, at least one byte')
     .argument('<value>', 'value; - reads it from standard input')
     .option('--ttl-ms <ms>', 'with --in: let the key expire after this time', wholeNumber(1, Number.MAX_SAFE_INTEGER))
-    .action((key: string, value: string, options: EncodingOptions, command: Command) =>
-      run(command, async () => (await import('./command/put.ts')).put, { ...options, key, value }),
-    );
+    .action(runs(run, async () => (await import('./command/put.ts')).put, 'key', 'value'));
   withEncoding(program.command('get'))
     .addOption(inOption())
     .addOption(directoryOption())
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
-    .action((key: string, options: EncodingOptions, command: Command) =>
-      run(command, async () => (await import('./command/get.ts')).get, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./command/get.ts')).get, 'key'));
   withEncoding(program.command('delete'))
     .addOption(inOption())
     .description('remove a key, or all keys with a prefix')
     .argument('[key]')
     .option('--prefix <text>', 'remove every key that begins with this text')
     .option('--all', 'remove every raw key, or with --in every key of the collection')
-    .action((key: string | undefined, options: DeleteArguments, command: Command) =>
-      run(command, async () => (await import('./command/delete.ts')).deleteKeys, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./command/delete.ts')).deleteKeys, 'key'));
   withEncoding(program.command('scan'))
     .addOption(inOption())
     .addOption(directoryOption())
@@ -209,9 +192,7 @@ function addDataCommands(program: Command, run: Run): void {
     )
     .option('--reverse', 'in descending key order; START stays the low bound')
     .option('--keys-only', 'print no values')
-    .action((start: string | undefined, end: string | undefined, options: ScanArguments, command: Command) =>
-      run(command, async () => (await import('./command/scan.ts')).scan, { ...options, start, end }),
-    );
+    .action(runs(run, async () => (await import('./command/scan.ts')).scan, 'start', 'end'));
 }
 
 const charsetHelp = 'encoding of the file, such as windows-1252; default: UTF-8, or as its byte order mark says';
@@ -222,9 +203,7 @@ function addTransaction(program: Command, run: Run): void {
     .description('apply operations, one a line, all at once or none; keys of transactions are apart from those of put')
     .argument('[file]', 'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; standard input unless given', '-')
     .option('--charset <name>', charsetHelp)
-    .action((file: string, options: EncodingOptions, command: Command) =>
-      run(command, async () => (await import('./transaction/txn.ts')).txn, { ...options, file }),
-    );
+    .action(runs(run, async () => (await import('./transaction/txn.ts')).txn, 'file'));
 }
 
 const loadFormats = ['csv', 'tsv', 'json', 'ndjson'] as const;
@@ -257,9 +236,7 @@ function addLoad(program: Command, run: Run): void {
         .default(4_096)
         .argParser(wholeNumber(1, 16_384)),
     )
-    .action((file: string, options: Omit<LoadArguments, 'file'>, command: Command) =>
-      run(command, async () => (await import('./command/load.ts')).load, { ...options, file }),
-    );
+    .action(runs(run, async () => (await import('./command/load.ts')).load, 'file'));
 }
 
 function addExport(program: Command, run: Run): void {
@@ -273,9 +250,7 @@ function addExport(program: Command, run: Run): void {
     .argument('<file>', 'CSV, TSV, JSON or NDJSON by its name; - writes to standard output')
     .addOption(new Option('--format <format>', 'default: detected from the file name, else csv').choices(loadFormats))
     .option('--prefix <text>', 'only keys with this prefix')
-    .action((file: string, options: Omit<ExportArguments, 'file'>, command: Command) =>
-      run(command, async () => (await import('./command/export.ts')).exportPairs, { ...options, file }),
-    );
+    .action(runs(run, async () => (await import('./command/export.ts')).exportPairs, 'file'));
 }
 
 function addBackups(program: Command, run: Run): void {
@@ -284,17 +259,13 @@ function addBackups(program: Command, run: Run): void {
     .description('write everything that the cluster holds at one moment to a file')
     .argument('<file>', 'a file, which appears once it is whole; a pipe; or - for standard output')
     .addOption(directoryOption())
-    .action((file: string, options: Omit<BackupArguments, 'file'>, command: Command) =>
-      run(command, async () => (await import('./command/backup.ts')).backup, { ...options, file }),
-    );
+    .action(runs(run, async () => (await import('./command/backup.ts')).backup, 'file'));
   program
     .command('restore')
     .description('bring a backup into a new cluster, of any size; run again after a stop, it goes on')
     .argument('<file>', 'a file of `flotilla backup`, a pipe, or - for standard input')
     .option('--check', 'only read the file, and tell whether it is whole')
-    .action((file: string, options: Omit<RestoreArguments, 'file'>, command: Command) =>
-      run(command, async () => (await import('./command/restore.ts')).restore, { ...options, file }),
-    );
+    .action(runs(run, async () => (await import('./command/restore.ts')).restore, 'file'));
   program
     .command('recover')
     .description('make a working cluster from the nodes that are left after a majority was lost for good')
@@ -303,9 +274,7 @@ function addBackups(program: Command, run: Run): void {
     )
     .option('--yes', 'do it; without this the command only says what it would do')
     .addHelpText('after', recoverHelp)
-    .action((options: RecoverArguments, command: Command) =>
-      run(command, async () => (await import('./recover/recover.ts')).recover, options),
-    );
+    .action(runs(run, async () => (await import('./recover/recover.ts')).recover));
 }
 
 const recoverHelp = `
@@ -324,9 +293,7 @@ function addCheck(program: Command, run: Run): void {
         'export',
       ),
     )
-    .action((options: CheckArguments, command: Command) =>
-      run(command, async () => (await import('./check/check.ts')).check, options),
-    );
+    .action(runs(run, async () => (await import('./check/check.ts')).check));
 }
 
 function addPlayground(program: Command, run: Run): void {
@@ -346,9 +313,7 @@ function addPlayground(program: Command, run: Run): void {
         .default('info')
         .choices(['trace', 'debug', 'info', 'warn', 'error', 'fatal']),
     )
-    .action((options: PlaygroundOptions, command: Command) =>
-      run(command, async () => (await import('./command/playground.ts')).playground, options),
-    );
+    .action(runs(run, async () => (await import('./command/playground.ts')).playground));
 }
 
 function endpoints(text: string): readonly string[] {

@@ -162,7 +162,7 @@ function createPages({ machine }: ServiceContext, meter: CallMeter, options: Etc
   const { metrics, runtime, store, version = defaultEtcdVersion } = options;
   const cluster = clusterVersionOf(version);
   return {
-    ...createProbePages(machine, runtime.timers),
+    ...createProbePages(machine, runtime),
     '/version': {
       isOpen: true,
       show: async () => ({

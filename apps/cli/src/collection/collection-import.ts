@@ -1,8 +1,7 @@
 import type { Pair } from '@flotilla/client';
 import { prefixEnd } from '@flotilla/region';
 import type { DataAccess } from '../cluster-connection.ts';
-import { type Command, CommandError } from '../command-context.ts';
-import { exitCode } from '../exit-code.ts';
+import { type Command, CommandError, printResult } from '../command-context.ts';
 import { describeFailure } from '../failure.ts';
 import { grouped } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
@@ -19,7 +18,7 @@ export interface ImportArguments extends EncodingOptions {
 
 /** `collection import NAME --from KEYS`: copies keys into a collection, page after page. It can be repeated after a stop. */
 export const importKeys: Command<ImportArguments> = async (context, args) => {
-  const { interrupt, options, runtime, terminal } = context;
+  const { interrupt, runtime, terminal } = context;
   const prefix = bytesFromArgument('--prefix', args.prefix ?? '', encodingOf(args));
   let copied = 0;
   const counted = () => `${grouped(copied)} key${copied === 1 ? '' : 's'}`;
@@ -43,9 +42,7 @@ export const importKeys: Command<ImportArguments> = async (context, args) => {
       display.close();
     }
   });
-  const result = options.json ? JSON.stringify({ ok: true, copied }) : `copied ${counted()} into ${args.name}`;
-  await terminal.write(`${result}\n`);
-  return exitCode.ok;
+  return printResult(context, { ok: true, copied }, `copied ${counted()} into ${args.name}\n`);
 };
 
 async function* pairsOf(

@@ -1,10 +1,8 @@
 import { type Command, Option } from 'commander';
-import { directoryOption, type InDirectories } from '../directory-option.ts';
+import { type Run, runs } from '../command-action.ts';
+import { directoryOption } from '../directory-option.ts';
 import { withEncoding } from '../encoding-options.ts';
-import type { Run } from '../region/region-program.ts';
-import type { ImportArguments } from './collection-import.ts';
 import { collectionName, inOption } from './collection-option.ts';
-import type { WatchArguments } from './collection-watch.ts';
 
 const watchHelp = `
 Each line has a type and a version, and then the key and the value if there are
@@ -21,23 +19,17 @@ export function addCollectionCommands(program: Command, run: Run): void {
     .option('--after <version>', 'resume behind a version that a watch has printed')
     .addOption(new Option('--initial', 'first print the present keys, as puts').conflicts('after'))
     .addHelpText('after', watchHelp)
-    .action((key: string | undefined, options: WatchArguments, command: Command) =>
-      run(command, async () => (await import('./collection-watch.ts')).watchCollection, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./collection-watch.ts')).watchCollection, 'key'));
   const collection = program.command('collection').description('list collections, and copy existing keys into one');
   collection
     .command('list')
     .description('the names of the collections that hold keys')
     .addOption(directoryOption())
-    .action((options: InDirectories, command: Command) =>
-      run(command, async () => (await import('./collection-list.ts')).collectionList, options),
-    );
+    .action(runs(run, async () => (await import('./collection-list.ts')).collectionList));
   withEncoding(collection.command('import'))
     .description('copy raw keys or keys of transactions into a collection; the originals stay')
     .argument('<name>', 'the collection; keys that it has already are overwritten', collectionName)
     .addOption(new Option('--from <keys>', 'which keys to copy').choices(['raw', 'transactions']).makeOptionMandatory())
     .option('--prefix <text>', 'only keys with this prefix; they keep the prefix')
-    .action((name: string, options: Omit<ImportArguments, 'name'>, command: Command) =>
-      run(command, async () => (await import('./collection-import.ts')).importKeys, { ...options, name }),
-    );
+    .action(runs(run, async () => (await import('./collection-import.ts')).importKeys, 'name'));
 }

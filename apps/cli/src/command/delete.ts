@@ -1,6 +1,6 @@
 import { prefixEnd } from '@flotilla/region';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printOk, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
 import { grouped } from '../load/progress.ts';
@@ -36,15 +36,12 @@ export const deleteKeys: Command<DeleteArguments> = async (context, args) => {
 };
 
 async function deleteKey(context: CommandContext, args: InCollection, key: Uint8Array): Promise<number> {
-  const { terminal } = context;
   await withKeys(context, args, (keys) => keys.delete(key, context.interrupt));
-  if (context.options.json) await terminal.write('{"ok":true}\n');
-  else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
-  return exitCode.ok;
+  return printOk(context);
 }
 
 async function deletePrefix(context: CommandContext, args: InCollection, prefix: Uint8Array): Promise<number> {
-  const { interrupt, options, runtime, terminal } = context;
+  const { interrupt, runtime, terminal } = context;
   let deleted = 0;
   const counted = () => `${grouped(deleted)} key${deleted === 1 ? '' : 's'}`;
   const onProgress = (count: number): void => {
@@ -67,6 +64,5 @@ async function deletePrefix(context: CommandContext, args: InCollection, prefix:
       display.close();
     }
   });
-  await terminal.write(options.json ? `${JSON.stringify({ ok: true, deleted })}\n` : `deleted ${counted()}\n`);
-  return exitCode.ok;
+  return printResult(context, { ok: true, deleted }, `deleted ${counted()}\n`);
 }

@@ -1,6 +1,6 @@
 import { untilAborted } from '@flotilla/runtime';
 import type { InCollection } from '../collection/collection-option.ts';
-import { type Command, CommandError } from '../command-context.ts';
+import { type Command, CommandError, printOk } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { tooLarge } from '../load/record-line.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
@@ -32,9 +32,7 @@ export const put: Command<PutArguments> = async (context, args) => {
       throw new CommandError(tooLarge('value', value.length, maxValueBytes), exitCode.badData);
     }
     await keys.put(key, value, context.interrupt, args.ttlMs);
-    if (context.options.json) await terminal.write('{"ok":true}\n');
-    else if (terminal.isOutputTty) await terminal.write(`${terminal.style('output', 'green', 'ok')}\n`);
-    return exitCode.ok;
+    return printOk(context);
   });
 };
 

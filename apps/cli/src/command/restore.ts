@@ -1,6 +1,7 @@
 import { restoreMarkKey } from '@flotilla/client';
 import { RevisionLeap } from '@flotilla/coordination/machine';
 import type { flotillapb, raft_serverpb } from '@flotilla/protocol';
+import { runBounded } from '@flotilla/runtime';
 import { type BackupFile, openBackup, streamBackup } from '../backup/backup-file.ts';
 import { type ClusterRecords, isMachineRecord } from '../backup/cluster-records.ts';
 import { applySettings } from '../backup/scheduler-settings.ts';
@@ -156,25 +157,16 @@ async function readPages(
   const done = { records: 0, bytes: 0 };
   const sample = () => ({ ...done, skipped: 0, waiting: 0, totalBytes: file.bytes, atMs: runtime.clock.monotonicMs() });
   const display = new ProgressDisplay(terminal, runtime.timers, sample);
-  const underWay = new Set<Promise<void>>();
   try {
-    for await (const { offset, page } of file.pages()) {
+    await runBounded(file.pages(), pagesAtOnce, async ({ offset, page }) => {
       interrupt.throwIfAborted();
-      const taking = take(page, offset).then(() => {
-        underWay.delete(taking);
-        done.records += page.pairs.length;
-        done.bytes = Math.max(done.bytes, offset);
-      });
-      underWay.add(taking);
-      // Whoever waits for it hears of its failure.
-      taking.catch(() => {});
-      if (underWay.size >= pagesAtOnce) await Promise.race(underWay);
-    }
+      await take(page, offset);
+      done.records += page.pairs.length;
+      done.bytes = Math.max(done.bytes, offset);
+    });
   } finally {
-    await Promise.allSettled(underWay);
     display.close();
   }
-  await Promise.all(underWay);
 }
 
 async function writePage(

@@ -1,10 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Run, runs } from '../command-action.ts';
+import { metadataOption } from '../metadata-option.ts';
 import { wholeNumber } from '../option-number.ts';
-import type { Run } from '../region/region-program.ts';
-import type { ConfigWatchArguments, ConfigWriteArguments } from './config-commands.ts';
-import type { ElectArguments } from './elect.ts';
-import type { LockArguments } from './lock.ts';
-import type { RegisterArguments, ServiceListArguments } from './service-commands.ts';
 
 /** Adds `lock`, `elect`, `service …` and `config …`. */
 export function addCoordinationCommands(program: Command, run: Run): void {
@@ -34,14 +31,7 @@ function addLock(program: Command, run: Run): void {
         .argParser(wholeNumber(0, 3_600_000)),
     )
     .addHelpText('after', lockHelp)
-    .action(
-      (
-        name: string,
-        words: [string, ...string[]],
-        options: Omit<LockArguments, 'name' | 'command'>,
-        command: Command,
-      ) => run(command, async () => (await import('./lock.ts')).lock, { ...options, name, command: words }),
-    );
+    .action(runs(run, async () => (await import('./lock.ts')).lock, 'name', 'command'));
 }
 
 const lockHelp = `
@@ -62,10 +52,7 @@ function addElect(program: Command, run: Run): void {
     .argument('[value]', 'the value that the leader announces')
     .option('--listen', 'print the value of each holder, until Ctrl-C')
     .addOption(ttlOption())
-    .action(
-      (name: string, value: string | undefined, options: Omit<ElectArguments, 'name' | 'value'>, command: Command) =>
-        run(command, async () => (await import('./elect.ts')).elect, { ...options, name, value }),
-    );
+    .action(runs(run, async () => (await import('./elect.ts')).elect, 'name', 'value'));
 }
 
 function addService(program: Command, run: Run): void {
@@ -76,26 +63,10 @@ function addService(program: Command, run: Run): void {
     .argument('<name>', 'the service')
     .argument('<instance>', 'the instance')
     .argument('<address>', 'host:port')
-    .addOption(
-      new Option('--metadata <key=value>', 'kept with the instance; may be given several times')
-        .default({})
-        .argParser(addPair),
-    )
+    .addOption(metadataOption('kept with the instance; may be given several times'))
     .addOption(ttlOption())
     .action(
-      (
-        name: string,
-        instance: string,
-        address: string,
-        options: Omit<RegisterArguments, 'name' | 'instance' | 'address'>,
-        command: Command,
-      ) =>
-        run(command, async () => (await import('./service-commands.ts')).serviceRegister, {
-          ...options,
-          name,
-          instance,
-          address,
-        }),
+      runs(run, async () => (await import('./service-commands.ts')).serviceRegister, 'name', 'instance', 'address'),
     );
   const looks = [
     ['list', 'print the instances of a service', 'serviceList'],
@@ -107,9 +78,7 @@ function addService(program: Command, run: Run): void {
       .description(description)
       .argument('<name>', 'the service')
       .option('--all', 'also instances that are unhealthy, in maintenance or draining')
-      .action((of: string, options: Omit<ServiceListArguments, 'name'>, command: Command) =>
-        run(command, async () => (await import('./service-commands.ts'))[runnable], { ...options, name: of }),
-      );
+      .action(runs(run, async () => (await import('./service-commands.ts'))[runnable], 'name'));
   }
 }
 
@@ -120,29 +89,21 @@ function addConfig(program: Command, run: Run): void {
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
     .addOption(new Option('--at <version>', 'the value of an earlier version').argParser(version))
-    .action((key: string, options: { readonly at?: bigint }, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configGet, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configGet, 'key'));
   withNote(config.command('set'))
     .description('set a value, and print its version')
     .argument('<key>')
     .argument('<value>', '- reads it from standard input')
-    .action((key: string, value: string, options: Omit<ConfigWriteArguments, 'key'>, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configSet, { ...options, key, value }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configSet, 'key', 'value'));
   withNote(config.command('delete'))
     .description('delete a value; its history stays; exits with 1 when there is none')
     .argument('<key>')
-    .action((key: string, options: Omit<ConfigWriteArguments, 'key'>, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configDelete, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configDelete, 'key'));
   config
     .command('list')
     .description('print keys, versions and values as tab-separated values')
     .argument('[prefix]', 'only keys with this prefix', '')
-    .action((prefix: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configList, { prefix }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configList, 'prefix'));
   addHistory(config, run);
   config
     .command('watch')
@@ -151,9 +112,7 @@ function addConfig(program: Command, run: Run): void {
     .option('--prefix', 'all keys that begin with <key>')
     .option('--initial', 'print the present values first')
     .addOption(new Option('--from <version>', 'changes of this version and later ones').argParser(version))
-    .action((key: string, options: Omit<ConfigWatchArguments, 'key'>, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configWatch, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configWatch, 'key'));
 }
 
 function addHistory(config: Command, run: Run): void {
@@ -164,25 +123,19 @@ function addHistory(config: Command, run: Run): void {
     .addOption(
       new Option('--limit <versions>', 'maximum number of versions').default(20).argParser(wholeNumber(1, 1_000_000)),
     )
-    .action((key: string, options: { readonly limit: number }, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configHistory, { ...options, key }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configHistory, 'key'));
   config
     .command('diff')
     .description('show what changed from one version to another')
     .argument('<key>')
     .argument('<from>', 'version', version)
     .argument('<to>', 'version', version)
-    .action((key: string, from: bigint, to: bigint, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configDiff, { key, from, to }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configDiff, 'key', 'from', 'to'));
   withNote(config.command('rollback'))
     .description('set the value of an earlier version again, as a new version that says so')
     .argument('<key>')
     .argument('<version>', 'the version to go back to', version)
-    .action((key: string, to: bigint, options: Omit<ConfigWriteArguments, 'key'>, command: Command) =>
-      run(command, async () => (await import('./config-commands.ts')).configRollback, { ...options, key, version: to }),
-    );
+    .action(runs(run, async () => (await import('./config-commands.ts')).configRollback, 'key', 'version'));
 }
 
 function withNote(command: Command): Command {
@@ -203,10 +156,4 @@ function ttlOption(): Option {
 function version(text: string): bigint {
   if (!/^\d{1,19}$/.test(text)) throw new InvalidArgumentError('Expected a version: a whole number.');
   return BigInt(text);
-}
-
-function addPair(text: string, pairs: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  const at = text.indexOf('=');
-  if (at < 1) throw new InvalidArgumentError('Expected key=value.');
-  return { ...pairs, [text.slice(0, at)]: text.slice(at + 1) };
 }

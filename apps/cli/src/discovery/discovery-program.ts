@@ -1,13 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { Run } from '../region/region-program.ts';
-import type {
-  AppsArguments,
-  CancelArguments,
-  InstancesArguments,
-  RegisterArguments,
-  RegistryArguments,
-  SetArguments,
-} from './registry-commands.ts';
+import { type Run, runs } from '../command-action.ts';
+import { metadataOption } from '../metadata-option.ts';
 
 /** Adds `discovery apps|instances|nodes|register|cancel|set`. */
 export function addDiscoveryCommands(program: Command, run: Run): void {
@@ -31,29 +24,16 @@ function addLooks(discovery: Command, run: Run): void {
     .command('apps')
     .description('print the apps of the namespace, with their instances')
     .option('--all-envs', 'those of all namespaces')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./registry-commands.ts')).apps, command.optsWithGlobals<AppsArguments>()),
-    );
+    .action(runs(run, async () => (await import('./registry-commands.ts')).apps));
   discovery
     .command('instances')
     .description('print the instances of an app, in all zones; exits with 1 when there is none')
     .argument('<app>')
-    .action((app: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./registry-commands.ts')).instances, {
-        ...command.optsWithGlobals<InstancesArguments>(),
-        app,
-      }),
-    );
+    .action(runs(run, async () => (await import('./registry-commands.ts')).instances, 'app'));
   discovery
     .command('nodes')
     .description('print the nodes of the registry')
-    .action((_options: unknown, command: Command) =>
-      run(
-        command,
-        async () => (await import('./registry-commands.ts')).nodes,
-        command.optsWithGlobals<RegistryArguments>(),
-      ),
-    );
+    .action(runs(run, async () => (await import('./registry-commands.ts')).nodes));
 }
 
 function addChanges(discovery: Command, run: Run): void {
@@ -63,27 +43,14 @@ function addChanges(discovery: Command, run: Run): void {
     .argument('<app>')
     .argument('<hostname>', 'the name of the instance')
     .argument('<addresses...>', 'scheme://host:port; host:port is for gRPC')
-    .addOption(metadataOption())
-    .action((app: string, hostname: string, addrs: readonly string[], _options: unknown, command: Command) =>
-      run(command, async () => (await import('./registry-commands.ts')).register, {
-        ...command.optsWithGlobals<RegisterArguments>(),
-        app,
-        hostname,
-        addrs,
-      }),
-    );
+    .addOption(metadataOption('may be given several times'))
+    .action(runs(run, async () => (await import('./registry-commands.ts')).register, 'app', 'hostname', 'addrs'));
   discovery
     .command('cancel')
     .description('take an instance out; its process, if it lives, registers it again within 30 s')
     .argument('<app>')
     .argument('<hostname>')
-    .action((app: string, hostname: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./registry-commands.ts')).cancel, {
-        ...command.optsWithGlobals<CancelArguments>(),
-        app,
-        hostname,
-      }),
-    );
+    .action(runs(run, async () => (await import('./registry-commands.ts')).cancel, 'app', 'hostname'));
   discovery
     .command('set')
     .description('change the status or metadata of an instance')
@@ -97,24 +64,8 @@ function addChanges(discovery: Command, run: Run): void {
       ]),
     )
     .option('--lasting', 'override the reported status, also after a restart, until --status own is set')
-    .addOption(metadataOption())
-    .action((app: string, hostname: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./registry-commands.ts')).set, {
-        ...command.optsWithGlobals<SetArguments>(),
-        app,
-        hostname,
-      }),
-    );
-}
-
-function metadataOption(): Option {
-  return new Option('--metadata <key=value>', 'may be given several times').default({}).argParser(addPair);
-}
-
-function addPair(text: string, pairs: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  const border = text.indexOf('=');
-  if (border < 1) throw new InvalidArgumentError('Expected key=value.');
-  return Object.fromEntries([...Object.entries(pairs), [text.slice(0, border), text.slice(border + 1)]]);
+    .addOption(metadataOption('may be given several times'))
+    .action(runs(run, async () => (await import('./registry-commands.ts')).set, 'app', 'hostname'));
 }
 
 function addresses(text: string): readonly string[] {

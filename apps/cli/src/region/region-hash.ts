@@ -1,4 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
+import { runBounded } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -27,14 +28,15 @@ export const regionHash: Command<RegionHashArguments> = (context, { region, all 
       region === undefined
         ? await operators.listRegions(context.interrupt)
         : [await operators.getRegion(region, context.interrupt)];
-    const results = await mapBounded(listed, async (info) => {
+    const results: RegionHashes[] = [];
+    await runBounded(listed, concurrency, async (info, position) => {
       const id = idOf(info);
       const hashes = await compareReplicas(context, connection, id).catch((error: unknown) => {
         if (!(error instanceof SchedulerError) || error.code !== 'regionNotFound') throw error;
         return notCompared(id, info.region?.peers ?? [], 'the region was merged into another meanwhile');
       });
       if (context.terminal.isErrorTty) context.terminal.writeError(`region ${id}: ${hashes.verdict}\n`);
-      return hashes;
+      results[position] = hashes;
     });
     await write(context, results);
     return results.every(({ verdict }) => verdict === 'equal') ? exitCode.ok : exitCode.notDone;
@@ -95,21 +97,4 @@ function count(results: readonly RegionHashes[], verdict: RegionHashes['verdict'
 
 function idOf({ region }: flotillapb.RegionInfo): number {
   return region?.id ?? 0;
-}
-
-/** The results in the order of the items. */
-async function mapBounded<Item, Result>(
-  items: readonly Item[],
-  work: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results = new Array<Result>(items.length);
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let position = next; position < items.length; position = next) {
-      next += 1;
-      results[position] = await work(items[position] as Item);
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, worker));
-  return results;
 }

@@ -1,5 +1,5 @@
 import { type flotillapb, schedulerpb } from '@flotilla/protocol';
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { userKeys } from '../key-range-text.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
@@ -16,8 +16,7 @@ export interface RegionListArguments {
 
 /** `region list`: every region as the scheduler knows it. */
 export const regionList: Command<RegionListArguments> = (context, { store, watch, unsettled }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     await writeOnceOrWatch(context, watch === true, async () => {
       const all = await operators.listRegions(context.interrupt);
       const regions = all.filter(
@@ -44,8 +43,7 @@ export const regionShow: Command<RegionShowArguments> = (context, args) => {
     throw new CommandError('name a region by its number, or by a key in it with --key', exitCode.usage);
   }
   const bytes = userKeys.inner(bytesFromArgument('--key', key ?? '', encodingOf(args)));
-  return withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  return withOperators(context, async (operators) => {
     const find = async (): Promise<flotillapb.RegionInfo> => {
       if (region !== undefined) return operators.getRegion(region, context.interrupt);
       const found = await operators.getRegionAt(bytes, context.interrupt);

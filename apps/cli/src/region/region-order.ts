@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printResult, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { userKeys } from '../key-range-text.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
@@ -57,13 +57,11 @@ export const splitRegion: Command<SplitArguments> = (context, args) => {
 
 /** `region cancel`: cancels a region's running operator. */
 export const cancelOperator: Command<{ readonly region: number }> = (context, { region }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     const { operator } = await operators.getRegion(region, context.interrupt);
     if (operator === undefined) throw new CommandError(`region ${region} has no operator`, exitCode.notDone);
     const ended = (await operators.cancel(operator.id, context.interrupt)) ?? operator;
-    await report(context, ended);
-    return exitCode.ok;
+    return report(context, ended);
   });
 
 function order(
@@ -71,15 +69,12 @@ function order(
   { region, wait }: OrderArguments,
   fields: Partial<flotillapb.RegionOrder> & Pick<flotillapb.RegionOrder, 'type'>,
 ) {
-  return withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  return withOperators(context, async (operators) => {
     const ordered = await operators.order(region, fields, context.interrupt);
-    await report(context, wait === true ? await waitForOperator(context, operators, ordered) : ordered);
-    return exitCode.ok;
+    return report(context, wait === true ? await waitForOperator(context, operators, ordered) : ordered);
   });
 }
 
-async function report({ terminal, options }: CommandContext, operator: flotillapb.OperatorInfo): Promise<void> {
-  const text = options.json ? JSON.stringify(operatorJson(operator)) : `operator ${operatorLine(operator)}`;
-  await terminal.write(`${text}\n`);
+function report(context: CommandContext, operator: flotillapb.OperatorInfo): Promise<number> {
+  return printResult(context, operatorJson(operator), `operator ${operatorLine(operator)}\n`);
 }

@@ -1,20 +1,8 @@
 import { Argument, type Command, Option } from 'commander';
-import type { Command as Runnable } from '../command-context.ts';
+import { type Run, runs } from '../command-action.ts';
 import { wholeNumber } from '../option-number.ts';
-import type { RegionHashArguments } from './region-hash.ts';
-import type { RegionListArguments, RegionShowArguments } from './region-list.ts';
-import type { SplitArguments } from './region-order.ts';
-import type { StoreListArguments } from './store-list.ts';
 
-/**
- * Runs what a command line asks for. The module of a command is loaded when the command is run: each costs time to load, and a command
- * line needs one of them.
- */
-export type Run = <Arguments>(
-  command: Command,
-  load: () => Promise<Runnable<Arguments>>,
-  own: Arguments,
-) => Promise<void>;
+export type { Run };
 
 const id = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
@@ -31,9 +19,7 @@ export function addRegionCommands(program: Command, run: Run): void {
     .command('cancel')
     .description('end the operator that is under way for a region; what it has done stays done')
     .addArgument(regionArgument())
-    .action((regionId: number, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./region-order.ts')).cancelOperator, { region: regionId }),
-    );
+    .action(runs(run, async () => (await import('./region-order.ts')).cancelOperator, 'region'));
 }
 
 /** Adds `store …`: looks at stores, and takes them out of the cluster. */
@@ -45,32 +31,24 @@ export function addStoreCommands(program: Command, run: Run): void {
     .command('list')
     .description('every store: state, regions, disk, snapshots')
     .option('--watch', 'refresh every second until Ctrl-C')
-    .action((options: StoreListArguments, command: Command) =>
-      run(command, async () => (await import('./store-list.ts')).storeList, { watch: options.watch }),
-    );
+    .action(runs(run, async () => (await import('./store-list.ts')).storeList));
   store
     .command('show')
     .description('one store')
     .addArgument(storeArgument('store', 'store id'))
     .option('--watch', 'refresh every second until Ctrl-C')
-    .action((storeId: number, options: StoreListArguments, command: Command) =>
-      run(command, async () => (await import('./store-list.ts')).storeList, { store: storeId, watch: options.watch }),
-    );
+    .action(runs(run, async () => (await import('./store-list.ts')).storeList, 'store'));
   store
     .command('remove')
     .description('remove a store permanently, running or lost, once its replicas are rebuilt on other stores')
     .addArgument(storeArgument('store', 'store id'))
     .option('--wait', 'report the progress until the store is removed; Ctrl-C ends only the waiting')
-    .action((storeId: number, { wait }: { readonly wait?: boolean }, command: Command) =>
-      run(command, async () => (await import('./store-change.ts')).removeStore, { store: storeId, wait }),
-    );
+    .action(runs(run, async () => (await import('./store-change.ts')).removeStore, 'store'));
   store
     .command('restore')
     .description('cancel the removal of a store')
     .addArgument(storeArgument('store', 'store id'))
-    .action((storeId: number, _options: object, command: Command) =>
-      run(command, async () => (await import('./store-change.ts')).restoreStore, { store: storeId }),
-    );
+    .action(runs(run, async () => (await import('./store-change.ts')).restoreStore, 'store'));
 }
 
 const regionHelp = `
@@ -96,25 +74,19 @@ function addLooks(region: Command, run: Run): void {
     .addOption(new Option('--store <store>', 'only regions with a replica there').argParser(id))
     .option('--unsettled', 'only regions without a leader, with replicas that lag or are down, or in change')
     .option('--watch', 'refresh every second until Ctrl-C')
-    .action((options: RegionListArguments, command: Command) =>
-      run(command, async () => (await import('./region-list.ts')).regionList, options),
-    );
+    .action(runs(run, async () => (await import('./region-list.ts')).regionList));
   withEncoding(region.command('show'))
     .description('one region: its replicas, size, flow, and what is being done to it')
     .addArgument(new Argument('[region]', 'region id').argParser(id))
     .option('--key <key>', 'the region that holds this key')
     .option('--watch', 'refresh every second until Ctrl-C')
-    .action((regionId: number | undefined, options: RegionShowArguments, command: Command) =>
-      run(command, async () => (await import('./region-list.ts')).regionShow, { ...options, region: regionId }),
-    );
+    .action(runs(run, async () => (await import('./region-list.ts')).regionShow, 'region'));
   region
     .command('hash')
     .description('compare the replicas of a region, or of all, by a hash at one entry of the log')
     .addArgument(new Argument('[region]', 'region id').argParser(id))
     .option('--all', 'every region')
-    .action((regionId: number | undefined, options: RegionHashArguments, command: Command) =>
-      run(command, async () => (await import('./region-hash.ts')).regionHash, { region: regionId, all: options.all }),
-    );
+    .action(runs(run, async () => (await import('./region-hash.ts')).regionHash, 'region'));
 }
 
 function addSplit(region: Command, run: Run): void {
@@ -122,9 +94,7 @@ function addSplit(region: Command, run: Run): void {
     .description('split a region at keys, or in the middle of its data')
     .addArgument(regionArgument())
     .argument('[keys...]', 'first keys of the new regions; in the middle without any')
-    .action((regionId: number, keys: string[], options: Omit<SplitArguments, 'region' | 'keys'>, command: Command) =>
-      run(command, async () => (await import('./region-order.ts')).splitRegion, { ...options, region: regionId, keys }),
-    );
+    .action(runs(run, async () => (await import('./region-order.ts')).splitRegion, 'region', 'keys'));
 }
 
 function addMoves(region: Command, run: Run): void {
@@ -148,31 +118,14 @@ function addMoves(region: Command, run: Run): void {
       .description(description)
       .addArgument(regionArgument())
       .addArgument(storeArgument('store', `id of the store ${what}`))
-      .action((regionId: number, store: number, options: WaitOption, command: Command) =>
-        run(command, async () => (await import('./region-order.ts'))[runnable], {
-          region: regionId,
-          store,
-          wait: options.wait,
-        }),
-      );
+      .action(runs(run, async () => (await import('./region-order.ts'))[runnable], 'region', 'store'));
   }
   withWait(region.command('move-peer'))
     .description('move a replica from one store to another: the new one is there before the old one goes')
     .addArgument(regionArgument())
     .addArgument(storeArgument('from', 'id of the store with the replica'))
     .addArgument(storeArgument('to', 'id of the store that gets it'))
-    .action((regionId: number, from: number, to: number, options: WaitOption, command: Command) =>
-      run(command, async () => (await import('./region-order.ts')).movePeer, {
-        region: regionId,
-        from,
-        to,
-        wait: options.wait,
-      }),
-    );
-}
-
-interface WaitOption {
-  readonly wait?: boolean | undefined;
+    .action(runs(run, async () => (await import('./region-order.ts')).movePeer, 'region', 'from', 'to'));
 }
 
 function withWait(command: Command): Command {

@@ -1,6 +1,6 @@
 import { flotillapb, metapb } from '@flotilla/protocol';
 import type { ClusterOperators } from '../cluster-connection.ts';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printResult, withOperators } from '../command-context.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 
 /** Which store to change. */
@@ -22,8 +22,7 @@ const pollIntervalMs = 500;
 
 /** `store remove`: drains a store, running or lost, and removes it permanently. Run again, it reports the progress. */
 export const removeStore: Command<StoreChangeArguments> = (context, { store, wait }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     const { state } = await operators.changeStoreState(store, RemoveStore, context.interrupt);
     if (wait === true) return report(context, store, await waitForRemoval(context, operators, store));
     return report(context, store, { ...(await progressOf(context, operators, store)), state });
@@ -31,8 +30,7 @@ export const removeStore: Command<StoreChangeArguments> = (context, { store, wai
 
 /** `store restore`: keeps a store that is leaving. */
 export const restoreStore: Command<StoreChangeArguments> = (context, { store }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     const { state } = await operators.changeStoreState(store, RestoreStore, context.interrupt);
     return report(context, store, { state, replicasLeft: 0 });
   });
@@ -63,12 +61,11 @@ function leavingText({ replicasLeft }: Progress): string {
   return `is leaving: ${replicasLeft} ${replicasLeft === 1 ? 'replica' : 'replicas'} left to move`;
 }
 
-async function report({ options, terminal }: CommandContext, id: number, progress: Progress): Promise<ExitCode> {
+function report(context: CommandContext, id: number, progress: Progress): Promise<ExitCode> {
   const { text, ...fields } = {
     [Up]: { state: 'up', text: 'stays in the cluster' },
     [Offline]: { ...progress, state: 'leaving', text: `${leavingText(progress)}; --wait follows the progress` },
     [Tombstone]: { state: 'removed', text: 'is removed for good' },
   }[progress.state];
-  await terminal.write(options.json ? `${JSON.stringify({ id, ...fields })}\n` : `store ${id} ${text}\n`);
-  return exitCode.ok;
+  return printResult(context, { id, ...fields }, `store ${id} ${text}\n`);
 }

@@ -1,5 +1,5 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
@@ -16,8 +16,7 @@ export interface StoreListArguments {
 
 /** `store list` and `store show`: stores as the scheduler knows them from their heartbeats. */
 export const storeList: Command<StoreListArguments> = (context, { store, watch }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     await writeOnceOrWatch(context, watch === true, async () => {
       const all = await operators.listStores(context.interrupt);
       const stores = all.filter((info) => store === undefined || info.store?.id === store);

@@ -1,32 +1,22 @@
 import type { flotillapb } from '@flotilla/protocol';
 import { memberAddress } from '@flotilla/scheduler-client';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
-import { exitCode } from '../exit-code.ts';
+import { type Command, type CommandContext, printResult, withOperators } from '../command-context.ts';
 import { grouped } from '../load/progress.ts';
 import { type Cell, TextTable } from '../text-table.ts';
 
 /** `scheduler members`: the processes that replicate the scheduler. */
 export const memberList: Command<Readonly<Record<never, never>>> = (context) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     const members = await operators.listMembers(context.interrupt);
-    await context.terminal.write(
-      context.options.json
-        ? `${JSON.stringify({ members: members.map(memberJson) })}\n`
-        : renderMembers(members, context),
-    );
-    return exitCode.ok;
+    return printResult(context, { members: members.map(memberJson) }, renderMembers(members, context));
   });
 
 /** `scheduler members remove`: takes a member out for good, whether it is still there or lost. */
 export const removeMember: Command<{ readonly member: number }> = (context, { member }) =>
-  withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  withOperators(context, async (operators) => {
     await operators.removeMember(member, context.interrupt);
-    const { options, terminal } = context;
     const text = `member ${member} is removed; a node that joined the cluster and runs none takes its place`;
-    await terminal.write(options.json ? `${JSON.stringify({ id: member, state: 'removed' })}\n` : `${text}\n`);
-    return exitCode.ok;
+    return printResult(context, { id: member, state: 'removed' }, `${text}\n`);
   });
 
 function renderMembers(members: readonly flotillapb.MemberInfo[], { terminal }: CommandContext): string {

@@ -1,5 +1,5 @@
 import { flotillapb } from '@flotilla/protocol';
-import { type Command, type CommandContext, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, printResult, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { userKeys, withUserKeys } from '../key-range-text.ts';
 import { grouped } from '../load/progress.ts';
@@ -24,11 +24,9 @@ export interface SchedulerArguments extends NamedScheduler, EncodingOptions {
 
 /** `scheduler list`. */
 export const schedulerList: Command<Readonly<Record<never, never>>> = (context) =>
-  withConnection(context, async (connection) => {
-    const schedulers = await (await connection.operators(context.interrupt)).listSchedulers(context.interrupt);
-    const text = context.options.json ? `${JSON.stringify({ schedulers })}\n` : renderSchedulers(schedulers, context);
-    await context.terminal.write(text);
-    return exitCode.ok;
+  withOperators(context, async (operators) => {
+    const schedulers = await operators.listSchedulers(context.interrupt);
+    return printResult(context, { schedulers }, renderSchedulers(schedulers, context));
   });
 
 /** `scheduler add`, `remove`, `pause` and `resume`. */
@@ -39,8 +37,7 @@ export const changeScheduler: Command<SchedulerArguments> = (context, args) => {
     startKey: userKeys.inner(bytesFromArgument('--start', start ?? '', encoding)),
     endKey: end === undefined ? new Uint8Array(0) : userKeys.inner(bytesFromArgument('--end', end, encoding)),
   };
-  return withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  return withOperators(context, async (operators) => {
     const isForRange = type === 'scatter-range';
     await operators.changeScheduler(
       { change: changes[change], type, storeId: store, ...(isForRange ? range : {}) },
@@ -59,14 +56,9 @@ export const explainRegion: Command<{ readonly region: number }> = (context, { r
   explain(context, { regionId: region });
 
 function explain(context: CommandContext, about: { regionId: number } | { scheduler: string }): Promise<number> {
-  return withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  return withOperators(context, async (operators) => {
     const { history, considerations } = await operators.explain(about, context.interrupt);
-    const text = context.options.json
-      ? `${JSON.stringify({ history, considerations })}\n`
-      : renderExplanation(history, considerations, context);
-    await context.terminal.write(text);
-    return exitCode.ok;
+    return printResult(context, { history, considerations }, renderExplanation(history, considerations, context));
   });
 }
 

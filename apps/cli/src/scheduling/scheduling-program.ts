@@ -1,9 +1,8 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander';
+import { type Run, runs } from '../command-action.ts';
 import { wholeNumber } from '../option-number.ts';
-import type { Run } from '../region/region-program.ts';
 import type { EncodingOptions } from '../text-argument.ts';
 import type { SchedulerArguments } from './scheduler-commands.ts';
-import type { StoreSetArguments } from './store-set.ts';
 
 const id = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
@@ -35,9 +34,7 @@ export function addSchedulingCommands(program: Command, run: Run): void {
     ?.command('explain')
     .description('why a region is where it is: what was done last, what was considered, and why nothing is done')
     .addArgument(new Argument('<region>', 'region id').argParser(id))
-    .action((regionId: number, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./scheduler-commands.ts')).explainRegion, { region: regionId }),
-    );
+    .action(runs(run, async () => (await import('./scheduler-commands.ts')).explainRegion, 'region'));
   const store = program.commands.find((command) => command.name() === 'store');
   store
     ?.command('set')
@@ -47,18 +44,14 @@ export function addSchedulingCommands(program: Command, run: Run): void {
     .option('--leader-weight <weight>', 'leaders it should have, compared with a store of weight 1', weight)
     .option('--region-weight <weight>', 'replicas it should have, compared with a store of weight 1', weight)
     .option('--namespace <name>', 'only regions of this namespace get replicas there')
-    .action((storeId: number, options: Omit<StoreSetArguments, 'store'>, command: Command) =>
-      run(command, async () => (await import('./store-set.ts')).changeStore, { ...options, store: storeId }),
-    );
+    .action(runs(run, async () => (await import('./store-set.ts')).changeStore, 'store'));
 }
 
 function addSchedulers(scheduler: Command, run: Run): void {
   scheduler
     .command('list')
     .description('every scheduler, and what it did last')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./scheduler-commands.ts')).schedulerList, {}),
-    );
+    .action(runs(run, async () => (await import('./scheduler-commands.ts')).schedulerList));
   const changes = [
     ['add', 'add a scheduler'],
     ['remove', 'remove a scheduler; what it has begun goes on'],
@@ -83,25 +76,19 @@ function addSchedulers(scheduler: Command, run: Run): void {
   }
   withScheduler(scheduler.command('explain'))
     .description('show the last actions and the present decisions of a scheduler')
-    .action((type: string, store: number | undefined, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./scheduler-commands.ts')).explainScheduler, { type, store }),
-    );
+    .action(runs(run, async () => (await import('./scheduler-commands.ts')).explainScheduler, 'type', 'store'));
 }
 
 function addMembers(scheduler: Command, run: Run): void {
   const members = scheduler
     .command('members')
     .description('list the members of the scheduler with their roles and states')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./member-commands.ts')).memberList, {}),
-    );
+    .action(runs(run, async () => (await import('./member-commands.ts')).memberList));
   members
     .command('remove')
     .description('remove a member permanently, such as one on a lost machine; another node replaces it')
     .addArgument(new Argument('<member>', 'member id').argParser(id))
-    .action((member: number, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./member-commands.ts')).removeMember, { member }),
-    );
+    .action(runs(run, async () => (await import('./member-commands.ts')).removeMember, 'member'));
 }
 
 interface RangeOptions extends EncodingOptions {
@@ -113,20 +100,13 @@ function addSettings(scheduler: Command, run: Run): void {
   scheduler
     .command('settings')
     .description('every setting of placement: its value, its default and what it is for')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./setting-commands.ts')).settingList, {}),
-    );
+    .action(runs(run, async () => (await import('./setting-commands.ts')).settingList));
   scheduler
     .command('set')
     .description('change settings while the cluster runs; they are kept')
     .argument('<name=value...>', 'settings by name, as in maxReplicas=5')
     .option('--dry-run', 'change nothing, and show the moves that the change would bring')
-    .action((settings: string[], options: { readonly dryRun?: boolean }, command: Command) =>
-      run(command, async () => (await import('./setting-commands.ts')).changeSettings, {
-        settings,
-        isDryRun: options.dryRun === true,
-      }),
-    );
+    .action(runs(run, async () => (await import('./setting-commands.ts')).changeSettings, 'settings'));
 }
 
 function addOperators(program: Command, run: Run): void {
@@ -135,16 +115,12 @@ function addOperators(program: Command, run: Run): void {
     .command('list')
     .description('list running operators, and with --all those that ended recently')
     .option('--all', 'also the operators that have ended')
-    .action((options: { readonly all?: boolean }, command: Command) =>
-      run(command, async () => (await import('./operator-commands.ts')).operatorList, { all: options.all }),
-    );
+    .action(runs(run, async () => (await import('./operator-commands.ts')).operatorList));
   operator
     .command('cancel')
     .description('end an operator; what it has done stays done')
     .addArgument(new Argument('<operator>', 'operator id').argParser(id))
-    .action((operatorId: number, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./operator-commands.ts')).operatorCancel, { operator: operatorId }),
-    );
+    .action(runs(run, async () => (await import('./operator-commands.ts')).operatorCancel, 'operator'));
 }
 
 function withScheduler(command: Command): Command {

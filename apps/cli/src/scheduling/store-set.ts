@@ -1,4 +1,4 @@
-import { type Command, CommandError, withConnection } from '../command-context.ts';
+import { type Command, CommandError, withOperators } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 
 /** Changes to a store's attributes. Omitted fields keep their values. */
@@ -21,8 +21,7 @@ export const changeStore: Command<StoreSetArguments> = (context, args) => {
     const [key = '', ...value] = text.split('=');
     return { key, value: value.join('=') };
   });
-  return withConnection(context, async (connection) => {
-    const operators = await connection.operators(context.interrupt);
+  return withOperators(context, async (operators) => {
     const weights = { leaderWeight: leaderWeight ?? 0, regionWeight: regionWeight ?? 0 };
     await operators.changeStore({ storeId, labels, ...weights, namespace: namespace ?? '' }, context.interrupt);
     return exitCode.ok;

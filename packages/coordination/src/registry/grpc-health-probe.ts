@@ -1,11 +1,9 @@
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
-import { Reader, Writer } from '@flotilla/protocol';
+import { healthpb } from '@flotilla/protocol';
 import { onceAborted } from '@flotilla/runtime';
 import type { HostPort } from './service-address.ts';
 
 const path = '/grpc.health.v1.Health/Check';
-/** The status of a service that takes requests. */
-const servingStatus = 1;
 /** In front of each message: a byte that says whether it is compressed, and four for its length. */
 const prefixBytes = 5;
 
@@ -59,7 +57,7 @@ export function probeGrpcHealth(target: HostPort, service: string, isTls: boolea
 }
 
 function requestOf(service: string): Buffer {
-  const message = Writer.create().uint32(10).string(service).finish();
+  const message = healthpb.HealthCheckRequest.encode({ service });
   const prefix = Buffer.alloc(prefixBytes);
   prefix.writeUInt32BE(message.length, 1);
   return Buffer.concat([prefix, message]);
@@ -69,17 +67,7 @@ function requestOf(service: string): Buffer {
 function refusalOf(ending: IncomingHttpHeaders, body: Buffer): string | undefined {
   const code = ending['grpc-status'];
   if (code !== '0') return `the instance answered with gRPC status ${String(code ?? 'none')}`;
-  const serving = servingStatusOf(body.subarray(prefixBytes));
-  return serving === servingStatus ? undefined : `the instance answered with serving status ${serving}`;
-}
-
-function servingStatusOf(message: Uint8Array): number {
-  const reader = Reader.create(message);
-  let serving = 0;
-  while (reader.pos < reader.len) {
-    const tag = reader.uint32();
-    if (tag === 8) serving = reader.int32();
-    else reader.skipType(tag & 7);
-  }
-  return serving;
+  const { status } = healthpb.HealthCheckResponse.decode(body.subarray(prefixBytes));
+  const isServing = status === healthpb.HealthCheckResponseServingStatus.SERVING;
+  return isServing ? undefined : `the instance answered with serving status ${status}`;
 }

@@ -1,6 +1,6 @@
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
-import type { Compare } from '../backend/transaction.ts';
+import type { Compare, Operation } from '../backend/transaction.ts';
 import { ConflictError } from '../coordination-error.ts';
 import { NotRegisteredError } from './registry-error.ts';
 import type { ServiceInfo } from './service-info.ts';
@@ -67,7 +67,11 @@ export class RecordStore {
     leaseId: bigint,
   ): Promise<bigint | undefined> {
     const key = this.#layout.instanceKey(name, instanceId);
-    return await this.#write(key, before, { value: encodeRecord(record), leaseId }, signal);
+    return await this.#write(
+      { type: 'put', key, value: encodeRecord(record), leaseId },
+      before?.modRevision ?? 0n,
+      signal,
+    );
   }
 
   /**
@@ -90,7 +94,7 @@ export class RecordStore {
       }
       const changed = change(record, stored);
       if (changed === undefined) return { info: record.info, revision: readRevision };
-      const revision = await this.#write(key, stored, { value: encodeRecord(changed), keepLease: true }, signal);
+      const revision = await this.#write(rewrite(key, changed), stored.modRevision, signal);
       if (revision !== undefined) return { info: changed.info, revision };
     }
     throw this.#overtaken(target);
@@ -107,8 +111,7 @@ export class RecordStore {
       if (stored === undefined || (leaseId !== undefined && stored.leaseId !== leaseId)) return undefined;
       const { record, modRevision } = stored;
       if (record === undefined || record.isLeaving) return modRevision;
-      const leaving = { value: encodeRecord({ ...record, isLeaving: true }), keepLease: true };
-      const revision = await this.#write(key, stored, leaving, target.signal);
+      const revision = await this.#write(rewrite(key, { ...record, isLeaving: true }), modRevision, target.signal);
       if (revision !== undefined) return revision;
     }
     throw this.#overtaken(target);
@@ -120,7 +123,7 @@ export class RecordStore {
     for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       const modRevision = await this.markLeaving(target);
       if (modRevision === undefined) return attempt > 0;
-      if (await this.#delete(key, modRevision, target.signal)) return true;
+      if ((await this.#write({ type: 'delete', key }, modRevision, target.signal)) !== undefined) return true;
     }
     throw this.#overtaken(target);
   }
@@ -129,16 +132,11 @@ export class RecordStore {
     return new ConflictError(`instance ${JSON.stringify(instanceId)}: others keep changing its record`);
   }
 
-  async #write(
-    key: Uint8Array,
-    before: StoredRecord | undefined,
-    put: { readonly value: Uint8Array; readonly leaseId?: bigint; readonly keepLease?: boolean },
-    signal: AbortSignal | undefined,
-  ): Promise<bigint | undefined> {
-    const compare: Compare = { key, result: '=', target: 'modRevision', modRevision: before?.modRevision ?? 0n };
-    const request = { compare: [compare], success: [{ type: 'put', key, ...put } as const] };
+  /** Changes a key that is still at `modRevision`. Returns the revision of the change; undefined unless it was certainly made. */
+  async #write(change: KeyChange, modRevision: bigint, signal: AbortSignal | undefined): Promise<bigint | undefined> {
+    const compare: Compare[] = [{ key: change.key, result: '=', target: 'modRevision', modRevision }];
     try {
-      const { succeeded, revision } = await this.#backend.transact(request, { signal });
+      const { succeeded, revision } = await this.#backend.transact({ compare, success: [change] }, { signal });
       return succeeded ? revision : undefined;
     } catch (error) {
       if (error instanceof BackendError && error.code === 'outcomeUnknown' && signal?.aborted !== true)
@@ -146,18 +144,10 @@ export class RecordStore {
       throw error;
     }
   }
+}
 
-  async #delete(key: Uint8Array, modRevision: bigint, signal: AbortSignal | undefined): Promise<boolean> {
-    const compare: Compare = { key, result: '=', target: 'modRevision', modRevision };
-    try {
-      const result = await this.#backend.transact(
-        { compare: [compare], success: [{ type: 'delete', key }] },
-        { signal },
-      );
-      return result.succeeded;
-    } catch (error) {
-      if (error instanceof BackendError && error.code === 'outcomeUnknown' && signal?.aborted !== true) return false;
-      throw error;
-    }
-  }
+type KeyChange = Extract<Operation, { type: 'put' | 'delete' }>;
+
+function rewrite(key: Uint8Array, record: ServiceRecord): KeyChange {
+  return { type: 'put', key, value: encodeRecord(record), keepLease: true };
 }

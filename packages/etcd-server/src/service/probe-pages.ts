@@ -1,4 +1,4 @@
-import { type Timers, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { jsonPage, type Page, type Pages } from '../front/page.ts';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { alarmNameOf, type MemberState, readMemberState } from '../machine/member-state.ts';
@@ -11,15 +11,11 @@ type Read = (consistency: 'linearizable' | 'serializable') => Promise<MemberStat
 type Checks = Readonly<Record<string, () => Promise<unknown>>>;
 
 /** `/health`, `/livez` and `/readyz`, with the checks, parameters and texts of etcd 3.6. */
-export function createProbePages(machine: MachineAccess, timers: Timers): Pages {
+export function createProbePages(machine: MachineAccess, runtime: Runtime): Pages {
   const read: Read = async (consistency) => {
-    const patience = new AbortController();
-    const timer = timers.after(readTimeoutMs, () => patience.abort(new Error('context deadline exceeded')));
-    try {
-      return await untilAborted(readMemberState(machine, consistency, patience.signal), patience.signal);
-    } finally {
-      timer.cancel();
-    }
+    const timeout = () => new Error('context deadline exceeded');
+    using patience = new Deadline(runtime, { timeoutMs: readTimeoutMs }, { timeout });
+    return await untilAborted(readMemberState(machine, consistency, patience.signal), patience.signal);
   };
   const liveness: Checks = { serializable_read: () => read('serializable') };
   const readiness: Checks = {
