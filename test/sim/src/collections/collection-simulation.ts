@@ -36,7 +36,7 @@ export function drawCollectionsPlan(seed: number): SimulationPlan {
     clients: 0,
     txnClients: 0,
     sweepsExpiredKeys: true,
-    busyMs: random.integer(7_000, 10_000),
+    busyMs: random.integer(9_000, 13_000),
     meanPauseMs: random.integer(100, 400),
     gapMs: random.integer(1_000, 3_000),
     config: {
@@ -108,7 +108,13 @@ class CollectionUsers implements SimulationExtension {
     const endMs = cluster.world.nowMs + 10_000;
     const isReshaped = (): boolean => this.#regions.hasSeenAll || cluster.world.nowMs > endMs;
     await cluster.run(this.#work(context, 'after faults', isReshaped), limitMs);
-    const finishing = this.#workload.finish(itemsOf(this.#clients[0] as WholeTransactionClient<Uint8Array>), limitMs);
+    const first = this.#clients[0] as WholeTransactionClient<Uint8Array>;
+    // Faults thwart many of the mortal user's garbage collections. This one makes sure that the running watches see one.
+    await cluster.run(
+      first.collect(3_000).catch(() => {}),
+      limitMs,
+    );
+    const finishing = this.#workload.finish(itemsOf(first), limitMs);
     const complaint = await cluster.run(Promise.race([finishing, this.#watching]), 2 * limitMs);
     this.#ending.abort();
     cancelOrders(cluster);
