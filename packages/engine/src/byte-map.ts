@@ -11,10 +11,7 @@ export function createByteMap<Value>(): ByteMap<Value> {
 }
 
 /** The entries of a range, in order, or against it. The map must not change meanwhile. */
-export function* walk<Value>(
-  map: Pick<ByteMap<Value>, 'entries' | 'entriesReversed'>,
-  range: IterateOptions,
-): Generator<[Uint8Array, Value]> {
+export function* walk<Value>(map: ByteMap<Value>, range: IterateOptions): Generator<[Uint8Array, Value]> {
   const { end, reverse, start } = range;
   if (reverse === true) {
     for (const pair of hasEnd(end) ? map.entriesReversed(end, undefined, true) : map.entriesReversed()) {

@@ -2,7 +2,7 @@
 // compaction, also across a crash. Only then is it certain that the compaction's output has no damage under a valid checksum.
 
 import { link, mkdir, rm, stat } from 'node:fs/promises';
-import { hasCode, namesIfThere } from '@flotilla/runtime';
+import { hasCode, namesIfThere, runBounded } from '@flotilla/runtime';
 import { fileNumbers } from '../level-format/manifest.ts';
 import type { DatabasePaths } from './database-paths.ts';
 import type { CheckedTable } from './table-check.ts';
@@ -17,7 +17,7 @@ export async function linkTables(paths: DatabasePaths, numbers: readonly number[
   if (numbers.length === 0) return;
   try {
     await mkdir(paths.links, { recursive: true });
-    await forEach(numbers, (number) =>
+    await runBounded(numbers, parallelCalls, (number) =>
       link(paths.table(number), paths.link(number)).catch((error: unknown) => {
         if (!hasCode(error, 'ENOENT', 'EEXIST')) throw error;
       }),
@@ -29,7 +29,7 @@ export async function linkTables(paths: DatabasePaths, numbers: readonly number[
 
 /** Removes the links of tables, where there are any. */
 export function unlinkTables(paths: DatabasePaths, numbers: readonly number[]): Promise<void> {
-  return forEach(numbers, (number) => rm(paths.link(number), { force: true }));
+  return runBounded(numbers, parallelCalls, (number) => rm(paths.link(number), { force: true }));
 }
 
 /** The numbers of the tables that have a link. */
@@ -40,12 +40,4 @@ export async function linkedTables(paths: DatabasePaths): Promise<number[]> {
 /** Describes a table that no manifest describes, so that its first and last key are not known. */
 export async function unlistedTable(path: string): Promise<CheckedTable> {
   return { size: Math.max((await stat(path)).size, shortestTableBytes), range: { start: new Uint8Array(0) } };
-}
-
-async function forEach(numbers: readonly number[], call: (number: number) => Promise<void>): Promise<void> {
-  const rest = numbers.values();
-  const work = async (): Promise<void> => {
-    for (const number of rest) await call(number);
-  };
-  await Promise.all(Array.from({ length: parallelCalls }, work));
 }

@@ -1,16 +1,17 @@
 import { walk } from '../byte-map.ts';
-import type { Engine, EngineSnapshot, KeyRange, WriteBatch, WriteOptions } from '../engine.ts';
+import type { Engine, KeyRange, WriteBatch, WriteOptions } from '../engine.ts';
 import { EngineError } from '../engine-error.ts';
 import { DamageError } from '../integrity/damage.ts';
 import { toEngineError } from '../level-failure.ts';
+import { TreeReader } from '../tree-reader.ts';
 import { OperationBatch } from '../write-batch.ts';
 import { type LogChange, RecordBuilder, replayRecord } from './log-format.ts';
 import { recoverLog } from './log-recovery.ts';
 import { type LogSizes, LogTail } from './log-tail.ts';
 import { encodeWitness } from './log-witness.ts';
-import { PlaceIndex, type PlaceTree } from './place-index.ts';
-import { LogSnapshot, PlaceReader, readValue } from './place-reader.ts';
-import type { Segment } from './segment.ts';
+import { PlaceIndex } from './place-index.ts';
+import { readValue } from './place-reader.ts';
+import type { Place, Segment } from './segment.ts';
 import type { LogDisk, SegmentFiles } from './segment-files.ts';
 import type { SegmentWorker } from './segment-work.ts';
 
@@ -37,7 +38,7 @@ interface QueuedChange {
  * Every write is durable when it is done, with `sync` or without. Rejected: LevelDB, whose log file grows with each
  * write, so that every sync also has to write the file's metadata.
  */
-export class LogEngine extends PlaceReader implements Engine {
+export class LogEngine extends TreeReader<Place> implements Engine {
   readonly #files: SegmentFiles;
   readonly #index: PlaceIndex;
   readonly #segments: Segment[];
@@ -65,12 +66,11 @@ export class LogEngine extends PlaceReader implements Engine {
    */
   constructor(disk: LogDisk, sizes: Partial<LogSizes> = {}) {
     const index = new PlaceIndex();
-    const pin = () => this.#keepSegments();
-    const tree = (): PlaceTree => {
+    const tree = () => {
       this.#checkOpen();
       return index.tree;
     };
-    super(disk.path, tree, pin);
+    super({ path: disk.path, tree, read: (place) => readValue(place, disk.path), pin: () => this.#keepSegments() });
     this.#index = index;
     this.#sizes = { ...defaultSizes, ...sizes };
     const files = disk.openFiles();
@@ -103,11 +103,6 @@ export class LogEngine extends PlaceReader implements Engine {
   async deleteRange(range: KeyRange): Promise<void> {
     this.#checkOpen();
     if (this.#index.hasKeysIn(range)) await this.#enqueue({ range }, false);
-  }
-
-  snapshot(): EngineSnapshot {
-    this.#checkOpen();
-    return new LogSnapshot(this.path, this.#index.tree.clone(), () => this.#checkOpen(), this.#keepSegments());
   }
 
   async approximateSize(range: KeyRange): Promise<number> {
@@ -294,10 +289,8 @@ export class LogEngine extends PlaceReader implements Engine {
 
   #keepSegments(): () => void {
     this.#pins += 1;
-    let isReleased = false;
     return () => {
-      if (!isReleased) this.#pins -= 1;
-      isReleased = true;
+      this.#pins -= 1;
     };
   }
 

@@ -4,14 +4,6 @@ import type { KeyRange } from '../engine.ts';
 import { type LogTarget, valueChecksum } from './log-format.ts';
 import type { Place, Segment } from './segment.ts';
 
-/** The keys of a log in their order, as readers see them. A clone stays as it is. */
-export interface PlaceTree {
-  get(key: Uint8Array): Place | undefined;
-  clone(): PlaceTree;
-  entries(first?: Uint8Array): IterableIterator<[Uint8Array, Place]>;
-  entriesReversed(last?: Uint8Array, reused?: undefined, skipsLast?: boolean): IterableIterator<[Uint8Array, Place]>;
-}
-
 /** Where the value of every key of a log lies, and how much of each segment that is. */
 export class PlaceIndex {
   readonly #tree: ByteMap<Place> = createByteMap();
@@ -22,7 +14,7 @@ export class PlaceIndex {
     return this.#liveBytes;
   }
 
-  get tree(): PlaceTree {
+  get tree(): ByteMap<Place> {
     return this.#tree;
   }
 
