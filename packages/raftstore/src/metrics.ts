@@ -99,34 +99,6 @@ export interface StoreMetricsSnapshot extends Partial<FlowFigures> {
   readonly workers: Readonly<Record<string, TaskWorkerStats>>;
 }
 
-type Gauge =
-  | keyof FlowFigures
-  | 'raftMailboxLength'
-  | 'storeMailboxLength'
-  | 'applyMailboxLength'
-  | 'schedulerMailboxLength'
-  | 'pendingLogBytes'
-  | 'applyQueueBytes'
-  | 'regionTasksPending'
-  | 'diskFull'
-  | 'damagedRanges'
-  | 'damagedReplicas'
-  | 'scrubbedBytes'
-  | 'scrubPasses'
-  | 'valueCacheHits'
-  | 'deletedBytes'
-  | 'reclaimedBytes'
-  | 'reclaimCompactions'
-  | 'snapshotsSending'
-  | 'snapshotsReceiving'
-  | 'snapshotsApplying'
-  | 'claimedRanges'
-  | 'peers'
-  | 'leaders'
-  | 'hibernatingPeers'
-  | 'peerTicks'
-  | 'workers';
-
 /** Counts what a store does. */
 export class StoreMetrics {
   proposals = 0;
@@ -150,14 +122,14 @@ export class StoreMetrics {
   campaigns = 0;
   electionsWon = 0;
   slowWrites = 0;
+  soleReplicaReads = 0;
+  logBytes = 0;
+  logAppends = 0;
+  appliedOperations = 0;
   readonly propose: LatencyHistogram = new LatencyHistogram();
   readonly append: LatencyHistogram = new LatencyHistogram();
   readonly commit: LatencyHistogram = new LatencyHistogram();
   readonly apply: LatencyHistogram = new LatencyHistogram();
-  #soleReplicaReads = 0;
-  #logBytes = 0;
-  #logAppends = 0;
-  #appliedOperations = 0;
   readonly #proposeToApply = new LatencyHistogram();
   readonly #read = new LatencyHistogram();
   readonly logWrite = new LatencyHistogram();
@@ -173,68 +145,40 @@ export class StoreMetrics {
   }
 
   soleReadDone(): void {
-    this.#soleReplicaReads += 1;
+    this.soleReplicaReads += 1;
     this.#read.record(0);
   }
 
   /** Reads and written keys since the store was opened. */
   get operations(): number {
-    return this.#read.count + this.#appliedOperations;
-  }
-
-  get logBytes(): number {
-    return this.#logBytes;
+    return this.#read.count + this.appliedOperations;
   }
 
   logWritten(appends: number, bytes: number, ms: number): void {
-    this.#logAppends += appends;
-    this.#logBytes += bytes;
+    this.logAppends += appends;
+    this.logBytes += bytes;
     this.logWrite.record(ms);
   }
 
   applyWritten(operations: number, ms: number): void {
-    this.#appliedOperations += operations;
+    this.appliedOperations += operations;
     this.#applyWrite.record(ms);
   }
 
-  snapshot(gauges: Pick<StoreMetricsSnapshot, Gauge>): StoreMetricsSnapshot {
-    const read = this.#read.summary();
+  /** The counters and times of a {@link StoreMetricsSnapshot}. Its gauges come from the store's other parts. */
+  counted() {
+    const { append, apply, commit, logWrite, propose, ...counters } = this as StoreMetrics;
     return {
-      proposals: this.proposals,
-      refusedProposals: this.refusedProposals,
-      reads: read.count,
-      soleReplicaReads: this.#soleReplicaReads,
-      raftMessagesReceived: this.raftMessagesReceived,
-      raftMessagesSent: this.raftMessagesSent,
-      raftMessagesDropped: this.raftMessagesDropped,
-      snapshotsSent: this.snapshotsSent,
-      snapshotSendRetries: this.snapshotSendRetries,
-      snapshotsApplied: this.snapshotsApplied,
-      snapshotsDamaged: this.snapshotsDamaged,
-      snapshotBytesSent: this.snapshotBytesSent,
-      snapshotBytesReceived: this.snapshotBytesReceived,
-      logCompactions: this.logCompactions,
-      consistencyChecks: this.consistencyChecks,
-      consistencyChecksSkipped: this.consistencyChecksSkipped,
-      inconsistencies: this.inconsistencies,
-      undecidedComparisons: this.undecidedComparisons,
-      replicasRebuilt: this.replicasRebuilt,
-      splits: this.splits,
-      campaigns: this.campaigns,
-      electionsWon: this.electionsWon,
-      slowWrites: this.slowWrites,
-      propose: this.propose.summary(),
-      append: this.append.summary(),
-      commit: this.commit.summary(),
-      apply: this.apply.summary(),
+      ...counters,
+      reads: this.#read.count,
+      propose: propose.summary(),
+      append: append.summary(),
+      commit: commit.summary(),
+      apply: apply.summary(),
       proposeToApply: this.#proposeToApply.summary(),
-      readLatency: read,
-      logWrite: this.logWrite.summary(),
-      logBytes: this.#logBytes,
-      logAppends: this.#logAppends,
+      readLatency: this.#read.summary(),
+      logWrite: logWrite.summary(),
       applyWrite: this.#applyWrite.summary(),
-      appliedOperations: this.#appliedOperations,
-      ...gauges,
     };
   }
 }

@@ -300,6 +300,6 @@ export class RunningStore implements RaftStore {
     const { regionId, meta, region } = peer;
     const { TransferLeader: cmdType } = cmd.AdminCmdType;
     const admin = { cmdType, transferLeader: { peer: target } };
-    this.#wiring.command(adminCommand({ regionId, peer: meta, regionEpoch: region.regionEpoch }, admin));
+    this.#wiring.host.command(regionId, adminCommand({ regionId, peer: meta, regionEpoch: region.regionEpoch }, admin));
   }
 }

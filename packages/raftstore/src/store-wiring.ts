@@ -12,21 +12,20 @@ import { ConsistencyChecker } from './consistency/consistency-checker.ts';
 import type { Inconsistency } from './consistency/inconsistency.ts';
 import { StoreDamage } from './damage/store-damage.ts';
 import { DiskWatch } from './disk/disk-watch.ts';
-import { failPending } from './fail-pending.ts';
 import { BacklogGate } from './flow/backlog-gate.ts';
 import { FlowControl } from './flow/flow-control.ts';
 import { aliveMessage, StoreLiveness } from './hibernation/store-liveness.ts';
 import { RegionMachines } from './machine/region-machines.ts';
 import { StoreMetrics, type StoreMetricsSnapshot } from './metrics.ts';
 import { mayCompare } from './peer/consistency-check.ts';
-import { PeerHost } from './peer-host.ts';
+import { createPeerHost, type PeerHost } from './peer-host.ts';
 import type { OpenRaftStoreOptions } from './raft-store.ts';
 import { LogWriter } from './raft-worker/log-writer.ts';
 import type { AnsweredMessage, RaftWorkerMessage } from './raft-worker/message.ts';
 import { RaftWorker } from './raft-worker/raft-worker.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { failed, regionNotFound, serverIsBusy } from './region-error.ts';
-import { ignoreReply, replyOnce } from './reply.ts';
+import { replyOnce } from './reply.ts';
 import type { SchedulerMessage } from './scheduler-worker/message.ts';
 import { SchedulerWorker } from './scheduler-worker/scheduler-worker.ts';
 import { SlowWriteWatch } from './slow-write-watch.ts';
@@ -137,10 +136,9 @@ export class StoreWiring {
       onOrder: (order) => this.host.router.send(order.regionId, { type: 'order', order }),
       onSplit: (request, reply) => this.route(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply }),
       onNoMember: ({ regionId, peerId, starts }, epoch) =>
-        this.raftWorker.complete([{ regionId, message: { type: 'noMember', peerId, epoch, starts } }]),
-      onVouched: (message, members) => {
-        this.raftWorker.complete([{ regionId: message.regionId, message: { type: 'raftMessage', message, members } }]);
-      },
+        this.raftWorker.tell(regionId, { type: 'noMember', peerId, epoch, starts }),
+      onVouched: (message, members) =>
+        this.raftWorker.tell(message.regionId, { type: 'raftMessage', message, members }),
     });
     this.flow = this.#createFlowControl();
     this.#backlog = this.#createBacklogGate();
@@ -165,11 +163,6 @@ export class StoreWiring {
     return final;
   }
 
-  /** Gives a peer a command of the store's own, whose answer nobody waits for. */
-  command(request: raft_cmdpb.RaftCmdRequest): void {
-    this.host.router.send(request.header?.regionId ?? 0, { type: 'raftCommand', request, reply: ignoreReply });
-  }
-
   /** Sends a peer one of the store's own commands, and resolves with the result. */
   execute(request: raft_cmdpb.RaftCmdRequest): Promise<CommandResult> {
     return new Promise((resolve) => {
@@ -191,7 +184,8 @@ export class StoreWiring {
     const workers = Object.values(this.tasks).map((worker: TaskWorker<never>) => [worker.name, worker.stats] as const);
     if (workerStats !== undefined) workers.push(['scheduler', workerStats]);
     const space = this.#options.kvEngine.space?.stats;
-    return this.metrics.snapshot({
+    return {
+      ...this.metrics.counted(),
       raftMailboxLength: this.raftMailbox.length,
       storeMailboxLength: this.storeMailbox.length,
       applyMailboxLength: this.applyMailbox.length,
@@ -216,7 +210,7 @@ export class StoreWiring {
       peers: peers.length,
       leaders: peers.filter((peer) => peer.isLeader).length,
       workers: Object.fromEntries(workers),
-    });
+    };
   }
 
   #watchWrites(database: 'kv' | 'raft'): SlowWriteWatch {
@@ -234,9 +228,7 @@ export class StoreWiring {
       scrubBytesPerSecond: config.scrubBytesPerSecond ?? 0,
       regionOf: (regionId) => this.host.regions.getById(regionId)?.region,
       onFound: () => this.raftWorker.wakeDamaged(),
-      onResult: (result) => {
-        this.raftWorker.complete([{ regionId: result.regionId, message: { type: 'regionTaskDone', result } }]);
-      },
+      onResult: (result) => this.raftWorker.tell(result.regionId, { type: 'regionTaskDone', result }),
     });
   }
 
@@ -306,11 +298,9 @@ export class StoreWiring {
       metrics: this.metrics,
       regionIds: () => peers.keys(),
       mayCompare: (regionId) => mayCompare(peers.get(regionId)),
-      compare: (regionId) => this.raftWorker.complete([{ regionId, message: { type: 'comparisonDue' } }]),
+      compare: (regionId) => this.raftWorker.tell(regionId, { type: 'comparisonDue' }),
       send: (message) => this.host.send(message),
-      onSettled: (regionId, index, hash) => {
-        this.raftWorker.complete([{ regionId, message: { type: 'comparisonSettled', index, hash } }]);
-      },
+      onSettled: (regionId, index, hash) => this.raftWorker.tell(regionId, { type: 'comparisonSettled', index, hash }),
       onInconsistency: (found) => {
         this.inconsistencies.next(found);
         if (!config.stopOnInconsistency) return;
@@ -332,7 +322,7 @@ export class StoreWiring {
       disk: this.disk,
       onSent: (regionId, toPeerId, outcome) => {
         this.feeds.snapshots.add({ type: outcome === 'delivered' ? 'sent' : 'sendFailed', regionId, toPeerId });
-        this.raftWorker.complete([{ regionId, message: { type: 'snapshotStatus', toPeerId, outcome } }]);
+        this.raftWorker.tell(regionId, { type: 'snapshotStatus', toPeerId, outcome });
       },
       onReceived: (message) => {
         const index = message.message?.snapshot?.metadata?.index ?? 0;
@@ -355,22 +345,14 @@ export class StoreWiring {
         const known = members === undefined ? {} : { members };
         this.host.router.send(message.regionId, { type: 'raftMessage', message, ...known });
       },
-      askSender: (message) => {
-        this.schedulerMailbox.send({ type: 'askSender', message });
-      },
+      askSender: (message) => this.schedulerMailbox.send({ type: 'askSender', message }),
       createPeer: (regionId, meta) => this.host.addReplicated(regionId, meta),
       send: (message) => this.host.send(message),
-      wantRange: (regionId) => {
-        this.host.router.sendControl(regionId, { type: 'rangeContested' });
-      },
-      gcSnapshots: (regionId, keys) => {
-        this.host.router.sendControl(regionId, { type: 'gcSnapshot', keys });
-      },
+      wantRange: (regionId) => this.host.router.sendControl(regionId, { type: 'rangeContested' }),
+      gcSnapshots: (regionId, keys) => this.host.router.sendControl(regionId, { type: 'gcSnapshot', keys }),
       regionWorkerStats: () => this.tasks.region.stats,
       disk: this.disk,
-      storeHeartbeat: () => {
-        this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() });
-      },
+      storeHeartbeat: () => this.schedulerMailbox.send({ type: 'storeHeartbeat', stats: this.#storeStats() }),
     });
   }
 
@@ -390,9 +372,7 @@ export class StoreWiring {
       maxSnapshotBytesPerSecond: config.maxSnapshotBytesPerSecond,
       logGcIntervalMs: config.logGcIntervalMs,
       createTaskLife: this.#options.createTaskLife,
-      onSplitCheckResult: (result) => {
-        this.raftWorker.complete([{ regionId: result.regionId, message: { type: 'splitCheckDone', result } }]);
-      },
+      onSplitCheckResult: (result) => this.raftWorker.tell(result.regionId, { type: 'splitCheckDone', result }),
       onRegionResult: (result) => this.damage.screen(result),
     });
   }
@@ -435,15 +415,13 @@ export class StoreWiring {
         this.#backlog.review();
         this.disk.followLog(this.metrics.logBytes);
       },
-      onStoreTick: (tick) => {
-        this.storeMailbox.sendControl({ type: 'storeTick', tick });
-      },
+      onStoreTick: (tick) => this.storeMailbox.sendControl({ type: 'storeTick', tick }),
     });
   }
 
   #createHost(): PeerHost {
     const { config, kvEngine, logStore, runtime, transport } = this.#options;
-    return new PeerHost({
+    const services = {
       storeId: this.#storeId,
       clusterId: this.#options.ident.clusterId,
       config,
@@ -451,7 +429,6 @@ export class StoreWiring {
       logger: this.#options.logger,
       kvEngine,
       logStore,
-      transport: { send: (message) => transport.send(this.flow.withLimit(message)) },
       logWriter: this.logWriter,
       metrics: this.metrics,
       snapshots: this.snapshots,
@@ -460,14 +437,16 @@ export class StoreWiring {
       disk: this.disk,
       damage: this.damage,
       machines: this.machines,
+      scheduler: this.schedulerMailbox,
+      feeds: this.feeds,
+    };
+    return createPeerHost(services, {
+      transport: { send: (message) => transport.send(this.flow.withLimit(message)) },
       raftMailbox: this.raftMailbox,
       applyMailbox: this.#backlog,
       raftWorker: this.raftWorker,
       tasks: this.tasks,
       pendingVotes: this.#pendingVotes,
-      scheduler: this.schedulerMailbox,
-      feeds: this.feeds,
-      onUnapplied: (message) => failPending([message], 'the store is closing'),
     });
   }
 

@@ -34,21 +34,18 @@ export interface NewPart {
   readonly isSuperseded: boolean;
 }
 
-/** The services of the store that a peer may use. */
-export interface PeerContext {
+/** The parts of the store that its peers use directly. */
+export interface StoreServices {
   readonly storeId: number;
+  readonly clusterId: number;
   readonly config: RaftStoreConfig;
   readonly runtime: Runtime;
-  /** The time of read leases: counts what a suspended machine slept through. */
-  readonly leaseNowMs: () => number;
   readonly logger: Logger;
   readonly kvEngine: Engine;
   readonly logStore: RaftLogStore;
   readonly logWriter: LogWriter;
   readonly metrics: StoreMetrics;
   readonly snapshots: SnapshotManager;
-  /** Views of regions that readers hold. */
-  readonly regionSnapshots: RegionSnapshots;
   readonly consistency: ConsistencyChecker;
   readonly disk: DiskWatch;
   readonly damage: StoreDamage;
@@ -57,6 +54,16 @@ export interface PeerContext {
   readonly scheduler: Pick<Mailbox<SchedulerMessage>, 'send'>;
   /** Changes that the owner of the store is told of. */
   readonly feeds: ChangeFeeds;
+  /** Which of the stores are alive that this one has hibernating regions with. */
+  readonly liveness: StoreLiveness;
+}
+
+/** All that a peer may use of its store. */
+export interface PeerContext extends StoreServices {
+  /** The time of read leases: counts what a suspended machine slept through. */
+  readonly leaseNowMs: () => number;
+  /** Views of regions that readers hold. */
+  readonly regionSnapshots: RegionSnapshots;
   /** Ranges of the initialised regions of this store. Invariant: changed by the raft worker alone. */
   readonly regions: RegionTree<{ readonly region: metapb.Region }>;
   /** Ranges that a snapshot under way will claim, by region id: nothing else may claim them meanwhile. */
@@ -84,7 +91,7 @@ export interface PeerContext {
   /** Ends this store's peer of a region that has become part of `merged`, which has its data from now on. */
   endMerged(regionId: number, merged: metapb.Region): void;
   /** Whether the split-check worker has nothing to do. */
-  readonly isSplitCheckIdle: boolean;
+  isSplitCheckIdle(): boolean;
   /** Starts this store's peer of a new region. */
   addPart(part: NewPart): void;
   /** The peer is gone and its tombstone durable: forget it. */
@@ -94,7 +101,4 @@ export interface PeerContext {
    * crash, because nothing that the core holds back has been answered.
    */
   reloadPeer(regionId: number, install: SnapshotInstall): void;
-  readonly clusterId: number;
-  /** Which of the stores are alive that this one has hibernating regions with. */
-  readonly liveness: StoreLiveness;
 }

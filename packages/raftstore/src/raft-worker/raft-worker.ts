@@ -66,7 +66,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   addPeer(peer: Peer): void {
     this.#peers.set(peer.regionId, peer);
     this.#ticking.add(peer);
-    this.complete([{ regionId: peer.regionId, message: { type: 'start' } }]);
+    this.tell(peer.regionId, { type: 'start' });
   }
 
   removePeer(regionId: number): void {
@@ -88,6 +88,11 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   complete(effects: readonly LogEffect[]): void {
     for (const effect of effects) this.#completions.push(effect);
     this.#announce();
+  }
+
+  /** As {@link complete}, for one message to one peer. */
+  tell(regionId: number, message: PeerMessage): void {
+    this.complete([{ regionId, message }]);
   }
 
   /** Waits when too many log bytes are queued behind the current write. The mailbox then fills up, which pushes back on senders. */

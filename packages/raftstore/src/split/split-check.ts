@@ -14,7 +14,7 @@ export function considerSplit(peer: Replica): void {
     peer.isLeader &&
     sizeEstimate.isWorthMeasuring(context.config.regionSplitBytes) &&
     !sizeEstimate.canWait(context.config, isNeverSplit(peer));
-  if (isWorthIt && !(context.isSplitCheckIdle && measure(peer))) return;
+  if (isWorthIt && !(context.isSplitCheckIdle() && measure(peer))) return;
   sizeEstimate.nextInterval();
 }
 

@@ -31,7 +31,7 @@ export const recoveryMutants: readonly Mutant[] = [
   },
   mutant('range-stays-claimed', 'the range of a removed replica stays claimed', {
     module: 'raftstore/peer-host',
-    find: 'this.claimedRegions.delete(regionId);',
+    find: 'host.claimedRegions.delete(regionId);',
     replace: '',
   }),
   mutant('leftover-asks-late', 'a replica without a leader waits for ten minutes before it asks the scheduler', {
