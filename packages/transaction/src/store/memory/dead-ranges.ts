@@ -1,3 +1,4 @@
+import { firstWhere } from '@flotilla/runtime';
 import { laterOf, physicalOf } from '../../timestamp.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
@@ -110,12 +111,6 @@ export class DeadRanges {
   }
 
   #firstEndingAfter(name: string): number {
-    let [low, high] = [0, this.#ranges.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#ranges[middle] as DeadRange).to > name) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return firstWhere(0, this.#ranges.length, (at) => (this.#ranges[at] as DeadRange).to > name);
   }
 }

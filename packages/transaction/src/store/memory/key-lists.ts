@@ -1,4 +1,5 @@
 import { createKeyTextMap, type KeyTextMap } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
 
 /** The keys from `from` to just before `to`, as `keyText`. No snapshot from `since` on has a key there that `names` lacks. */
@@ -89,13 +90,7 @@ export class KeyLists {
 
 /** The position of the first name that is not before `name`. */
 export function positionIn({ names }: KeyList, name: string): number {
-  let [low, high] = [0, names.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((names[middle] as string) < name) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, names.length, (at) => (names[at] as string) >= name);
 }
 
 function listAround(lists: KeyTextMap<KeyList> | undefined, name: string): KeyList | undefined {

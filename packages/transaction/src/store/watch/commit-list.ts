@@ -1,12 +1,7 @@
+import { firstWhere } from '@flotilla/runtime';
 import { laterOf, timestampOf } from '../../timestamp.ts';
 import type { TransactionLimits } from '../limits.ts';
-import {
-  bytesOfCommits,
-  type EarliestChanges,
-  firstWhere,
-  type NameRange,
-  type RecentChange,
-} from './earliest-changes.ts';
+import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 
 interface Placed {
   /** The latest commit up to here, which rises along the list although commits come out of order. */
@@ -111,7 +106,8 @@ function blockOf(changes: RecentChange[], latest: bigint): Block {
 
 function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameRange): RecentChange[] {
   const found: RecentChange[] = [];
-  for (let at = firstWhere(names, (name) => name >= from); at < names.length && (names[at] as string) < to; at += 1) {
+  const first = firstWhere(0, names.length, (at) => (names[at] as string) >= from);
+  for (let at = first; at < names.length && (names[at] as string) < to; at += 1) {
     const commit = commits[at] as bigint;
     if (commit > after) found.push({ name: names[at] as string, commit });
   }
@@ -119,5 +115,5 @@ function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameR
 }
 
 function partAfter<Item extends Placed>(items: readonly Item[], after: bigint): Item[] {
-  return items.slice(firstWhere(items, ({ latest }) => latest > after));
+  return items.slice(firstWhere(0, items.length, (at) => (items[at] as Item).latest > after));
 }

@@ -40,17 +40,6 @@ export class EarliestChanges implements NameRange {
   }
 }
 
-/** The first position from which on a condition holds. */
-export function firstWhere<Item>(items: ArrayLike<Item>, holds: (item: Item) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (holds(items[middle] as Item)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
 /** The memory that commits take in a list of names beside one of timestamps. */
 export function bytesOfCommits(names: readonly string[]): number {
   return names.reduce((sum, name) => sum + name.length + 32, 0);

@@ -1,16 +1,11 @@
 import { compareKeys, keyText, successorOf, transactionalKeyLength } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import { keyAfterVersions, userKeyOf, versionOf } from '../../key-encoding.ts';
 import type { TransactionLimits } from '../limits.ts';
 import { clusterKeyIn } from '../records/key-walk.ts';
 import { rangeWithin } from '../records/live-walk.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import {
-  bytesOfCommits,
-  type EarliestChanges,
-  firstWhere,
-  type NameRange,
-  type RecentChange,
-} from './earliest-changes.ts';
+import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 
 /** The commits that one step has found, sorted by time. */
 interface Chunk {
@@ -67,7 +62,7 @@ export class HistoryIndex {
   gather(after: bigint, found: EarliestChanges): void {
     for (const { commits, highestName, lowestName, names } of this.#chunks) {
       if (highestName < found.from || lowestName >= found.to) continue;
-      for (let at = firstWhere(commits, (commit) => commit > after); at < commits.length; at += 1) {
+      for (let at = firstAfter(commits, after); at < commits.length; at += 1) {
         const change = { name: names[at] as string, commit: commits[at] as bigint };
         if (change.commit > found.upTo) break;
         found.add(change);
@@ -85,7 +80,7 @@ export class HistoryIndex {
     const upTo = BigUint64Array.from(samples).sort()[(samples.length - 1) >> 1] ?? this.upTo;
     this.upTo = upTo;
     for (const chunk of this.#chunks) {
-      const end = firstWhere(chunk.commits, (commit) => commit > upTo);
+      const end = firstAfter(chunk.commits, upTo);
       this.bytes -= bytesOfCommits(chunk.names.slice(end));
       chunk.names = chunk.names.slice(0, end);
       chunk.commits = chunk.commits.slice(0, end);
@@ -134,6 +129,10 @@ export class HistoryIndex {
     this.#chunks.push({ lowestName, highestName, names, commits: BigUint64Array.from(found, ({ commit }) => commit) });
     this.bytes += bytesOfCommits(names);
   }
+}
+
+function firstAfter(commits: BigUint64Array, timestamp: bigint): number {
+  return firstWhere(0, commits.length, (at) => (commits[at] as bigint) > timestamp);
 }
 
 function commitOf(recordKey: Uint8Array): bigint | undefined {
