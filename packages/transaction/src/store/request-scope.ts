@@ -58,7 +58,10 @@ export class RequestScope implements Histories {
   commitAmongOlder(clusterKey: Uint8Array, start: bigint, upTo: bigint): bigint {
     const question = { id: this.#searchId(clusterKey, start), clusterKey, start, upTo };
     const commit = this.#shared.searches.answer(question);
-    if (commit !== undefined) return commit;
+    if (commit !== undefined) {
+      this.#shared.hits.commitSearches += 1;
+      return commit;
+    }
     this.unanswered ??= [];
     this.unanswered.push(question);
     return 0n;

@@ -30,6 +30,8 @@ export function createShortcutHits() {
     /** Keys whose state came from `KnownKeys`, and write records that did. */
     knownKeys: 0,
     knownWrites: 0,
+    /** Questions about a long history that `CommitSearches` answered. */
+    commitSearches: 0,
     /** Scans that `KeyLists` answered. */
     keyLists: 0,
     /** Jumps over `DeadRanges`. */

@@ -35,6 +35,14 @@ export const shortcutMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'searched-commit-forgotten',
+    description: 'a leader remembers of each search through a long history that it has found no commit',
+    profile: 'collections',
+    edits: [
+      { module: 'transaction/store/memory/commit-searches', find: '{ upTo, commit }', replace: '{ upTo, commit: 0n }' },
+    ],
+  },
+  {
     id: 'new-key-missing-from-list',
     description: 'a key that is written after a scan does not join the list of its range',
     profile: 'collections',

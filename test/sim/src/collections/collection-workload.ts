@@ -72,8 +72,9 @@ export class CollectionWorkload {
     const value = `${this.#actions}`.padEnd(random.fraction() < 0.05 ? 60 : 0, '.');
     const dice = random.fraction();
     if (dice < 0.15) await this.#read(items, key);
-    else if (dice < 0.3) await this.#record('write', [key], { value }, () => items.put(key, stored(value)));
-    else if (dice < 0.38) await this.#record('remove', [key], null, () => items.delete(key).then(() => null));
+    else if (dice < 0.3) await this.#put(items, key, value);
+    else if (dice < 0.33) await this.#remove(items, key);
+    else if (dice < 0.38) await this.#revive(items, key, value);
     else if (dice < 0.46) await this.#swap(items, key, value);
     else if (dice < 0.62) await this.#batch(items, [key, other], value);
     else if (dice < 0.74) await this.#count(items, random);
@@ -112,8 +113,7 @@ export class CollectionWorkload {
     let last: string | undefined;
     const write = async (): Promise<boolean> => {
       this.#actions += 1;
-      const [key, value] = [registerKeys(0)[0] as string, `${this.#actions}`];
-      last = await this.#record('write', [key], { value }, () => items.put(key, stored(value)));
+      last = await this.#put(items, registerKeys(0)[0] as string, `${this.#actions}`);
       return last !== undefined;
     };
     const hasArrived = () => this.#watchers.every(({ version = '' }) => version >= (last as string));
@@ -144,6 +144,24 @@ export class CollectionWorkload {
       const found = { value: recorded(key, entry.value), version: entry.version };
       return hasTrueClocks && entry.expiresAt ? { ...found, leftMs: entry.expiresAt.getTime() - beganMs } : found;
     });
+  }
+
+  #put(items: Items, key: string, value: string): Promise<string | undefined> {
+    return this.#record('write', [key], { value }, () => items.put(key, stored(value)));
+  }
+
+  async #remove(items: Items, key: string): Promise<void> {
+    await this.#record('remove', [key], null, () => items.delete(key).then(() => null));
+  }
+
+  /** Brings back a key that a scan has found deleted. The second scan comes after the leader's own survey of the deletion. */
+  async #revive(items: Items, key: string, value: string): Promise<void> {
+    const prefix = key.slice(0, 1);
+    await this.#remove(items, key);
+    await this.#scan(items, prefix);
+    await this.#put(items, key, value);
+    await this.#options.runtime.timers.sleep(300);
+    await this.#scan(items, prefix);
   }
 
   async #swap(items: Items, key: string, value: string): Promise<void> {
