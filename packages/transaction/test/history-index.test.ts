@@ -1,10 +1,10 @@
 import { keyText } from '@flotilla/region';
-import { createSeededRandom, createSystemTimers } from '@flotilla/runtime';
+import { createSeededRandom, createSystemTimers, firstWhere } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
 import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
-import { EarliestChanges, firstWhere, type RecentChange } from '../src/store/watch/earliest-changes.ts';
+import { EarliestChanges, type RecentChange } from '../src/store/watch/earliest-changes.ts';
 import { HistoryBudget } from '../src/store/watch/history-budget.ts';
 import { HistoryIndex } from '../src/store/watch/history-index.ts';
 import { RecentChanges } from '../src/store/watch/recent-changes.ts';
@@ -31,7 +31,7 @@ async function complete(index: HistoryIndex, afterStep = () => {}): Promise<numb
     getSync: () => undefined,
     close: async () => {},
     async scan(_family, { end, limit, start }) {
-      const first = firstWhere(records, ({ key }) => keyText(key) >= keyText(start));
+      const first = firstWhere(0, records.length, (at) => keyText(records[at]!.key) >= keyText(start));
       const page = records.slice(first, first + limit).filter(({ key }) => keyText(key) < keyText(end!));
       read += page.length;
       return page;
