@@ -37,10 +37,9 @@ export const accountsStatus: Command<None> = async (context) => {
 
 /** etcd wants a user root. Where root is known by a certificate, that one needs no password. */
 async function ensureRoot(accounts: AccountsClient): Promise<void> {
-  const { users } = await accounts.call(Auth.userList, {});
-  if (!users.includes('root')) {
-    await accounts.call(Auth.userAdd, { name: 'root', options: { noPassword: true } });
-  }
+  await accounts.call(Auth.userAdd, { name: 'root', options: { noPassword: true } }).catch((error: Error) => {
+    if (error.message !== 'user name already exists') throw error;
+  });
   await accounts.call(Auth.userGrantRole, { user: 'root', role: 'root' }).catch((error: unknown) => {
     if (!(error instanceof CommandError)) throw error;
   });

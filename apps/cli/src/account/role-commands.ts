@@ -1,11 +1,12 @@
 import { authpb, etcdserverpb } from '@flotilla/protocol';
-import { type Command, CommandError } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 import { AccountsClient } from './accounts-client.ts';
 import { grantedEntriesOf, splitGrantedEntries } from './collection-grant.ts';
 import { type GrantedKeys, grantedKeysOf, keysText } from './granted-keys.ts';
 import { areas, type RightArguments } from './right-name.ts';
+import { withRolesLocked } from './role-lock.ts';
 import { tell } from './tell.ts';
 
 const { Auth } = etcdserverpb;
@@ -31,8 +32,7 @@ export const deleteRole: Command<{ readonly role: string }> = async (context, { 
 
 /** `role grant`: one more right. */
 export const grantRight: Command<RightArguments> = async (context, args) => {
-  const accounts = await AccountsClient.connect(context);
-  await changeRight(accounts, args, (granted, wanted) => new Set([...granted, wanted]));
+  await changeRight(context, args, (granted, wanted) => new Set([...granted, wanted]));
   return tell(
     context,
     { role: args.role, granted: describeRight(args) },
@@ -42,8 +42,7 @@ export const grantRight: Command<RightArguments> = async (context, args) => {
 
 /** `role revoke`: one right less. */
 export const revokeRight: Command<RightArguments> = async (context, args) => {
-  const accounts = await AccountsClient.connect(context);
-  await changeRight(accounts, args, (granted, unwanted) => {
+  await changeRight(context, args, (granted, unwanted) => {
     if (granted.has(unwanted)) return new Set([...granted].filter((right) => right !== unwanted));
     throw new CommandError(`role ${args.role} was not granted to ${describeRight(args)}`, exitCode.notDone, {
       hint: '`flotilla role list` shows what was granted, and for which keys',
@@ -79,15 +78,16 @@ type KeyRight = 'read' | 'write';
 
 /** Changes a role's permission on exactly the named keys, or a right that has no keys. */
 async function changeRight(
-  accounts: AccountsClient,
+  context: CommandContext,
   args: RightArguments,
   change: <Right>(granted: ReadonlySet<Right>, right: Right) => ReadonlySet<Right>,
 ): Promise<void> {
   const { area, right, role } = args;
-  const known = await accounts.call(Auth.roleGet, { role });
+  const accounts = await AccountsClient.connect(context);
   if (right === 'monitor' || right === 'admin') {
     if (area !== undefined) throw new CommandError(`${right} is a permission without keys`, exitCode.usage);
     const grant = { area: right === 'admin' ? GrantArea.ADMIN : GrantArea.MONITOR, permission: undefined };
+    const known = await accounts.call(Auth.roleGet, { role });
     const granted = known.grants.some((one) => one.area === grant.area) ? [right] : [];
     return settle(accounts, role, { grant }, change(new Set(granted), right).size > 0);
   }
@@ -95,11 +95,14 @@ async function changeRight(
     throw new CommandError(`${right}: of which keys? Expected one of ${areas.join(', ')}`, exitCode.usage);
   }
   const keys = keysOf(args);
-  const granted = permissionsIn(area, known).find((one) => isSame(one, keys));
-  const wanted = change<KeyRight>(new Set(granted === undefined ? [] : keyRightsOf(granted)), right);
-  const perm = { permType: permTypeOf(wanted), ...keys };
-  const what = area === 'coordination' ? { perm } : { grant: { area: grantAreas[area], permission: perm } };
-  return settle(accounts, role, what, wanted.size > 0);
+  return withRolesLocked(context, accounts, async () => {
+    const known = await accounts.call(Auth.roleGet, { role });
+    const granted = permissionsIn(area, known).find((one) => isSame(one, keys));
+    const wanted = change<KeyRight>(new Set(granted === undefined ? [] : keyRightsOf(granted)), right);
+    const perm = { permType: permTypeOf(wanted), ...keys };
+    const what = area === 'coordination' ? { perm } : { grant: { area: grantAreas[area], permission: perm } };
+    return settle(accounts, role, what, wanted.size > 0);
+  });
 }
 
 /** The range that the arguments name, as the cluster keeps it. @throws {CommandError} */
