@@ -61,6 +61,11 @@ test('lists a collection page by page, with versions and expiry', async () => {
   expect(second).toMatchObject({ pairs: [{ key: base64('day/1100') }], hasMore: false });
 });
 
+test('of two changes of a raw key from the same value, one is refused', async () => {
+  const put = (value: string) => post('put', { key: base64('raced'), value: base64(value), before: null });
+  expect((await Promise.all([put('1'), put('2')])).map(({ status }) => status).sort()).toEqual([200, 409]);
+});
+
 test('changes a key only in the version that was shown, and keeps its expiry unless told otherwise', async () => {
   const carts = db.collection('carts');
   const key = { in: 'carts', key: base64('a') };

@@ -25,9 +25,12 @@ export class ChangedMeanwhileError extends Error {
   }
 }
 
+/** The raw keys that this process is changing, in base64. */
+const changing = new Set<string>();
+
 /**
- * Writes a value, or deletes the key when no value is given, provided the key still has the value that was shown. A write between the check
- * and the change is overwritten: raw keys have no compare-and-set.
+ * Writes a value, or deletes the key when no value is given, provided the key still has the value that was shown. Of two changes at a time
+ * the second is refused. A write from elsewhere between the check and the change is overwritten: raw keys have no compare-and-set.
  *
  * @throws {ChangedMeanwhileError} when the value has changed; nothing is written then.
  */
@@ -35,11 +38,17 @@ export async function changeData(
   client: RawClient,
   { key, value, before }: { readonly key: Buffer; readonly value?: Buffer; readonly before: Buffer | null },
 ): Promise<void> {
-  const present = await client.get(key);
-  const isSame = present === undefined ? before === null : before !== null && Buffer.compare(present, before) === 0;
-  if (!isSame) throw new ChangedMeanwhileError(before === null);
-  if (value === undefined) await client.delete(key);
-  else await client.put(key, value);
+  const name = key.toString('base64');
+  if (changing.has(name)) throw new ChangedMeanwhileError(before === null);
+  changing.add(name);
+  try {
+    const present = await client.get(key);
+    const isSame = present === undefined ? before === null : before !== null && Buffer.compare(present, before) === 0;
+    if (!isSame) throw new ChangedMeanwhileError(before === null);
+    await (value === undefined ? client.delete(key) : client.put(key, value));
+  } finally {
+    changing.delete(name);
+  }
 }
 
 /**
