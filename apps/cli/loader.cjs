@@ -46,33 +46,48 @@ function loadNow(name) {
   return module.exports;
 }
 
+/**
+ * A kept file is a checksum (u32) of the source and V8's data, and then those data. V8 itself compares only the source's length, and may
+ * crash on damaged data.
+ */
 function compile(file) {
+  const source = readFileSync(file);
   // The bundle is ASCII.
-  const text = `(function (exports, require, module, __filename, __dirname) {${readFileSync(file, 'latin1')}\n})`;
+  const text = `(function (exports, require, module, __filename, __dirname) {${source.toString('latin1')}\n})`;
   if (text.length < leastKeptLength) return new Script(text, { filename: file });
   const kept = `${file}.${process.version}-${process.arch}.cache`;
-  const cachedData = readIfThere(kept);
+  const cachedData = readKept(kept, source);
   const script = new Script(text, { filename: file, cachedData });
   if (cachedData === undefined || script.cachedDataRejected) {
     if (compiled.size === 0) process.once('exit', keepCompiled);
-    compiled.set(kept, script);
+    compiled.set(kept, { script, source });
   }
   return script;
 }
 
-function readIfThere(file) {
+function readKept(file, source) {
   try {
-    return readFileSync(file);
+    const bytes = readFileSync(file);
+    const data = bytes.subarray(4);
+    return checksumOf(source, data).equals(bytes.subarray(0, 4)) ? data : undefined;
   } catch {
     return undefined;
   }
 }
 
+function checksumOf(source, data) {
+  // Node has `crc32` from 20.15 on. `node:crypto` takes longer to load.
+  const { crc32 } = require('node:zlib');
+  if (crc32 !== undefined) return Buffer.from(Uint32Array.of(crc32(data, crc32(source))).buffer);
+  return require('node:crypto').createHash('sha256').update(source).update(data).digest().subarray(0, 4);
+}
+
 function keepCompiled() {
-  for (const [file, script] of compiled) {
+  for (const [file, { script, source }] of compiled) {
     const temporary = `${file}.${process.pid}.tmp`;
     try {
-      writeFileSync(temporary, script.createCachedData());
+      const data = script.createCachedData();
+      writeFileSync(temporary, Buffer.concat([checksumOf(source, data), data]));
       renameSync(temporary, file);
     } catch {
       // A directory of somebody else's: the next run compiles again.
