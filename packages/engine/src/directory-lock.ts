@@ -1,15 +1,20 @@
 // On POSIX systems LevelDB's own lock is a record lock, which belongs to the process. That lock does not keep out a second name of the
 // directory in the same process, and the process loses it as soon as any code closes any handle of the file LOCK, as a copy of the
 // directory does. So the engine also takes a `flock`, which belongs to one open file and ends with the process, however that ends.
+// On Linux it takes a socket name too, which keeps out processes that cannot take a `flock`.
 // On Windows LevelDB opens LOCK without sharing, which has neither fault.
 //
 // Node has no call for `flock`. Rejected: the package fs-native-extensions, which has no binary for Alpine and crashes Node 20.
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, existsSync, fstatSync, openSync } from 'node:fs';
+import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { hasCode } from '@flotilla/runtime';
 import { EngineError } from './engine-error.ts';
+import { openLevel } from './open-level.ts';
 
 /** An empty file that is never removed. */
 const lockFile = 'LAST-SAFE-MANIFEST.lock';
@@ -21,6 +26,9 @@ const flockCommands = ['/usr/bin/flock', '/bin/flock'];
 const openLocked = 0x20;
 const openLocksPlatforms = ['darwin', 'freebsd', 'netbsd', 'openbsd'];
 
+/** The size of `sun_path` on Linux. */
+const socketNameBytes = 108;
+
 /** Releases a lock. */
 export type Unlock = () => void;
 
@@ -31,15 +39,20 @@ export type Unlock = () => void;
  */
 export async function lockDirectory(path: string, commands: readonly string[] = flockCommands): Promise<Unlock> {
   const descriptor = openLockFile(path);
-  try {
-    const needsName = process.platform === 'linux' && !lockByCommand(descriptor, path, commands);
-    const releaseName = needsName ? await takeSocketName(descriptor, path) : undefined;
-    return () => {
-      releaseName?.();
-      closeSync(descriptor);
-    };
-  } catch (error) {
+  let releaseNames: Unlock | undefined;
+  const unlock = (): void => {
+    releaseNames?.();
     closeSync(descriptor);
+  };
+  try {
+    if (process.platform === 'linux') {
+      lockByCommand(descriptor, path, commands);
+      releaseNames = await takeSocketNames(descriptor, path);
+    }
+    if (await isLockedByLevel(path)) throw inUse(path);
+    return unlock;
+  } catch (error) {
+    unlock();
     throw error;
   }
 }
@@ -55,13 +68,12 @@ function openLockFile(path: string): number {
 
 /**
  * Lets the command `flock` lock the open file. The lock stays when the command has ended, because this process still has that open file.
- * Returns false where the command is missing, may not be started, or fails on this file system.
+ * Does nothing where the command is missing, may not be started, or fails on this file system.
  */
-function lockByCommand(descriptor: number, path: string, commands: readonly string[]): boolean {
+function lockByCommand(descriptor: number, path: string, commands: readonly string[]): void {
   const ended = runFlock(descriptor, commands);
   // Only a lock that somebody else holds ends the command with 1 and without a message.
   if (ended?.status === 1 && ended.stderr === '') throw inUse(path);
-  return ended?.status === 0;
 }
 
 function runFlock(descriptor: number, commands: readonly string[]) {
@@ -80,19 +92,53 @@ function runFlock(descriptor: number, commands: readonly string[]) {
 }
 
 /**
- * The lock on a Linux without the command: a name in the abstract socket namespace, which the kernel gives to one socket at a time.
- * Processes in other network namespaces do not see the name; only LevelDB's own lock keeps those out.
+ * Takes a name in the abstract socket namespace, which the kernel gives to one socket at a time, within one network namespace. Node 20
+ * pads a name with zeros and later versions do not, so the padded name is the lock. Earlier versions of the engine hold the short one.
  */
-async function takeSocketName(descriptor: number, path: string): Promise<Unlock> {
+async function takeSocketNames(descriptor: number, path: string): Promise<Unlock> {
   const { dev, ino } = fstatSync(descriptor, { bigint: true });
+  const name = `\0flotilla-lock-${dev}-${ino}`;
+  const releaseShort = await takeSocketName(name);
+  if (releaseShort === undefined) throw inUse(path);
+  const padded = name.padEnd(socketNameBytes, '\0');
+  const releasePadded = await takeSocketName(padded);
+  if (releasePadded !== undefined) return () => void [releasePadded(), releaseShort()];
+  // Where Node pads, both are one name, which this process has just taken.
+  releaseShort();
+  const release = await takeSocketName(padded);
+  if (release === undefined) throw inUse(path);
+  return release;
+}
+
+/** `undefined` if the name is taken. A sandbox that allows no sockets leaves the database with the other locks. */
+async function takeSocketName(name: string): Promise<Unlock | undefined> {
   const server = createServer((connection) => connection.destroy()).unref();
   try {
-    await once(server.listen({ path: `\0flotilla-lock-${dev}-${ino}`, exclusive: true }), 'listening');
+    await once(server.listen({ path: name, exclusive: true }), 'listening');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') throw inUse(path);
-    // A sandbox that allows no sockets either leaves the database with LevelDB's own lock.
+    if (hasCode(error, 'EADDRINUSE')) return undefined;
   }
   return () => void server.close();
+}
+
+/**
+ * Whether another process has LevelDB's own lock, which is all that the oldest versions hold. Opening the database would tell that only
+ * after files have been mended. So LevelDB is given an empty directory with a link to LOCK: it tries the lock before it finds no database.
+ */
+async function isLockedByLevel(path: string): Promise<boolean> {
+  const lock = resolve(path, 'LOCK');
+  if (!existsSync(lock)) return false;
+  let empty: string | undefined;
+  try {
+    empty = await mkdtemp(join(tmpdir(), 'flotilla-lock-'));
+    await symlink(lock, join(empty, 'LOCK'));
+    await openLevel(empty, { createIfMissing: false });
+    return false;
+  } catch (error) {
+    return hasCode((error as Error).cause, 'LEVEL_LOCKED');
+  } finally {
+    if (empty !== undefined) await rm(empty, { recursive: true, force: true });
+  }
 }
 
 function inUse(path: string): EngineError {

@@ -1,10 +1,12 @@
-import { fork } from 'node:child_process';
+import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readdir, readFile, rename, rm, symlink } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { openClassicLevelEngine } from '../src/classic-level-engine.ts';
 import { lockDirectory } from '../src/directory-lock.ts';
+import { spillFolder } from '../src/value-spill.ts';
 import { makeTemporaryDirectory } from './temporary-directory.ts';
 
 const locked = { code: 'engineLocked' };
@@ -52,6 +54,23 @@ describe.skipIf(process.platform === 'win32')('an open database', () => {
     await (await openClassicLevelEngine({ path, createIfMissing: false })).close();
   });
 
+  test("is left as it is while a process holds LevelDB's lock alone, as the oldest versions do", async () => {
+    const program = `const level = new (require('classic-level').ClassicLevel)(process.argv[1]);
+      level.open().then(() => console.log('open')); process.stdin.on('data', () => level.close());`;
+    const holder = spawn(process.execPath, ['-e', program, path], { cwd: new URL('.', import.meta.url) });
+    const ended = once(holder, 'exit');
+    try {
+      expect(String(await Promise.race([once(holder.stdout, 'data'), ended]))).toBe('open\n');
+      await mkdir(join(path, spillFolder));
+      await expect(openClassicLevelEngine({ path })).rejects.toMatchObject(locked);
+      expect(await readdir(path)).toContain(spillFolder);
+    } finally {
+      holder.kill('SIGKILL');
+      await ended;
+    }
+    await opened({ path });
+  });
+
   test('stays locked under a new name', async () => {
     await opened({ path });
     await rename(path, join(root, 'moved'));
@@ -71,5 +90,25 @@ describe.runIf(process.platform === 'linux').each([
     (await lockDirectory(root, commands))();
     unlock();
     (await lockDirectory(path, commands))();
+  });
+});
+
+describe.runIf(process.platform === 'linux')('the lock', () => {
+  test('of a process with the command flock keeps out a process without it', async () => {
+    onTestFinished(await lockDirectory(path));
+    await expect(lockDirectory(path, [])).rejects.toMatchObject(locked);
+  });
+
+  test.each([
+    ['Node 20, which pads it', 108],
+    ['this version of Node', 0],
+  ])('respects the socket name that an earlier version holds on %s', async (_, bytes) => {
+    (await lockDirectory(path))();
+    const { dev, ino } = await stat(join(path, 'LAST-SAFE-MANIFEST.lock'), { bigint: true });
+    const holder = createServer().listen(`\0flotilla-lock-${dev}-${ino}`.padEnd(bytes, '\0'));
+    await once(holder, 'listening');
+    await expect(lockDirectory(path)).rejects.toMatchObject(locked);
+    holder.close();
+    (await lockDirectory(path))();
   });
 });
