@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   copyFileSync,
   cpSync,
   existsSync,
@@ -118,6 +119,18 @@ describe('before the opening', () => {
     const path = await scratch(template);
     damage(path);
     await expect(openClassicLevelEngine({ path })).rejects.toBeInstanceOf(DamageError);
+  });
+
+  test.each([
+    ['the opening', async () => []],
+    ['accepting a loss', acceptLevelDamage],
+  ])('a last record of the manifest with an unwritten sector is no damage to %s', async (_, prepare) => {
+    const path = await scratch(template);
+    const header = Buffer.of(1, 2, 3, 4, 0, 4, 1);
+    appendFileSync(filesOf(path, /^MANIFEST/)[0] as string, Buffer.concat([header, Buffer.alloc(1_024)]));
+    expect(await checkLevelDatabase(path)).toEqual([]);
+    expect(await prepare(path)).toEqual([]);
+    expect(await refusedKeys(await openForTest(path))).toEqual([]);
   });
 
   test('a flipped bit in the log of an earlier version, which kept no SYNCED-LOG, is refused', async () => {

@@ -8,7 +8,7 @@ import { type Damage, DamageError } from './damage.ts';
 import { readDamageFile, writeDamageFile } from './damage-file.ts';
 import { DamageList } from './damage-list.ts';
 import type { DatabasePaths } from './database-paths.ts';
-import { checkStructure } from './structure-check.ts';
+import { checkStructure, cutTornRecord } from './structure-check.ts';
 import { type CheckedTable, checkTable } from './table-check.ts';
 import { linkedTables, linkTables, unlinkTables, unlistedTable } from './table-links.ts';
 import { type Pace, readTable } from './table-reads.ts';
@@ -51,6 +51,7 @@ export async function inspect(paths: DatabasePaths, budgetBytes: number, pace?: 
   const fatal = [...damage.all, ...compacted].filter(({ range }) => range === undefined);
   if (fatal.length > 0) throw new DamageError(fatal, paths.directory);
   if (manifest === undefined) return { damage, unverified: [], replaced };
+  await cutTornRecord(paths, manifest);
   await record(paths, damage, compacted);
 
   const suspects = new Set(fileNumbers(await namesIfThere(paths.originals), 'ldb'));

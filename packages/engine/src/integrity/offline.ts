@@ -16,7 +16,7 @@ import { readDamageFile, writeDamageFile } from './damage-file.ts';
 import { DamageList } from './damage-list.ts';
 import { DatabasePaths } from './database-paths.ts';
 import { checkCompactedTables, mendTable } from './inspection.ts';
-import { checkStructure, manifestPathOf } from './structure-check.ts';
+import { checkStructure, cutTornRecord, manifestPathOf } from './structure-check.ts';
 import { type CheckedTable, checkTable } from './table-check.ts';
 import { unlistedTable } from './table-links.ts';
 import { type Pace, readTable } from './table-reads.ts';
@@ -78,7 +78,7 @@ export function acceptLevelDamage(path: string, options: CheckOptions = {}): Pro
     await rm(paths.links, { recursive: true, force: true });
     await rm(paths.syncedLog, { force: true });
     try {
-      if (manifest === undefined) await rebuildManifest(paths);
+      await (manifest === undefined ? rebuildManifest(paths) : cutTornRecord(paths, manifest));
       await dropWrongValues(paths, lost, options);
     } catch (cause) {
       if (toEngineError(cause, 'a repair', path).code !== 'engineCorrupted') throw cause;

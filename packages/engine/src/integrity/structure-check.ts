@@ -1,7 +1,7 @@
 // Verifies the files that LevelDB reads when it opens a database: CURRENT, the manifest and the write-ahead logs. LevelDB skips what it
 // cannot read in a log, and believes a manifest that has lost its end; then it deletes the evidence. So this check comes first.
 
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, stat, truncate } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { readIfThere } from '@flotilla/runtime';
 import { FormatError } from '../level-format/byte-reader.ts';
@@ -53,6 +53,12 @@ export async function checkStructure(paths: DatabasePaths): Promise<Structure> {
   if (first !== undefined)
     return unusable(first, `the file is missing, or ${basename(path)} has lost its last records`);
   return { manifest, damage: await checkLogs(paths, logs, logNumber) };
+}
+
+/** Cuts off a last record that the check has found torn. LevelDB forgives a manifest that ends early, but no sector that was never written. */
+export async function cutTornRecord(paths: DatabasePaths, { end }: Manifest): Promise<void> {
+  const path = await manifestPathOf(paths);
+  if (path !== undefined && (await stat(path)).size > end) await truncate(path, end);
 }
 
 /** Returns what is wrong. A last record that a crash has torn is no damage, since LevelDB had not acted on it. */
