@@ -42,8 +42,18 @@ export const initCertificates: Command<ValidityArguments> = async (context, { da
   const authority = await createAuthority(...validity(context, days));
   // Both are trusted until the last certificate of the former one has been exchanged.
   const latest = former?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\n?/)?.[0] ?? '';
-  await directory.write('ca', { ...authority, certificate: `${authority.certificate.trimEnd()}\n${latest}` });
-  await issue(context, directory, { type: 'user', name: 'root' }, Math.min(days, clientDays), []);
+  await directory.write(
+    'ca',
+    { ...authority, certificate: `${authority.certificate.trimEnd()}\n${latest}` },
+    renew === true,
+  );
+  await issue(
+    context,
+    directory,
+    { type: 'user', name: 'root' },
+    { days: Math.min(days, clientDays), renew: true },
+    [],
+  );
   const files = ['ca.crt', 'ca.key', 'root.crt', 'root.key'].map((file) => `  ${join(directory.path, file)}\n`);
   await context.terminal.write(
     `${files.join('')}Keep ca.key to yourself: whoever has it can make certificates of this cluster.\n` +
@@ -76,7 +86,7 @@ export const createNodeCertificate: Command<NodeCertificateArguments> = async (c
     throw new CommandError('--host is required: the names and addresses by which the node is reached', exitCode.usage);
   const authority = await home.readAuthority();
   if (target !== home) await target.writeTrust(authority.certificate);
-  await issue(context, home, { type: 'node' }, days, [...new Set([...hosts, ...ownHosts])], target);
+  await issue(context, home, { type: 'node' }, { days, renew }, [...new Set([...hosts, ...ownHosts])], target);
   const program = `flotilla-node --certs ${target.path} …`;
   await context.terminal.write(
     `  ${join(target.path, 'node.crt')}\n  ${join(target.path, 'node.key')}\nNext: ${program}\n`,
@@ -108,7 +118,7 @@ export const createClientCertificate: Command<ClientCertificateArguments> = asyn
   }
   const authority = await home.readAuthority();
   if (target !== home) await target.writeTrust(authority.certificate);
-  await issue(context, home, { type: 'user', name: user }, days, [], target);
+  await issue(context, home, { type: 'user', name: user }, { days, renew }, [], target);
   const next = `Next: flotilla user add ${user} --no-password, and flotilla user grant ${user} ROLE\n`;
   await context.terminal.write(`  ${path}\n  ${join(target.path, `${user}.key`)}\n${user === 'root' ? '' : next}`);
   return exitCode.ok;
@@ -127,13 +137,13 @@ async function issue(
   context: CommandContext,
   home: CertificateDirectory,
   identity: Identity,
-  days: number,
+  { days, renew }: ValidityArguments,
   hosts: readonly string[],
   target = home,
 ): Promise<void> {
   const [notBefore, notAfter] = validity(context, days);
   const certificate = await issueCertificate(await home.readAuthority(), { identity, hosts, notBefore, notAfter });
-  await target.write(identity.type === 'node' ? 'node' : identity.name, certificate);
+  await target.write(identity.type === 'node' ? 'node' : identity.name, certificate, renew === true);
 }
 
 /** The hosts that a node's certificate was made for. */

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { chown, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { makeDirectoryDurably, replaceFileDurably } from '@flotilla/runtime';
+import { hasCode, makeDirectoryDurably, replaceFileDurably } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { CertificateWithKey } from './issue-certificate.ts';
@@ -40,10 +40,10 @@ export class CertificateDirectory {
 
   /**
    * Writes a certificate and its key, which only the owner may read. The certificate comes last, as programs load a set once it is
-   * complete.
+   * complete. Without `mayReplace`, only one of several commands gets to write the name.
    */
-  async write(name: string, { certificate, key }: CertificateWithKey): Promise<void> {
-    await this.#put(`${name}.key`, key, 0o600);
+  async write(name: string, { certificate, key }: CertificateWithKey, mayReplace = true): Promise<void> {
+    await this.#put(`${name}.key`, key, 0o600, mayReplace);
     await this.#put(`${name}.crt`, certificate, 0o644);
   }
 
@@ -52,13 +52,21 @@ export class CertificateDirectory {
     await this.#put('ca.crt', certificate, 0o644);
   }
 
-  async #put(file: string, text: string, mode: number): Promise<void> {
+  async #put(file: string, text: string, mode: number, mayReplace = true): Promise<void> {
     const path = join(this.path, file);
     try {
       await makeDirectoryDurably(this.path, 0o700);
       await this.#checkCase(file);
+      if (!mayReplace) await writeFile(path, '', { flag: 'wx', mode });
+      const former = existsSync(path) ? await stat(path) : undefined;
       await replaceFileDurably(path, text, mode);
+      // A node that runs as a user of its own has to read what root renews.
+      if (former !== undefined && former.uid !== 0 && process.getuid?.() === 0)
+        await chown(path, former.uid, former.gid);
     } catch (cause) {
+      if (!mayReplace && hasCode(cause, 'EEXIST') && existsSync(path)) {
+        throw new CommandError(`${path} is there`, exitCode.usage, { hint: '--renew replaces the key' });
+      }
       throw new CommandError(`cannot write ${path}: ${(cause as Error).message}`, exitCode.outputFailed, { cause });
     }
   }

@@ -1,4 +1,4 @@
-import { cp, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { chown, cp, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readCertificates } from '@flotilla/security';
@@ -44,6 +44,20 @@ describe('flotilla cert', () => {
       expect((await stat(inside('certs', key))).mode & 0o777).toBe(0o600);
     }
     await expect(stat(inside('db2', 'ca.key'))).rejects.toThrow('ENOENT');
+  });
+
+  test.runIf(process.getuid?.() === 0)('leaves a key that root renews with its owner', async () => {
+    await cert('certs', 'init');
+    await cert('certs', 'node', '--host', 'db1');
+    await chown(inside('certs', 'node.key'), 61_234, 61_235);
+    expect(await cert('certs', 'node', '--renew')).toBe(exitCode.ok);
+    expect(await stat(inside('certs', 'node.key'))).toMatchObject({ uid: 61_234, gid: 61_235 });
+  });
+
+  test('lets one of two commands make the authority', async () => {
+    const codes = await Promise.all([cert('certs', 'init'), cert('certs', 'init')]);
+    expect(codes.sort()).toEqual([exitCode.ok, exitCode.usage]);
+    await read('certs', 'root');
   });
 
   test('puts nothing in the place of what is there, unless told', async () => {
