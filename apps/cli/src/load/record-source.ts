@@ -1,5 +1,6 @@
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { unescapeTsvField } from '../tsv-field.ts';
 import type { InputRecord } from './input-record.ts';
 import { readJsonDocument } from './json-records.ts';
 import { type InputPosition, lineEndOf, readLines } from './line-reader.ts';
@@ -12,7 +13,7 @@ import {
   withinLimits,
 } from './record-line.ts';
 import { readTable } from './table-records.ts';
-import { type TableOptions, type TableShape, tableShape } from './table-shape.ts';
+import { isTitle, plainName, rowsLookedAt, type TableOptions, type TableShape, tableShape } from './table-shape.ts';
 import type { TextInput } from './text-input.ts';
 
 /** The formats that `load` reads: NDJSON, one document of JSON, TSV and CSV. */
@@ -82,24 +83,38 @@ function tableOf(input: TextInput, format: 'tsv' | 'csv', options: SourceOptions
     return tableShape(head, input.name, tabbed);
   }
   const lines = head.replace(/^\ufeff/, '').split(/\r\n|\r|\n/);
-  const names = (lines.find((line) => line.trim() !== '') ?? '').split('\t');
-  const plain = names.map((name) =>
-    name
-      .replace(/^"(.*)"$/, '$1')
-      .trim()
-      .toLowerCase(),
-  );
-  const isHeading = plain.includes('key') && plain.includes('value');
-  if (isHeading && header === undefined && (names.length > 2 || names.some((name) => name.startsWith('"')))) {
-    return tableShape(head, input.name, tabbed);
-  }
-  if (isHeading && header === undefined) {
-    throw new CommandError(`${input.name} begins with "${names.join('\\t')}"`, exitCode.badData, {
-      hint: '--header takes that for the names of the columns, --no-header for a record',
-    });
+  const rows = lines.filter((line) => line.trim() !== '').map((line) => line.split('\t'));
+  const at = header === false ? -1 : rows.slice(0, rowsLookedAt).findIndex(isHeading);
+  const names = rows[at];
+  if (names !== undefined) {
+    const above = rows.slice(0, at);
+    const isPlain = names.length === 2 && !names.some((name) => name.startsWith('"'));
+    if (!isPlain || (at > 0 && !mayBeScanned(rows))) return tableShape(head, input.name, tabbed);
+    // A title with an empty cell beside it reads like a key with an empty value.
+    if (above.every(isTitle)) {
+      const beginning = [...above, names].map((cells) => cells.join('\\t')).join('\\n');
+      throw new CommandError(`${input.name} begins with "${beginning}"`, exitCode.badData, {
+        hint: '--header takes that for the names of the columns, --no-header for a record',
+      });
+    }
   }
   const isQuoted = quotes === 'remove' || (quotes === undefined && hasTableQuotes(lines));
   return isQuoted ? tableShape(head, input.name, { ...tabbed, header: false }) : undefined;
+}
+
+function isHeading(cells: readonly string[]): boolean {
+  const names = cells.map(plainName);
+  return names.includes('key') && names.includes('value');
+}
+
+/** Whether the first rows are as `scan` prints them: two cells each, in the order of their keys. The last row may be cut off. */
+function mayBeScanned(rows: readonly (readonly string[])[]): boolean {
+  const keys = rows.map(([key = '']) => unescapeTsvField(Buffer.from(key)));
+  return rows.every((cells, at) => {
+    if (cells.length !== 2) return at === rows.length - 1;
+    const [before, key] = [keys[at - 1], keys[at]];
+    return before === undefined || key === undefined || Buffer.compare(before, key) < 0;
+  });
 }
 
 /** Whether all fields stand in quotes, or some line makes sense only if quotes hold a tab or a line end together. */

@@ -32,7 +32,7 @@ export interface TableOptions {
 /** Comma, semicolon where the comma is for decimals, tab, and the bar of databases. */
 const separators = [',', ';', '\t', '|'];
 /** Rows that are looked at: a title may stand above the heading. */
-const rowsLookedAt = 10;
+export const rowsLookedAt = 10;
 
 /** One row of the first lines, with the line that it ends in. */
 interface HeadRow {
@@ -108,7 +108,7 @@ function namedShape(rows: readonly HeadRow[], separator: string, options: TableO
         heading: isSpaced ? cells.map(withoutQuotes) : cells,
       };
     }
-    if (cells.filter((cell) => cell.trim() !== '').length > 1) return undefined;
+    if (!isTitle(cells)) return undefined;
   }
   return undefined;
 }
@@ -149,7 +149,13 @@ function widthOf(rows: readonly HeadRow[]): number {
   return Math.max(0, ...rows.map(({ cells }) => cells.length));
 }
 
-function plainName(name: string): string {
+/** Whether a row above a heading may be a title: it fills one cell at most. */
+export function isTitle(cells: readonly string[]): boolean {
+  return cells.filter((cell) => cell.trim() !== '').length <= 1;
+}
+
+/** A column's name as it is compared. */
+export function plainName(name: string): string {
   return withoutQuotes(name).trim().toLowerCase();
 }
 

@@ -65,6 +65,8 @@ test.each([
   ['a.csv', 'key,value\na,"b"c\n', ['line 2: text follows the quote that ends a field']],
   ['a.csv', Buffer.from('key,value\na,\xe9\n', 'latin1'), ['line 2: not valid UTF-8; --charset windows-1252']],
   ['a.tsv', 'key\tvalue\na\tb\n', ['begins with "key\\tvalue"']],
+  ['a.tsv', 'Fruit\t\nkey\tvalue\nlime\tgreen\n', ['begins with "Fruit\\t\\nkey\\tvalue"']],
+  ['a.tsv', 'Fruit\t2024\nkey\tvalue\napple\tred\n', ['has no columns "key" and "value"']],
   ['a.tsv', 'a\t"b, c"\nd\te\n', ['line 1: a field stands in quotes', '--quotes remove or --quotes keep']],
   ['a.json', '[{"key":"a","value":1}]', ['line 1: "value" must be a string, got a number']],
   ['a.json', '[{"key":"a","value":"b"}', ['line 1: not valid JSON: the document ends too early']],
@@ -83,6 +85,9 @@ test('an encoding of old spreadsheets is read when it is named', async () => {
 test.each<[string, string | Buffer, ...string[]]>([
   ['a.tsv', 'key\tvalue\na\t"b, c"\n', '--header'],
   ['a.tsv', '"key"\t"value"\n"a"\t"b, c"\n'],
+  ['a.tsv', 'Fruit\t\n\t\nkey\tvalue\na\t"b, c"\n'],
+  ['a.tsv', 'Fruit\nkey\tvalue\na\tb, c\n'],
+  ['a.tsv', 'Fruit\t\t\nkey\tvalue\tencoding\na\tb, c\t\n'],
   ['a.tsv', '"a"\t"b, c"\n'],
   ['a.tsv', 'a\t"b, c"\n', '--quotes', 'remove'],
   ['a.txt', utf16('id\tkey\tvalue\r\n1\ta\t"b, c"\r\n')],
@@ -93,6 +98,10 @@ test.each<[string, string | Buffer, ...string[]]>([
   ['a.ndjson', '{"id":"a","text":"b, c"}\n', '--key', 'id', '--value', 'text'],
 ])('reads %s holding %j', async (name, content, ...flags) => {
   expect(await loaded(name, content, ...flags)).toEqual({ a: 'b, c' });
+});
+
+test('a key "key" among the lines of scan is no heading', async () => {
+  expect(await loaded('a.tsv', 'a\tb\nkey\tvalue\nz\t\n')).toEqual({ a: 'b', key: 'value', z: '' });
 });
 
 test('a field of TSV that holds a tab or a line end in quotes is one field', async () => {
