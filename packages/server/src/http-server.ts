@@ -59,7 +59,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const { registry, readiness, status, runtime } = options;
   const wanted = parseListenAddress(options.listen);
   const { certificates } = runtime;
-  if (certificates !== undefined) registerDaysLeft(registry, certificates);
+  if (certificates !== undefined) registerExpiry(registry, certificates);
   const app = fastify({ logger: false, bodyLimit: 1_024, serverFactory: (handler) => createHttp1Server(handler) });
   const refusals = new WeakMap<Socket, string>();
   const audit = new Audit(runtime.logger);
@@ -126,15 +126,20 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   };
 }
 
-function registerDaysLeft(registry: Registry, certificates: Certificates): void {
-  new Gauge({
-    name: 'flotilla_certificate_days_left',
-    help: 'Days until the certificates of this process expire.',
-    registers: [registry],
-    collect() {
-      this.set(certificates.daysLeft);
-    },
-  });
+function registerExpiry(registry: Registry, certificates: Certificates): void {
+  for (const [name, unit, perDay] of [
+    ['remaining_seconds', 'Seconds', 86_400],
+    ['days_left', 'Days', 1],
+  ] as const) {
+    new Gauge({
+      name: `flotilla_certificate_${name}`,
+      help: `${unit} until the certificates of this process expire.`,
+      registers: [registry],
+      collect() {
+        this.set(certificates.daysLeft * perDay);
+      },
+    });
+  }
 }
 
 /** A JSON replacer that writes bytes, which are always keys, in hexadecimal; a key that `isShown` rejects becomes a placeholder. */

@@ -44,8 +44,10 @@ export function registerSchedulerMetrics(registry: Registry, statusOf: () => Mea
     };
   };
   const gauge = series(Gauge);
-  // Their names are older than the custom of ending those of counters with `_total`.
-  const counter = series(Counter);
+  const counter: typeof gauge = (name, help, read) => {
+    series(Counter)(`${name}_total`, help, read);
+    series(Counter)(name, `The former name of flotilla_scheduler_${name}_total.`, read);
+  };
   gauge('healthy', '1 while the storage works, 0 once it has failed.', (status) => Number(status.isHealthy));
   gauge('leading', '1 on the member that leads. The other members report 0 in all series but healthy.', (status) => {
     return Number(status.isLeading ?? false);
