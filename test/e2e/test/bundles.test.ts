@@ -125,3 +125,9 @@ test.for([
   const notices = await readFile(join(project, 'node_modules/flotilla/dist', folder, 'LICENSES.txt'), 'utf8');
   expect(notices.split(/^===== /m).find((notice) => notice.startsWith(`${library} `))).toContain('Copyright');
 });
+
+test('a library without a licence file has the terms that its README names', async () => {
+  const notices = await readFile(join(project, 'node_modules/flotilla/dist/libraries/LICENSES.txt'), 'utf8');
+  const notice = notices.split(/^===== /m).find((each) => each.startsWith('abstract-logging '));
+  expect(notice).toMatch(/James Sumners.*MIT License/s);
+});
