@@ -26,6 +26,12 @@ export function damageError(name: string, cause: unknown): DamagedDataError | un
   return code === status.DATA_LOSS ? new DamagedDataError(name, String(details), { cause }) : undefined;
 }
 
+/** What a store has said of a request that it did not begin, to follow a message; empty for any other cause. */
+export function reasonOf(cause: unknown): string {
+  const { code, details } = (cause ?? {}) as { readonly code?: unknown; readonly details?: unknown };
+  return code === status.FAILED_PRECONDITION && typeof details === 'string' ? `: ${details}` : '';
+}
+
 /** The consequence of a call's failure for its request. */
 export function failedOutcome(error: StatusError | null): AttemptFailure {
   // A store of another cluster, at an address that was ours: the next attempt asks where ours is now.

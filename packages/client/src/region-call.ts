@@ -1,7 +1,7 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { type Runtime, retryPauseMs } from '@flotilla/runtime';
 import { CallDeadline } from './call-deadline.ts';
-import { isTooLarge, refusedError } from './call-failure.ts';
+import { isTooLarge, reasonOf, refusedError } from './call-failure.ts';
 import {
   type ClientError,
   ClosedError,
@@ -231,7 +231,11 @@ export class RegionCaller {
       case 'notSent':
         this.#avoid(asked);
         return later(
-          deadline.ended ?? new UnavailableError(`${request.name}: store ${storeId} cannot be reached`, outcome),
+          deadline.ended ??
+            new UnavailableError(
+              `${request.name}: store ${storeId} cannot be reached${reasonOf(outcome.cause)}`,
+              outcome,
+            ),
         );
       case 'broken':
         reportUnknownOutcome(request);

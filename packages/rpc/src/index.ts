@@ -13,7 +13,7 @@ export {
 } from './frame/framed-connection.ts';
 export { grpcStatus } from './grpc/grpc-status.ts';
 export { firstRequestMs, maxAnswerBytes, maxReceivedBytes } from './limits.ts';
-export { descriptorBudget } from './port/descriptor-budget.ts';
+export { descriptorBudget, type SparePlace } from './port/descriptor-budget.ts';
 export { createHttp1Server } from './port/http1-server.ts';
 export { formatListenAddress, type ListenAddress, parseListenAddress } from './port/listen-address.ts';
 export { ServerError, type ServerErrorCode } from './port/server-error.ts';

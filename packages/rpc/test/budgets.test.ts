@@ -53,13 +53,29 @@ test('calls with small answers soon run by the thousand, and a dropped call neve
   expect(hasRun).toBe(false);
 });
 
-test('half of a small limit of open files is kept from connections, with one warning', () => {
-  const [budget, logger] = [new DescriptorBudget(6), createMemoryLogger()];
-  const sockets = Array.from({ length: 6 }, () => Object.assign(new EventEmitter(), { destroy() {} }) as Socket);
-  expect(sockets.slice(0, 5).map((socket) => budget.admit(socket, logger))).toEqual([true, true, true, false, false]);
+test('beyond the room for clients, a node keeps its place, and other connections make way for the next', () => {
+  const [budget, logger] = [new DescriptorBudget(256), createMemoryLogger()];
+  const closed: number[] = [];
+  const sockets: Socket[] = [];
+  const arrive = (): boolean => {
+    const remotePort = sockets.length;
+    const socket = Object.assign(new EventEmitter(), { remotePort, destroy: () => closed.push(remotePort) });
+    sockets.push(socket as unknown as Socket);
+    return budget.admit(socket as unknown as Socket, logger);
+  };
+  const placeOf = (remotePort: number) => budget.sparePlaceOf({ remotePort } as Socket);
+  while (sockets.length < 128) arrive();
+  expect([placeOf(95), placeOf(96)?.refusal()]).toEqual([undefined, expect.stringContaining('ulimit -n')]);
+  placeOf(96)?.keep();
+  expect([arrive(), closed]).toEqual([true, [97]]);
+
+  for (const socket of sockets.slice(0, 2)) socket.emit('close');
+  expect([98, 99].map((at) => placeOf(at)?.refusal() === undefined)).toEqual([true, false]);
+
+  while (closed.length < 2) arrive();
+  for (const at of sockets.keys()) placeOf(at)?.keep();
+  expect([arrive(), closed.at(-1)]).toEqual([false, sockets.length - 1]);
   expect(logger.lines).toHaveLength(1);
-  sockets[0]?.emit('close');
-  expect(budget.admit(sockets[5] as Socket, logger)).toBe(true);
 });
 
 test('a request whose head never ends is answered with 408 on a connection that was handed over', async () => {

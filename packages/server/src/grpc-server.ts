@@ -76,8 +76,11 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     serve: (socket, identity) => {
       const peer = peerOf(socket, identity);
       openings.open(socket, (opened, path) => {
-        if (path !== undefined && neighbour?.servesPath(path) === true) neighbour.serveHttp2(opened, identity);
-        else if (isWhole || methods.has(path)) methods.serveGrpc(opened, peer);
+        if (path !== undefined && neighbour?.servesPath(path) === true) {
+          const refusal = peer.sparePlace?.refusal();
+          if (refusal === undefined) neighbour.serveHttp2(opened, identity);
+          else openings.turnAway(opened, refusal);
+        } else if (isWhole || methods.has(path)) methods.serveGrpc(opened, peer);
         else openings.turnAway(opened, 'the server is still starting');
       });
     },

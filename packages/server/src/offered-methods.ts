@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { descriptorBudget } from '@flotilla/rpc';
 import { answerOf, type BoundMethod, GrpcConnection, type GrpcService, handlerOverFrames } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { Identity } from '@flotilla/security';
@@ -100,6 +101,10 @@ export class OfferedMethods {
 }
 
 /** The other end of a connection. */
-export function peerOf({ remoteAddress, remotePort }: Socket, identity: Identity | undefined): Peer {
-  return { identity, from: `${remoteAddress}:${remotePort}` };
+export function peerOf(socket: Socket, identity: Identity | undefined): Peer {
+  return {
+    identity,
+    from: `${socket.remoteAddress}:${socket.remotePort}`,
+    sparePlace: descriptorBudget().sparePlaceOf(socket),
+  };
 }

@@ -24,7 +24,10 @@ it.each(['frames', 'gRPC'])('tells a write over %s that a starting node has not 
   });
   const put = () => client.put(Buffer.from('a'), Buffer.from('1'));
 
-  await expect(put()).rejects.toMatchObject({ code: 'unavailable', message: 'put: store 1 cannot be reached' });
+  await expect(put()).rejects.toMatchObject({
+    code: 'unavailable',
+    message: expect.stringMatching(/^put: store 1 cannot be reached/),
+  });
   server.serveMore({ services: [createTinyKvService({ store, config, runtime })] });
   await put();
   expect(store.data.size).toBe(1);

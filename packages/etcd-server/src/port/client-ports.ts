@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { formatListenAddress, parseListenAddress } from '@flotilla/rpc';
+import { descriptorBudget, formatListenAddress, parseListenAddress } from '@flotilla/rpc';
 import { Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { CertificateError, refuseHttp1, refuseHttp2, tlsOpening } from '@flotilla/security';
@@ -80,8 +80,13 @@ export class ClientPorts {
       else this.#fronts[front](socket, client);
     };
     const serveHttp2: Serve = (socket, client) => {
-      if (this.#fronts === undefined) socket.destroy();
-      else this.#openings.open(socket, (opened) => handTo(http2Front, opened, client));
+      if (this.#fronts === undefined) return void socket.destroy();
+      const place = descriptorBudget().sparePlaceOf(socket);
+      this.#openings.open(socket, (opened) => {
+        const refusal = place?.refusal();
+        if (refusal === undefined) handTo(http2Front, opened, client);
+        else this.#openings.turnAway(opened, refusal);
+      });
     };
     const serveHttp1: Serve = (socket, client) => handTo(http1Front, socket, client);
     const port = await openListeningPort({

@@ -142,6 +142,7 @@ class Reception {
   #serveSecure(socket: Socket, { identity, refusal }: ConnectedPeer): void {
     const { serveStranger } = this.#options;
     if (identity !== undefined) {
+      if (identity.type === 'node') descriptorBudget().sparePlaceOf(socket)?.keep();
       this.#greet(socket, this.#options, identity);
       return;
     }
@@ -204,7 +205,13 @@ class Reception {
 /** The protocol's handler for a connection; `undefined` when the client is not allowed to use the protocol. */
 function serveOf(protocol: PortProtocol, identity: Identity | undefined): PortProtocol['serve'] | undefined {
   const isRefused = protocol.isForNodes === true && identity !== undefined && identity.type !== 'node';
-  return isRefused ? undefined : (socket) => protocol.serve(socket, identity);
+  if (isRefused) return undefined;
+  return (socket) => {
+    const place = descriptorBudget().sparePlaceOf(socket);
+    if (protocol.isForNodes === true) place?.keep();
+    if (protocol.isForClients === true && place?.refusal() !== undefined) socket.destroy();
+    else protocol.serve(socket, identity);
+  };
 }
 
 /** An error of a connection is followed by its close. */

@@ -9,6 +9,8 @@ export interface PortProtocol {
   readonly opening: Uint8Array;
   /** Whether only nodes of the cluster may use the protocol, on a port that identifies its clients. */
   readonly isForNodes?: boolean;
+  /** Whether the protocol carries clients' data alone, and so is not served on a spare place (`descriptor-budget.ts`). */
+  readonly isForClients?: boolean;
   /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   serve(socket: Socket, identity?: Identity): void;
   /**

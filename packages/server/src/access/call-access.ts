@@ -153,6 +153,20 @@ export const largeAnswers: ReadonlySet<string> = new Set(
   ].map(({ path }) => path),
 );
 
+/** The paths of calls that touch no data. Nodes begin with these, and operators need them, so they are served even without room for clients. */
+export const aboutCluster: ReadonlySet<string> = new Set(
+  [
+    schedulerpb.Scheduler,
+    flotillapb.Operators,
+    flotillapb.Scheduling,
+    flotillapb.Members,
+    flotillapb.Admin,
+    healthpb.Health,
+  ]
+    .flatMap((service): { readonly path: string }[] => Object.values(service))
+    .map(({ path }) => path),
+);
+
 /** Pairs a service with its permissions. The compiler checks that every call has one. */
 function accessTo<Service extends object>(service: Service, access: AccessOf<Service>) {
   return [service, access as Readonly<Record<string, Access>>] as const;

@@ -1,10 +1,10 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import { RequestError, statusOf } from '@flotilla/rpc';
+import { RequestError, type SparePlace, statusOf } from '@flotilla/rpc';
 import { type BoundMethod, decodeRequest, type UnaryAnswer } from '@flotilla/rpc/server';
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
-import { guardedCalls, largeAnswers, order } from './call-access.ts';
+import { aboutCluster, guardedCalls, largeAnswers, order } from './call-access.ts';
 import { Caller, noteCaller } from './caller.ts';
 
 /** Options of `CallGuard`. */
@@ -22,6 +22,8 @@ export interface Peer {
   readonly identity: Identity | undefined;
   /** The address and port, for the log only. */
   readonly from: string;
+  /** For a connection that came when the process had no room for clients. */
+  readonly sparePlace?: SparePlace | undefined;
 }
 
 /** A single call as a port offers it. */
@@ -124,9 +126,14 @@ export class CallGuard {
   }
 
   /** Checks what can be checked before the request is read. */
-  #begin(path: string, { identity }: Peer, token: string | undefined): Caller | undefined {
+  #begin(path: string, { identity, sparePlace }: Peer, token: string | undefined): Caller | undefined {
     const caller = this.callerWith(identity, token);
     caller?.admitCall(path);
+    if (sparePlace !== undefined) {
+      if (guardedCalls.get(path)?.access === 'node') sparePlace.keep();
+      const refusal = aboutCluster.has(path) ? undefined : sparePlace.refusal();
+      if (refusal !== undefined) throw new RequestError('failedPrecondition', refusal);
+    }
     return caller;
   }
 

@@ -78,6 +78,7 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
   });
   return {
     ...protocol,
+    isForClients: true,
     shutDown: (timeoutMs) =>
       protocol.closeAfter(timeoutMs, (end) => {
         isDraining = true;
