@@ -66,12 +66,15 @@ const coordination: { readonly [Name in keyof CoordinationMachineConfig]?: Choic
   pieceBytes: { tiny: [1, 200] },
 };
 
+/** Users never turn the clients' fast path off, so few seeds do. */
+const fastPaths = ['off', 'connected', 'connected', 'embedded', 'embedded'] as const;
+
 /** A disk whose syncs may take longer than this counts as slow. */
 const quickSyncMs = 4;
 
 /** What a seed has drawn, and what its cluster has done with it. */
 export interface Coverage {
-  /** The limits that are not at their defaults, in one line. */
+  /** The limits that are not at their defaults, and the clients' fast path, in one line. */
   readonly limits: string;
   /** How often each cache and fast path was used. */
   readonly shortcuts: Counts;
@@ -96,8 +99,16 @@ export class DrawnCluster extends TestCluster {
     const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
     const machineConfig = coordinates ? draw(coordination) : {};
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
-    super({ ...options, engineLimits, transactionLimits, machines, config: { ...options.config, ...config } });
-    const drawn = Object.entries({ ...engineLimits, ...config, ...transactionLimits, ...machineConfig });
+    const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
+    super({
+      ...options,
+      fastPath,
+      engineLimits,
+      transactionLimits,
+      machines,
+      config: { ...options.config, ...config },
+    });
+    const drawn = Object.entries({ ...engineLimits, ...config, ...transactionLimits, ...machineConfig, fastPath });
     this.#limits = drawn.map(([name, value]) => `${name} ${value}`).join(', ');
   }
 

@@ -12,6 +12,8 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
   readonly storeOf: (storeId: number) => ReachableStore | undefined;
   /** Runs `arrive` now, or once the store runs on. */
   readonly arrive: (storeId: number, arrive: () => void) => void;
+  /** The store in the client's own process. Single requests to it are neither encoded, delayed nor lost. */
+  readonly hostId?: (() => number) | undefined;
 }
 
 /** Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. */
@@ -45,7 +47,7 @@ export class InProcessChannels implements StoreChannels {
       const giveUp = (): void => end({ type: 'broken', cause: new Error('the caller gave up') });
       const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, giveUp);
       onceAborted(signal, giveUp);
-      this.#carry(() => this.#run(storeId, method, request, end), end);
+      this.#carry(storeId, () => this.#run(storeId, method, request, end), end);
     });
   }
 
@@ -84,9 +86,9 @@ export class InProcessChannels implements StoreChannels {
       const answered = store.ledger.begin(`${method.path} since ${Math.round(nowMs())} ms`, isLost);
       const answer = (outcome: AttemptOutcome<Response>): void => {
         answered();
-        this.#carry(() => end(outcome), end);
+        this.#carry(storeId, () => end(outcome), end);
       };
-      callStore(store.calls, method, request).then(
+      callStore(store.calls, method, request, this.#isHost(storeId)).then(
         (response) => answer({ type: 'answered', response }),
         (cause: Error & { readonly code?: unknown }) => {
           const isInvalid = cause.code === 'invalidArgument';
@@ -97,18 +99,28 @@ export class InProcessChannels implements StoreChannels {
   }
 
   /** One way over the link; a message that is lost breaks the call. */
-  #carry(arrive: () => void, end: (outcome: AttemptOutcome<never>) => void): void {
-    this.#link.carry(arrive, () => end({ type: 'broken', cause: new Error('the connection was lost') }));
+  #carry(storeId: number, arrive: () => void, end: (outcome: AttemptOutcome<never>) => void): void {
+    if (this.#isHost(storeId)) arrive();
+    else this.#link.carry(arrive, () => end({ type: 'broken', cause: new Error('the connection was lost') }));
+  }
+
+  #isHost(storeId: number): boolean {
+    return storeId === this.#options.hostId?.();
   }
 }
 
-/** Both messages cross in their encoded form, so that what a codec would lose is lost here too. */
+/** Between processes both messages cross in their encoded form, so that what a codec would lose is lost here too. */
 async function callStore<Request, Response>(
   calls: LocalStoreCalls,
   method: MethodDefinition<Request, Response>,
   request: Request,
+  isHost: boolean,
 ): Promise<Response> {
-  const answer = calls.call(method.path, method.requestDeserialize(method.requestSerialize(request)));
+  const answer = calls.call(
+    method.path,
+    isHost ? request : method.requestDeserialize(method.requestSerialize(request)),
+  );
   if (answer === undefined) throw new Error(`${method.path} is not offered in process`);
-  return method.responseDeserialize(method.responseSerialize((await answer) as Response));
+  const response = (await answer) as Response;
+  return isHost ? response : method.responseDeserialize(method.responseSerialize(response));
 }

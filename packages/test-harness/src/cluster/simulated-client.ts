@@ -1,13 +1,11 @@
-import { createRawClient, type RawClientConfig, type WholeRawClient } from '@flotilla/client';
+import { createRawClient, type RawClientConfig, type StoreChannels, type WholeRawClient } from '@flotilla/client';
+import type { ClusterReach } from '@flotilla/client/routing';
 import type { SimulatedRuntime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
-import type { InProcessChannels } from './in-process-channels.ts';
 
 /** The dependencies of a {@link SimulatedClient}. */
-export interface SimulatedClientOptions {
+export interface SimulatedClientOptions extends ClusterReach {
   readonly runtime: SimulatedRuntime;
-  readonly schedulerClient: SchedulerClient;
-  readonly channels: InProcessChannels;
+  readonly channels: StoreChannels;
   readonly config?: Partial<RawClientConfig> | undefined;
 }
 
@@ -25,11 +23,11 @@ export class SimulatedClient {
   readonly raw: WholeRawClient;
   readonly runtime: SimulatedRuntime;
 
-  constructor({ runtime, schedulerClient, channels, config = {} }: SimulatedClientOptions) {
-    this.runtime = runtime;
+  constructor({ config = {}, ...reach }: SimulatedClientOptions) {
+    this.runtime = reach.runtime;
     // Tests look at keys in stores, and split regions at them.
     const settings = { keyPrefix: '', requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...config };
-    this.raw = createRawClient({ schedulerClient, runtime, channels, config: settings });
+    this.raw = createRawClient({ ...reach, config: settings });
   }
 
   put(key: string, value: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { createMachineClient, type MachineClient, type RawClientConfig, type StoreChannels } from '@flotilla/client';
+import type { ClusterReach } from '@flotilla/client/routing';
 import {
   checkDatabaseMark,
   type EngineLimits,
@@ -31,7 +32,8 @@ import { openTransactionStore, type TransactionLimits, type TransactionStore } f
 import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';
 import { withClockRate } from './drifting-runtime.ts';
-import { InProcessChannels } from './in-process-channels.ts';
+import { embeddedStore, type FastPath, type FastPathHits, withOpenCommands } from './fast-paths.ts';
+import { InProcessChannels, type InProcessChannelsOptions } from './in-process-channels.ts';
 import { InProcessNetwork } from './in-process-network.ts';
 import { NodeRun } from './node-run.ts';
 import { RegionOrders } from './region-orders.ts';
@@ -65,6 +67,8 @@ export interface TestClusterOptions {
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
   /** @deprecated Use `transactionLimits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
+  /** Where clients take their fast path; `connected` unless given. */
+  readonly fastPath?: FastPath | undefined;
   /** Whether leaders remove expired keys of collections in the background, as storage nodes do; false unless given. */
   readonly sweepsExpiredKeys?: boolean | undefined;
   /** Has some reads of data take up to the longest sync too. They end only while the world runs (default: none does). */
@@ -119,6 +123,8 @@ export class TestCluster implements AsyncDisposable {
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
   readonly #sweepsExpiredKeys: boolean;
   readonly #slowReads: boolean;
+  readonly #fastPath: FastPath;
+  readonly #fastPathHits: FastPathHits = { connectedFirstAttempts: 0, embeddedFirstAttempts: 0, embeddedCommands: 0 };
   readonly #connectScheduler: (runtime: SimulatedRuntime) => SchedulerClient;
   readonly #driver: WorldDriver;
   #restarts = 0;
@@ -138,6 +144,8 @@ export class TestCluster implements AsyncDisposable {
     this.#limits = options;
     this.#sweepsExpiredKeys = options.sweepsExpiredKeys ?? false;
     this.#slowReads = options.slowReads === true;
+    this.#fastPath = options.fastPath ?? 'connected';
+    this.shortcuts.follow(() => this.#fastPathHits);
     this.#connectScheduler = options.connectScheduler ?? (() => this.scheduler.createClient());
     this.#driver = new WorldDriver(this.world);
   }
@@ -280,17 +288,14 @@ export class TestCluster implements AsyncDisposable {
   /** A client that finds its way over all regions; its calls settle while the world is run. */
   createClient(name: string, config: ConstructorParameters<typeof SimulatedClient>[0]['config'] = {}): SimulatedClient {
     const runtime = this.world.createRuntime(`client ${name}`);
-    const channels = this.#channelsOf(runtime);
-    return new SimulatedClient({ runtime, schedulerClient: this.#connectScheduler(runtime), channels, config });
+    return new SimulatedClient({ ...this.#reachOf(runtime), runtime, config });
   }
 
   /** A client of the machine that a key belongs to; its calls and streams go on while the world is run. */
   createMachineClient(name: string, key: Uint8Array, config: Partial<RawClientConfig> = {}): MachineClient {
     const runtime = this.world.createRuntime(`client ${name}`);
-    const channels = this.#channelsOf(runtime);
     const settings = { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...config };
-    const schedulerClient = this.#connectScheduler(runtime);
-    return createMachineClient({ key, schedulerClient, runtime, channels, config: settings });
+    return createMachineClient({ ...this.#reachOf(runtime), key, config: settings });
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
@@ -301,18 +306,33 @@ export class TestCluster implements AsyncDisposable {
   /** The options of a transaction client, for code that creates its own. */
   transactionClientOptions(name: string, plan: TransactionClientPlan = {}): TransactionClientOptions {
     const runtime = plan.runtime ?? this.world.createRuntime(`client ${name}`);
-    const channels = this.#channelsOf(runtime);
     return {
-      schedulerClient: this.#connectScheduler(runtime),
-      runtime,
-      channels: plan.through?.(channels) ?? channels,
+      ...this.#reachOf(runtime, plan.through),
       config: plan.config,
       routing: { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...plan.routing },
     };
   }
 
-  #channelsOf(runtime: SimulatedRuntime): InProcessChannels {
-    return new InProcessChannels({
+  #reachOf(
+    runtime: SimulatedRuntime,
+    through?: TransactionClientPlan['through'],
+  ): ClusterReach & { channels: StoreChannels } {
+    const isEmbedded = this.#fastPath === 'embedded';
+    const place = runtime.random.fork('host').fraction();
+    const hostId = (): number => (isEmbedded ? (this.nodes[Math.floor(place * this.nodes.length)]?.storeId ?? 0) : 0);
+    const links = { ...this.#linksOf(runtime), hostId };
+    const direct = new InProcessChannels(links);
+    const channels = through?.(direct) ?? direct;
+    return {
+      schedulerClient: this.#connectScheduler(runtime),
+      runtime,
+      channels: this.#fastPath === 'off' ? channels : withOpenCommands(channels, this.#fastPathHits),
+      localStore: isEmbedded ? embeddedStore(channels, links, this.#fastPathHits) : undefined,
+    };
+  }
+
+  #linksOf(runtime: SimulatedRuntime): InProcessChannelsOptions {
+    return {
       timers: runtime.timers,
       nowMs: () => this.world.nowMs,
       random: runtime.random.fork('channels'),
@@ -322,7 +342,7 @@ export class TestCluster implements AsyncDisposable {
         const node = this.nodeOf(storeId);
         return node?.calls === undefined ? undefined : { calls: node.calls, ledger: node.ledger };
       },
-    });
+    };
   }
 
   /** The node with a store's id. */

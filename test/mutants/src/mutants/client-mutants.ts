@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 const profile = 'turnover';
 
-/** Bugs in how a client keeps its cached regions up to date. */
+/** Bugs in how a client keeps its cached regions up to date, and in its fast path. */
 export const clientMutants: readonly Mutant[] = [
   {
     id: 'regions-are-never-reloaded',
@@ -48,5 +48,23 @@ export const clientMutants: readonly Mutant[] = [
         replace: 'this.#options.cache.delete(region.id);',
       },
     ],
+  },
+  {
+    id: 'lost-first-attempt-counts-as-unsent',
+    description: 'the fast path hands over a write whose answer was lost as if the store had never begun with it',
+    profile: 'collections',
+    edits: [
+      {
+        module: 'client/first-attempts',
+        find: 'this.#outcome = outcome;',
+        replace: "this.#outcome = outcome.type === 'broken' ? 'unsupported' : outcome;",
+      },
+    ],
+  },
+  {
+    id: 'embedded-refusal-counts-as-done',
+    description: 'the fast path overlooks that the store of its process has refused a command',
+    profile: 'network',
+    edits: [{ module: 'client/key-request', find: 'regionError: header?.error,', replace: '' }],
   },
 ];
