@@ -1,5 +1,6 @@
-import { onceAborted, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import { CancelledError, type ClientError, DeadlineExceededError } from './client-error.ts';
+import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import { CancelledError, type ClientError, DeadlineExceededError, InvalidArgumentError } from './client-error.ts';
+import type { RawClientConfig } from './config.ts';
 
 /** The options of every call of the client. */
 export interface CallOptions {
@@ -9,45 +10,24 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The end of a call's time: by its deadline or by its caller, whichever comes first. */
-export class CallDeadline {
-  readonly #controller = new AbortController();
-  readonly #timer: TimerHandle;
-  readonly #caller: AbortSignal | undefined;
-  readonly #onCallerAbort = (): void =>
-    this.end(new CancelledError('the caller gave up', { cause: this.#caller?.reason }));
+const errors: DeadlineErrors<ClientError> = {
+  timeout: (limitMs) => new DeadlineExceededError(`the call was not done within ${limitMs} ms`),
+  cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
+};
 
-  /** `sinceMs` is when the time began to run, by the monotonic clock. */
-  constructor(runtime: Runtime, timeoutMs: number, caller: AbortSignal | undefined, sinceMs?: number) {
-    const leftMs = sinceMs === undefined ? timeoutMs : Math.max(1, sinceMs + timeoutMs - runtime.clock.monotonicMs());
-    this.#caller = caller;
-    this.#timer = runtime.timers.after(leftMs, () =>
-      this.end(new DeadlineExceededError(`the call was not done within ${timeoutMs} ms`)),
-    );
-    if (caller?.aborted === true) this.#onCallerAbort();
-    else onceAborted(caller, this.#onCallerAbort);
-  }
-
-  /** Aborts at the end, with the error to tell as its reason. */
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /** Why the time is over; `undefined` while it is not. */
-  get ended(): ClientError | undefined {
-    return this.signal.aborted ? (this.signal.reason as ClientError) : undefined;
-  }
-
-  /** Must be called when the call is done. */
-  dispose(): void {
-    this.#timer.cancel();
-    this.#caller?.removeEventListener('abort', this.#onCallerAbort);
-  }
-
-  /** Ends the time early. */
-  end(reason: ClientError): void {
-    if (this.signal.aborted) return;
-    this.#timer.cancel();
-    this.#controller.abort(reason);
+/** The deadline of a client's call, which has to be disposed of. */
+export class CallDeadline extends Deadline<ClientError> {
+  /** `startMs` is when the time began to run, by the monotonic clock. @throws {InvalidArgumentError} */
+  constructor(
+    { config, runtime }: { readonly config: RawClientConfig; readonly runtime: Runtime },
+    { signal, timeoutMs = config.requestTimeoutMs }: CallOptions = {},
+    startMs?: number,
+  ) {
+    if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0)) {
+      throw new InvalidArgumentError(`timeoutMs: must be a number of at least 0, got ${String(timeoutMs)}`);
+    }
+    super(runtime, { signal, startMs, timeoutMs }, errors);
+    // Arms the timer now, so that a call whose time is over still begins one attempt.
+    void this.signal;
   }
 }

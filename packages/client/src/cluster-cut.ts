@@ -1,12 +1,11 @@
 import { flotillapb, type MethodDefinition, metapb, type raft_serverpb } from '@flotilla/protocol';
 import { compareKeys, epochOf, RegionTree } from '@flotilla/region';
-import type { Runtime } from '@flotilla/runtime';
-import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
+import { backoffMs } from '@flotilla/runtime';
+import { isSchedulerError } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { damageError, refusedError } from './call-failure.ts';
 import { RejectedError, UnavailableError } from './client-error.ts';
-import type { RawClientConfig } from './config.ts';
-import type { StoreChannels } from './store-channels.ts';
+import type { StoreCallParts } from './store-channels.ts';
 
 /** Pairs of one column family, with their keys as the cluster has them. */
 export interface CutPage {
@@ -29,14 +28,6 @@ export interface ClusterCut {
   close(): Promise<void>;
 }
 
-/** The dependencies of taking a cut. */
-export interface ClusterCutOptions {
-  readonly schedulerClient: SchedulerClient;
-  readonly channels: StoreChannels;
-  readonly config: RawClientConfig;
-  readonly runtime: Runtime;
-}
-
 /** A store's part of the cut. */
 interface Part {
   readonly storeId: number;
@@ -50,9 +41,10 @@ interface LedRegion {
   readonly bytes: number;
 }
 
-const firstHoldMs = 1_000;
 const maxHoldMs = 10_000;
-const maxPauseMs = 1_000;
+/** Each attempt holds writes for longer, and pauses for longer after a failure. */
+const holds = { backoffInitialMs: 1_000, backoffMaxMs: maxHoldMs };
+const pauses = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 const { Backups } = flotillapb;
 
 /**
@@ -62,35 +54,29 @@ const { Backups } = flotillapb;
  * @throws {ClientError} with code `unavailable`, `rejected` where a store's version knows no backups, `cancelled` or
  * `deadlineExceeded`.
  */
-export async function takeClusterCut(parts: ClusterCutOptions, options: CallOptions): Promise<ClusterCut> {
-  const { config, runtime } = parts;
-  const deadline = new CallDeadline(runtime, options.timeoutMs ?? config.requestTimeoutMs, options.signal);
+export async function takeClusterCut(parts: StoreCallParts, options: CallOptions): Promise<ClusterCut> {
+  using deadline = new CallDeadline(parts, options);
   const taker = new CutTaker(parts, deadline.signal);
   let reason = 'nothing was tried';
-  try {
-    for (let attempt = 0; deadline.ended === undefined; attempt += 1) {
-      const outcome = await taker.attempt(Math.min(maxHoldMs, firstHoldMs * 2 ** attempt)).catch((error: unknown) => {
-        // The deadline aborts a call of the scheduler, which must not pass for the caller's interrupt.
-        if (deadline.ended !== undefined && isSchedulerError(error, 'cancelled'))
-          return 'the scheduler does not answer';
-        throw error;
-      });
-      if (typeof outcome !== 'string') return outcome;
-      reason = outcome;
-      await runtime.timers.sleep(Math.min(maxPauseMs, 50 * 2 ** attempt), deadline.signal).catch(() => {});
-    }
-    if (options.signal?.aborted === true) throw deadline.ended;
-    throw new UnavailableError(`no consistent cut could be taken: ${reason}`, { cause: deadline.ended });
-  } finally {
-    deadline.dispose();
+  for (let attempt = 1; deadline.ended === undefined; attempt += 1) {
+    const outcome = await taker.attempt(backoffMs(attempt, holds)).catch((error: unknown) => {
+      // The deadline aborts a call of the scheduler, which must not pass for the caller's interrupt.
+      if (deadline.ended !== undefined && isSchedulerError(error, 'cancelled')) return 'the scheduler does not answer';
+      throw error;
+    });
+    if (typeof outcome !== 'string') return outcome;
+    reason = outcome;
+    await parts.runtime.timers.sleep(backoffMs(attempt, pauses), deadline.signal).catch(() => {});
   }
+  if (options.signal?.aborted === true) throw deadline.ended;
+  throw new UnavailableError(`no consistent cut could be taken: ${reason}`, { cause: deadline.ended });
 }
 
 class CutTaker {
-  readonly #parts: ClusterCutOptions;
+  readonly #parts: StoreCallParts;
   readonly #signal: AbortSignal;
 
-  constructor(parts: ClusterCutOptions, signal: AbortSignal) {
+  constructor(parts: StoreCallParts, signal: AbortSignal) {
     this.#parts = parts;
     this.#signal = signal;
   }
@@ -173,11 +159,11 @@ interface PartPage {
 
 class OpenClusterCut implements ClusterCut {
   readonly approximateBytes: number;
-  readonly #options: ClusterCutOptions;
+  readonly #options: StoreCallParts;
   readonly #parts: Set<Part>;
   readonly #closing = new AbortController();
 
-  constructor(options: ClusterCutOptions, parts: readonly Part[], led: RegionTree<LedRegion>) {
+  constructor(options: StoreCallParts, parts: readonly Part[], led: RegionTree<LedRegion>) {
     this.#options = options;
     this.#parts = new Set(parts);
     this.approximateBytes = [...led.entries()].reduce((sum, { bytes }) => sum + bytes, 0);
@@ -223,7 +209,7 @@ class OpenClusterCut implements ClusterCut {
 }
 
 /** Best effort: a store forgets a cut that nobody reads. */
-async function endPart({ channels, config }: ClusterCutOptions, { cutId, storeId }: Part): Promise<void> {
+async function endPart({ channels, config }: StoreCallParts, { cutId, storeId }: Part): Promise<void> {
   const { signal } = new AbortController();
   await channels.attempt(storeId, Backups.endCut, { cutId }, signal, config.attemptTimeoutMs);
 }

@@ -1,5 +1,4 @@
-import { optionCheck } from '@flotilla/runtime';
-import { runBounded } from './bounded-batch.ts';
+import { optionCheck, runBounded } from '@flotilla/runtime';
 import { BatchIncompleteError, InvalidArgumentError } from './client-error.ts';
 import type { RawCallOptions } from './raw-options.ts';
 import type { ScanOptions } from './raw-scan.ts';

@@ -80,7 +80,7 @@ export class FirstAttempts {
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
     // The general path refuses a signal that has aborted, or is none, before anything is sent.
     if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
-    const hasTime = Number.isFinite(timeoutMs) && timeoutMs - (startMs - sinceMs) >= this.#stayMs;
+    const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= this.#stayMs;
     if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
     const located = cache.find(request.key);
     const peer = located && firstChoice(located);

@@ -1,6 +1,6 @@
 import { flotillapb, type MethodDefinition, metapb } from '@flotilla/protocol';
 import { Connection, type FramePreference } from '@flotilla/rpc/client';
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { failedOutcome } from './call-failure.ts';
 import { openOwnCommandLink } from './command-link.ts';
@@ -228,14 +228,9 @@ export class GrpcStoreChannels implements StoreChannels {
 
   /** Looks a store up at the scheduler. A stalled scheduler is not waited for long, since another peer may answer. */
   async #lookUp(storeId: number): Promise<metapb.Store | undefined> {
-    const patience = new AbortController();
-    const reason = new Error('the scheduler does not answer');
-    const timer = this.#runtime.timers.after(this.#config.connectTimeoutMs, () => patience.abort(reason));
-    const signal = AbortSignal.any([this.#closing.signal, patience.signal]);
-    try {
-      return await untilAborted(this.#scheduler.getStore(storeId, signal), signal);
-    } finally {
-      timer.cancel();
-    }
+    const limits = { timeoutMs: this.#config.connectTimeoutMs, signal: this.#closing.signal };
+    const errors = { timeout: () => new Error('the scheduler does not answer'), cancelled: (cause: unknown) => cause };
+    using deadline = new Deadline(this.#runtime, limits, errors);
+    return await untilAborted(this.#scheduler.getStore(storeId, deadline.signal), deadline.signal);
   }
 }

@@ -1,7 +1,6 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { copyBytes, withOwnBytes } from '@flotilla/runtime';
+import { copyBytes, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { Items } from './batch-cutter.ts';
-import { runBounded } from './bounded-batch.ts';
 import type { CallOptions } from './call-deadline.ts';
 import { InvalidArgumentError } from './client-error.ts';
 import { type ClusterCut, takeClusterCut } from './cluster-cut.ts';
@@ -15,7 +14,8 @@ import { RegionBatcher, type Write } from './region-batch.ts';
 import { fetchRegionHash, type RegionHashReport } from './region-hash.ts';
 import { type ClusterReach, createRouting, type Routing } from './routing.ts';
 import type { Pair, ScanRange } from './scan-range.ts';
-import { fetchStoreReports, type StoreReport, type StoreReportOptions } from './store-report.ts';
+import type { StoreCallParts } from './store-channels.ts';
+import { fetchStoreReports, type StoreReport } from './store-report.ts';
 import { writeMany } from './write-many.ts';
 
 /** The dependencies of a client. */
@@ -92,8 +92,7 @@ class RoutingRawClient implements WholeRawClient {
   readonly #space: KeySpace;
   readonly #routing: Routing;
   readonly #batcher: RegionBatcher;
-  /** What the calls to single stores need. */
-  readonly #parts: StoreReportOptions;
+  readonly #parts: StoreCallParts;
 
   constructor(options: RawClientOptions) {
     const {
@@ -169,7 +168,6 @@ class RoutingRawClient implements WholeRawClient {
     const values = new Array<Uint8Array | undefined>(innerKeys.length).fill(undefined);
     await runBounded(innerKeys, concurrencyOf(options, this.#config.batchConcurrency), async (key, index) => {
       values[index] = await this.#send(new KeyRequest('get', key, options.columnFamily), options);
-      return true;
     });
     return values;
   }

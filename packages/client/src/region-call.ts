@@ -111,10 +111,10 @@ export class RegionCaller {
 
   async #callInTime<Request, Response extends RegionResponse>(
     request: RegionRequest<Request, Response>,
-    { signal, sinceMs, timeoutMs = this.#options.config.requestTimeoutMs }: RegionCallOptions,
+    options: RegionCallOptions,
     first?: FirstAttempt<Response>,
   ): Promise<RegionAnswer<Response>> {
-    const deadline = new CallDeadline(this.#options.runtime, timeoutMs, signal, sinceMs ?? first?.startMs);
+    const deadline = new CallDeadline(this.#options, options, options.sinceMs ?? first?.startMs);
     this.#underWay.add(deadline);
     try {
       return await this.#repeat(request, deadline, first);

@@ -45,6 +45,7 @@ interface OpenStream<Response> {
   readonly peer: metapb.Peer;
 }
 
+type Retry = { readonly type: 'retry'; readonly isAtOnce: boolean; readonly error: ClientError };
 type Answer = { readonly regionError: errorpb.Error | undefined };
 
 /**
@@ -126,7 +127,7 @@ export class RegionStream<Request, Response extends Answer> {
 
   async #first(): Promise<Response | undefined> {
     const { config, runtime } = this.#options;
-    const deadline = new CallDeadline(runtime, config.requestTimeoutMs, undefined);
+    const deadline = new CallDeadline(this.#options);
     this.#opening = deadline;
     try {
       let last: ClientError | undefined;
@@ -147,10 +148,7 @@ export class RegionStream<Request, Response extends Answer> {
 
   async #attempt(
     deadline: CallDeadline,
-  ): Promise<
-    | { readonly type: 'opened'; readonly answer: Response | undefined }
-    | { readonly type: 'retry'; readonly isAtOnce: boolean; readonly error: ClientError }
-  > {
+  ): Promise<{ readonly type: 'opened'; readonly answer: Response | undefined } | Retry> {
     const { channels, directory, readPreference, replicas } = this.#options;
     const { build, key, method, name } = this.#request;
     let located: CachedRegion | undefined;
@@ -233,10 +231,6 @@ export class RegionStream<Request, Response extends Answer> {
   }
 }
 
-function retry(error: ClientError): {
-  readonly type: 'retry';
-  readonly isAtOnce: boolean;
-  readonly error: ClientError;
-} {
+function retry(error: ClientError): Retry {
   return { type: 'retry', isAtOnce: false, error };
 }

@@ -1,4 +1,7 @@
 import type { MethodDefinition } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { RawClientConfig } from './config.ts';
 
 /**
  * How one attempt ended.
@@ -76,4 +79,12 @@ export interface StoreChannels {
   /** Marks a store's address to be looked up again: the store could not be reached, or another store answered there. */
   doubt(storeId: number): void;
   close(): void;
+}
+
+/** The dependencies of calls that go to stores rather than to regions. */
+export interface StoreCallParts {
+  readonly schedulerClient: SchedulerClient;
+  readonly channels: StoreChannels;
+  readonly config: RawClientConfig;
+  readonly runtime: Runtime;
 }

@@ -1,35 +1,22 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import { DeniedError, UnavailableError } from './client-error.ts';
-import type { RawClientConfig } from './config.ts';
-import type { StoreChannels } from './store-channels.ts';
+import type { StoreCallParts } from './store-channels.ts';
 
 /** The status of a store, or the reason why the store could not be asked. */
 export type StoreReport =
   | { readonly type: 'answered'; readonly store: metapb.Store; readonly status: flotillapb.StoreStatusResponse }
   | { readonly type: 'silent'; readonly store: metapb.Store; readonly reason: string };
 
-/** The dependencies of asking for reports. */
-export interface StoreReportOptions {
-  readonly schedulerClient: SchedulerClient;
-  readonly channels: StoreChannels;
-  readonly config: RawClientConfig;
-  readonly runtime: Runtime;
-}
-
 /**
  * Asks every store that the scheduler knows, all at once, each for at most `attemptTimeoutMs`.
  *
  * @throws {ClientError} with code `unavailable`, `cancelled` or `deadlineExceeded` when the scheduler cannot be asked.
  */
-export async function fetchStoreReports(
-  { schedulerClient, channels, config, runtime }: StoreReportOptions,
-  options: CallOptions,
-): Promise<readonly StoreReport[]> {
-  const deadline = new CallDeadline(runtime, options.timeoutMs ?? config.requestTimeoutMs, options.signal);
+export async function fetchStoreReports(parts: StoreCallParts, options: CallOptions): Promise<readonly StoreReport[]> {
+  const { channels, config, schedulerClient } = parts;
+  using deadline = new CallDeadline(parts, options);
   const { signal } = deadline;
   try {
     const stores = await schedulerClient.getAllStores(signal);
@@ -48,7 +35,5 @@ export async function fetchStoreReports(
   } catch (cause) {
     if (cause instanceof DeniedError) throw cause;
     throw deadline.ended ?? new UnavailableError('the scheduler did not tell the stores', { cause });
-  } finally {
-    deadline.dispose();
   }
 }

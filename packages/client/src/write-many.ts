@@ -1,7 +1,6 @@
 import { keyText } from '@flotilla/region';
-import type { Timers } from '@flotilla/runtime';
+import { runBounded, type Timers } from '@flotilla/runtime';
 import { type CutBatch, cutBatches, type Items } from './batch-cutter.ts';
-import { runBounded } from './bounded-batch.ts';
 import { type BatchFailure, BatchIncompleteError } from './client-error.ts';
 import type { RawClientConfig } from './config.ts';
 import type { BatchWriteOptions, RegionBatcher, Write } from './region-batch.ts';

@@ -141,6 +141,15 @@ describe('what a failure means', () => {
     await expect(client.get(bytes('a'), { timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
   });
 
+  it.each([Number.NaN, -1, '5000'])('refuses the time limit %s, also once the fast path is open', async (timeoutMs) => {
+    const { client } = await startTestCluster();
+    await client.put(bytes('a'), bytes('1'));
+    await expect(client.get(bytes('a'), { timeoutMs: timeoutMs as number })).rejects.toMatchObject({
+      code: 'invalidArgument',
+      message: `timeoutMs: must be a number of at least 0, got ${timeoutMs}`,
+    });
+  });
+
   it('reads again from another peer when a store hangs', async () => {
     const { client, cluster } = await startTestCluster();
     await client.put(bytes('a'), bytes('1'));

@@ -1,6 +1,6 @@
 import { CancelledError, ClosedError, DeadlineExceededError, InvalidArgumentError } from '@flotilla/client';
 import { metapb } from '@flotilla/protocol';
-import { optionCheck, untilAborted } from '@flotilla/runtime';
+import { Deadline, optionCheck, untilAborted } from '@flotilla/runtime';
 import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import type { ClusterAccess } from './cluster-access.ts';
 
@@ -30,10 +30,10 @@ export async function untilReady(cluster: ClusterAccess, options: ReadyOptions, 
   checkOptions(options);
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
+  if (!(timeoutMs >= 0)) throw new InvalidArgumentError(`timeoutMs must be a number of at least 0; got ${timeoutMs}`);
   const { timers } = cluster.runtime;
-  const deadline = new AbortController();
-  const timer = timers.after(timeoutMs, () => deadline.abort());
-  const signal = AbortSignal.any([deadline.signal, closed, ...(caller === undefined ? [] : [caller])]);
+  using deadline = new Deadline(cluster.runtime, { signal: caller, timeoutMs, others: [closed] });
+  const { signal } = deadline;
   let lastLack = 'the scheduler has not answered';
   try {
     // A leader reports a change of voters before the others have learned of it, so that one good look is not enough.
@@ -49,8 +49,6 @@ export async function untilReady(cluster: ClusterAccess, options: ReadyOptions, 
     if (caller?.aborted === true) throw new CancelledError('the caller gave up', { cause: caller.reason });
     if (!signal.aborted) throw error;
     throw new DeadlineExceededError(`the cluster was not ready within ${timeoutMs} ms: ${lastLack}`);
-  } finally {
-    timer.cancel();
   }
 }
 

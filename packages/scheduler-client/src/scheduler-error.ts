@@ -60,7 +60,10 @@ export function isSchedulerError(error: unknown, code: SchedulerErrorCode): erro
  * @throws {SchedulerError} with code `cancelled`.
  */
 export function refuseIfAborted(signal: AbortSignal | undefined, call = 'the call'): void {
-  if (signal?.aborted === true) {
-    throw new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause: signal.reason });
-  }
+  if (signal?.aborted === true) throw cancelledError(signal.reason, call);
+}
+
+/** The error for a call whose caller has given up; `cause` is the reason of the caller's signal. */
+export function cancelledError(cause: unknown, call = 'the call'): SchedulerError {
+  return new SchedulerError('cancelled', `${call} was cancelled by the caller`, { cause });
 }

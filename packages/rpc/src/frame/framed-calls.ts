@@ -1,5 +1,5 @@
 import { asBuffer, callOpening, encodeFrame, flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { onceAborted, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { hostOf, onceAborted, portOf, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import { maxReceivedBytes } from '../limits.ts';
 import { type FramedConnection, openFramedConnection } from './framed-connection.ts';
 
@@ -61,7 +61,9 @@ export class FramedCalls {
     }
     let connection: FramedConnection | undefined;
     try {
-      connection = await this.#reach(signal);
+      this.#connecting ??= this.#connect();
+      // All calls share the connection, so the signal ends only this caller's wait.
+      connection = await untilAborted(this.#connecting, signal);
     } catch (cause) {
       return { type: 'notSent', cause };
     }
@@ -88,34 +90,12 @@ export class FramedCalls {
     this.#lose(reason);
   }
 
-  /** The connection that all calls share; the signal ends only the caller's own wait. */
-  #reach(signal: AbortSignal | undefined): Promise<FramedConnection | undefined> {
-    this.#connecting ??= this.#connect();
-    const connecting = this.#connecting;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(signal?.reason);
-      onceAborted(signal, giveUp);
-      connecting.then(resolve, reject).finally(() => signal?.removeEventListener('abort', giveUp));
-    });
-  }
-
   #connect(): Promise<FramedConnection | undefined> {
     const { address, clusterId = 0, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
-    const portAt = address.lastIndexOf(':');
+    const place = { host: hostOf(address), port: portOf(address), opening: callOpening, clusterId };
+    const limits = { maxFrameBytes: maxReceivedBytes, keepaliveTimeMs, keepaliveTimeoutMs };
     return openFramedConnection(
-      {
-        host: address.slice(0, portAt).replace(/^\[(.*)\]$/, '$1'),
-        port: Number(address.slice(portAt + 1)),
-        ...{
-          opening: callOpening,
-          clusterId,
-          maxFrameBytes: maxReceivedBytes,
-          keepaliveTimeMs,
-          keepaliveTimeoutMs,
-          runtime,
-        },
-        signal: this.#closing.signal,
-      },
+      { ...place, ...limits, runtime, signal: this.#closing.signal },
       {
         onFrame: (payload) => this.#take(flotillapb.CommandAnswer.decode(payload)),
         onDrain: () => {},

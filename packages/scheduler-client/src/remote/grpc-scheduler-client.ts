@@ -150,15 +150,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   async allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
     checkTimestampCount(count);
-    const startMs = this.#runtime.clock.monotonicMs();
-    for (let failures = 1; ; failures += 1) {
-      try {
-        return await this.#timestamps.allocate(count, signal);
-      } catch (error) {
-        if (!this.#connection.isWorthAnother(error, failures, startMs)) throw error;
-        await this.#connection.pause(failures, signal);
-      }
-    }
+    return this.#connection.repeat(signal, () => this.#timestamps.allocate(count, signal));
   }
 
   async getGcSafePoint(signal?: AbortSignal): Promise<number> {

@@ -1,5 +1,5 @@
 import { schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { explainFailure } from '@flotilla/security';
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
@@ -60,21 +60,19 @@ async function refuseOtherClusters(
   connection: SchedulerConnection,
   given: readonly string[],
   clusterId: number,
-  { timers }: Runtime,
+  runtime: Runtime,
 ): Promise<void> {
   const first = connection.endpoint;
-  const patience = new AbortController();
-  const timer = timers.after(otherAddressesMs, () => patience.abort());
+  using deadline = new Deadline(runtime, { timeoutMs: otherAddressesMs });
   const asked = given
     .filter((address) => address !== first)
     .map(async (address) => {
       return {
         address,
-        otherId: (await connection.askMembers(address, patience.signal))?.header?.clusterId ?? clusterId,
+        otherId: (await connection.askMembers(address, deadline.signal))?.header?.clusterId ?? clusterId,
       };
     });
   const other = (await Promise.all(asked)).find(({ otherId }) => otherId !== clusterId);
-  timer.cancel();
   if (other === undefined) return;
   const which = `${first} belongs to cluster ${clusterId}, and ${other.address} to cluster ${other.otherId}`;
   throw new SchedulerError('clusterIdMismatch', `the addresses belong to different clusters: ${which}`);

@@ -1,10 +1,10 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { Connection, type FramePreference } from '@flotilla/rpc/client';
-import { backoffMs, type Runtime } from '@flotilla/runtime';
+import { backoffMs, Deadline, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';
-import { isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import { cancelledError, isSchedulerError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { ResolvedClientConfig } from './grpc-client-config.ts';
 import { followMembers } from './member-refresh.ts';
 import { type MemberList, SchedulerEndpoints } from './scheduler-endpoints.ts';
@@ -180,30 +180,38 @@ export class SchedulerConnection {
    * Makes a call that may be repeated without harm: up to `maxAttempts` while no scheduler can be reached. The first
    * fails at once on a broken connection, so that the next endpoint is tried; the others wait for theirs.
    */
-  async callRepeatedly<Request, Response extends Answer>(
+  callRepeatedly<Request, Response extends Answer>(
     method: MethodDefinition<Request, Response>,
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
+    return this.repeat(options.signal, (waitForReady) => this.call(method, request, { ...options, waitForReady }));
+  }
+
+  /** Makes attempts, with growing pauses, for as long as another is worth it. */
+  async repeat<Result>(
+    signal: AbortSignal | undefined,
+    attempt: (isRepeated: boolean) => Promise<Result>,
+  ): Promise<Result> {
     const startMs = this.#runtime.clock.monotonicMs();
     for (let failures = 1; ; failures += 1) {
       try {
-        return await this.call(method, request, { ...options, waitForReady: failures > 1 });
+        return await attempt(failures > 1);
       } catch (error) {
         if (!this.isWorthAnother(error, failures, startMs)) throw error;
-        await this.pause(failures, options.signal);
+        await this.pause(failures, signal);
       }
     }
   }
 
   /** Waits after the `failures`-th failure in a row. @throws {SchedulerError} with code `cancelled` or `closed`. */
   async pause(failures: number, signal: AbortSignal | undefined): Promise<void> {
-    const until = AbortSignal.any(signal === undefined ? [this.#closing.signal] : [signal, this.#closing.signal]);
+    using until = new Deadline(this.#runtime, { signal, others: [this.#closing.signal] });
     try {
       const { backoffInitialMs, backoffMaxMs } = this.#config;
       const mostMs = this.#endpoints.hasSeveral ? Math.min(backoffMaxMs, mostElectionPauseMs) : backoffMaxMs;
       const bounds = { backoffInitialMs: Math.min(backoffInitialMs, mostMs), backoffMaxMs: mostMs };
-      await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until);
+      await this.#runtime.timers.sleep(backoffMs(failures, bounds, this.#runtime.random), until.signal);
     } catch (cause) {
       throw this.#stopError(signal, cause);
     }
@@ -301,7 +309,7 @@ export class SchedulerConnection {
 
   #stopError(signal: AbortSignal | undefined, cause: unknown): SchedulerError {
     return signal?.aborted === true
-      ? new SchedulerError('cancelled', 'the call was cancelled by the caller', { cause: signal.reason })
+      ? cancelledError(signal.reason)
       : new SchedulerError('closed', 'the client was closed', { cause });
   }
 }

@@ -2,7 +2,7 @@ import { schedulerpb } from '@flotilla/protocol';
 import type { Connection } from '@flotilla/rpc/client';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
-import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import { cancelledError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { GrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import type { SchedulerConnection } from './scheduler-connection.ts';
 import { fromServiceError, refuseHeaderError, unavailableAt } from './wire-error.ts';
@@ -122,7 +122,7 @@ export class TimestampStream {
       };
       const onAbort = (): void => {
         end();
-        reject(new SchedulerError('cancelled', 'the call was cancelled by the caller', { cause: signal?.reason }));
+        reject(cancelledError(signal?.reason));
       };
       const timer = this.#runtime.timers.after(requestTimeoutMs, () => {
         this.#lose(

@@ -1,5 +1,5 @@
 import { onceAborted, type Runtime, type TimerHandle } from '@flotilla/runtime';
-import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import { cancelledError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import type { SchedulerAnswers, SchedulerCall, ToSchedulerThread } from './message.ts';
 import { withOwnBytes } from './own-bytes.ts';
 import type { SchedulerThreadConfig } from './thread-config.ts';
@@ -63,10 +63,7 @@ export class CallTable {
     this.#nextId += 1;
     const own = withOwnBytes<SchedulerCall>(call);
     return new Promise<SchedulerAnswers[Type]>((resolve, reject) => {
-      const onAbort = (): void => {
-        const cause = signal?.reason;
-        this.#cut(id, new SchedulerError('cancelled', `${call.type} was cancelled by the caller`, { cause }));
-      };
+      const onAbort = (): void => this.#cut(id, cancelledError(signal?.reason, call.type));
       const onDeadline = (): void => {
         this.#cut(id, new SchedulerError('unavailable', `${call.type}: no answer in ${config.callDeadlineMs} ms`));
       };

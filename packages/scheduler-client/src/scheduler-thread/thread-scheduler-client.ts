@@ -1,9 +1,9 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
-import { assert, onceAborted, type Runtime, unreachable } from '@flotilla/runtime';
+import { assert, type Runtime, unreachable, untilAborted } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient, SchedulerWorkerStats } from '../scheduler-client.ts';
-import { refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
+import { cancelledError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import { CallTable } from './call-table.ts';
 import { HeartbeatBatches } from './heartbeat-batches.ts';
 import type { FromSchedulerThread, PlainSchedulerError } from './message.ts';
@@ -221,27 +221,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
   }
 
   #open(signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const onAbort = (): void => {
-        const cause = signal?.reason;
-        this.#opening?.reject(new SchedulerError('cancelled', 'connect was cancelled by the caller', { cause }));
-      };
-      const end = (): void => {
-        this.#opening = undefined;
-        signal?.removeEventListener('abort', onAbort);
-      };
-      this.#opening = {
-        resolve: () => {
-          end();
-          resolve();
-        },
-        reject: (error) => {
-          end();
-          reject(error);
-        },
-      };
-      onceAborted(signal, onAbort);
+    const opened = new Promise<void>((resolve, reject) => {
+      this.#opening = { resolve, reject };
     });
+    return untilAborted(opened, signal, (cause) => cancelledError(cause, 'connect'));
   }
 
   #take(message: FromSchedulerThread): void {

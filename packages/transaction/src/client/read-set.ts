@@ -1,10 +1,11 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, successorOf } from '@flotilla/region';
+import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
-import { eachPart, sideBySide } from './side-by-side.ts';
+import { eachPart } from './side-by-side.ts';
 import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -105,7 +106,7 @@ export class ReadSet {
       }
     };
     const scanned = this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);
-    await Promise.all([eachPart(groups, checkKeys), sideBySide(scanned, maxRangesUnderWay, checkRange)]);
+    await Promise.all([eachPart(groups, checkKeys), runBounded(scanned, maxRangesUnderWay, checkRange)]);
   }
 }
 

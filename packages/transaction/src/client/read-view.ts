@@ -1,12 +1,11 @@
 import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
-import { optionCheck, withOwnBytes } from '@flotilla/runtime';
+import { optionCheck, runBounded, withOwnBytes } from '@flotilla/runtime';
 import type { Collection } from '../collection/collection-calls.ts';
 import { shapeOf } from '../collection/collection-shape.ts';
 import { CollectionView } from '../collection/collection-view.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
-import { sideBySide } from './side-by-side.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -137,7 +136,7 @@ export class ViewReader<Data> implements Snapshot<Data> {
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     const lookups = keys.map((key) => ({ key, own: this.#options.writes?.get(key) }));
     const pairs = new Array<BytePair | undefined>(keys.length);
-    await sideBySide(lookups, maxReadsUnderWay, async (lookup, position) => {
+    await runBounded(lookups, maxReadsUnderWay, async (lookup, position) => {
       pairs[position] = await this.#readPair(lookup);
     });
     return pairs;

@@ -1,4 +1,4 @@
-import { onceAborted, retryPauseMs } from '@flotilla/runtime';
+import { Deadline, onceAborted, retryPauseMs } from '@flotilla/runtime';
 import type { ClientParts } from './client-parts.ts';
 import type { RetryTicket } from './retry-queue.ts';
 import type { TimeBudget } from './time-budget.ts';
@@ -58,11 +58,9 @@ export class Retries {
 
   async #awaitTurn(keys: readonly Uint8Array[]): Promise<void> {
     const { remainingMs, signal } = this.#budget;
-    const leave = (): void => this.#ticket.leave();
-    const timer = Number.isFinite(remainingMs) ? this.#parts.runtime.timers.after(remainingMs, leave) : undefined;
-    onceAborted(signal, leave);
+    const deadline = new Deadline(this.#parts.runtime, { signal, timeoutMs: remainingMs });
+    onceAborted(deadline.signal, () => this.#ticket.leave());
     await this.#ticket.awaitTurn(keys);
-    signal?.removeEventListener('abort', leave);
-    timer?.cancel();
+    deadline.dispose();
   }
 }

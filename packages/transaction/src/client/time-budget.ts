@@ -9,17 +9,17 @@ export const neverAborted: AbortSignal = new AbortController().signal;
 /** How long an operation waits for others' locks, and what its requests are sent with. */
 export class TimeBudget {
   readonly signal: AbortSignal | undefined;
+  protected readonly startMs: number;
+  protected readonly limitMs: number;
   readonly #clock: Clock;
-  readonly #startMs: number;
-  readonly #endMs: number;
   readonly #requestTimeoutMs: number;
   #met: Set<bigint> | undefined;
 
   constructor(clock: Clock, config: TransactionConfig, waitMs: number, signal?: AbortSignal) {
     this.signal = signal;
     this.#clock = clock;
-    this.#startMs = clock.monotonicMs();
-    this.#endMs = this.#startMs + waitMs;
+    this.startMs = clock.monotonicMs();
+    this.limitMs = waitMs;
     this.#requestTimeoutMs = config.requestTimeoutMs;
   }
 
@@ -29,11 +29,11 @@ export class TimeBudget {
   }
 
   get remainingMs(): number {
-    return Math.max(0, this.#endMs - this.#clock.monotonicMs());
+    return Math.max(0, this.limitMs - this.spentMs);
   }
 
   get spentMs(): number {
-    return this.#clock.monotonicMs() - this.#startMs;
+    return this.#clock.monotonicMs() - this.startMs;
   }
 
   /** The options of the next request, which gets its own timeout even if the caller does not wait for locks. */
@@ -51,7 +51,7 @@ export class TimeBudget {
 
   /** @throws {TransactionError} with code `cancelled` once the caller has given up. */
   check(): void {
-    if (this.signal?.aborted === true) throw cancelledBy(this.signal);
+    if (this.signal?.aborted === true) throw cancelledBy(this.signal.reason);
   }
 }
 
@@ -61,12 +61,9 @@ export class TimeBudget {
  * @throws {TransactionError} with code `cancelled`.
  */
 export function unlessCancelled<T>(shared: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return shared;
-  return untilAborted(shared, signal).catch((error: unknown) => {
-    throw signal.aborted ? cancelledBy(signal) : error;
-  });
+  return untilAborted(shared, signal, cancelledBy);
 }
 
-function cancelledBy({ reason: cause }: AbortSignal): TransactionError {
+function cancelledBy(cause: unknown): TransactionError {
   return new TransactionError('cancelled', 'the caller gave up', { cause });
 }

@@ -1,4 +1,5 @@
-import type { CallOptions } from '@flotilla/client';
+import type { RegionCallOptions } from '@flotilla/client/routing';
+import { Deadline } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TimeBudget, unlessCancelled } from '../client/time-budget.ts';
@@ -11,13 +12,10 @@ export class CallTime extends TimeBudget {
     super(runtime.clock, config, timeoutMs, signal);
   }
 
-  override get options(): CallOptions {
-    return { signal: this.signal, timeoutMs: Math.min(maxRequestMs, Math.max(1, Math.ceil(this.remainingMs))) };
+  override get options(): RegionCallOptions {
+    return { signal: this.signal, timeoutMs: this.limitMs, sinceMs: this.startMs };
   }
 }
-
-/** The longest delay that a timer takes. */
-const maxRequestMs = 2 ** 31 - 1;
 
 /**
  * Runs a call of a collection within its time, on a cluster that has collections.
@@ -47,11 +45,11 @@ async function withinGivenTime<Result>(
 ): Promise<Result> {
   const { signal, timeoutMs } = options ?? {};
   // Waits for the scheduler end by the client's default time, so only another time needs a timer of its own.
-  const late = timeoutMs === undefined || timeoutMs >= maxRequestMs ? undefined : new AbortController();
-  const timer = late && parts.runtime.timers.after((timeoutMs as number) + graceMs, () => late.abort());
+  const late =
+    timeoutMs === undefined ? undefined : new Deadline(parts.runtime, { signal, timeoutMs: timeoutMs + graceMs });
   try {
     if (parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
-    const either = late && signal ? AbortSignal.any([late.signal, signal]) : (late?.signal ?? signal);
+    const either = late?.signal ?? signal;
     const time = new CallTime(parts, { signal: either, timeoutMs });
     time.check();
     const checking = parts.requireCollections(either);
@@ -62,7 +60,7 @@ async function withinGivenTime<Result>(
     if (error.code !== 'cancelled' || signal?.aborted === true) throw error;
     throw new TransactionError('unavailable', `the cluster did not answer within ${timeoutMs} ms`);
   } finally {
-    timer?.cancel();
+    late?.dispose();
   }
 }
 

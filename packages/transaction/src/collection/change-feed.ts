@@ -128,7 +128,7 @@ export class ChangeFeed {
     const { maxWaitMs: waitMs, requests } = this.#parts;
     const { endKey, startKey } = boundsOf(tile, this.#range);
     const build = (context: kvrpcpb.Context) => ({ context, startKey, endKey, after, waitMs });
-    // Without a signal a request takes a much cheaper way. The poll of a watch that has ended runs out by itself.
+    // Several watches share a poll, so it has no signal and runs out by itself.
     const { options } = new CallTime(this.#parts);
     // After a failure or a split the next round finds out more.
     void requests

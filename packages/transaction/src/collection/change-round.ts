@@ -1,7 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { runBounded } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
-import { sideBySide } from '../client/side-by-side.ts';
 import type { SnapshotReader } from '../client/snapshot-reader.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { CallTime } from './call-time.ts';
@@ -66,7 +66,7 @@ export class ChangeRound {
 
   /** @throws {TransactionError} with code `snapshotExpired` if the history is gone; or what a request failed of. */
   async run(): Promise<ChangeBatch> {
-    await sideBySide(await tilesOf(this.#parts, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
+    await runBounded(await tilesOf(this.#parts, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
     this.#keepUpTo(this.#upTo);
     // A region that has merged meanwhile may have answered for two tiles.
     const changes = this.#changes.sort(byVersion).filter((change, at, all) => {
@@ -102,14 +102,14 @@ export class ChangeRound {
         });
       };
       const routed: Uint8Array = from;
-      // A request without a signal takes a much cheaper way, and no watcher waits for a round that it has left.
+      // No watcher waits for a round that it has left, and giving a request up would put its store in doubt.
       time.check();
       const { region, response } = await requests.byClusterKey(
         'watch',
         routed,
         flotillapb.Transactions.kvReadChanges,
         build,
-        { timeoutMs: time.options.timeoutMs },
+        { ...time.options, signal: undefined },
       );
       if (response.errors.length > 0) {
         await this.#reader.settle(response.errors, time);

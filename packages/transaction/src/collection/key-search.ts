@@ -28,10 +28,7 @@ export async function searchKey(
 ): Promise<KeyPlaces> {
   const inCollections = async (): Promise<readonly string[]> => {
     const names = (await client.collections({ signal })).filter((name) => includes(name)).slice(0, maxCollections);
-    // Each read gets a signal of its own, since Node warns of many listeners on one.
-    const has = (name: string) => {
-      return client.collection(name, { keys: 'bytes' }).has(key, { signal: AbortSignal.any([signal]) });
-    };
+    const has = (name: string) => client.collection(name, { keys: 'bytes' }).has(key, { signal });
     const found = await Promise.all(names.map((name) => has(name).catch(() => false)));
     return names.filter((_name, at) => found[at]);
   };

@@ -1,10 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { retryPauseMs } from '@flotilla/runtime';
+import { retryPauseMs, runBounded } from '@flotilla/runtime';
 import type { ClientParts } from '../client/client-parts.ts';
 import { maxReadsUnderWay } from '../client/read-view.ts';
 import type { RetryQueue } from '../client/retry-queue.ts';
-import { sideBySide } from '../client/side-by-side.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { unlessCancelled } from '../client/time-budget.ts';
 import type { ClientTransaction } from '../client/transaction.ts';
@@ -96,7 +95,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     return withinTime(this.#parts, options, async (time) => {
       const reader = await freshReader(this.#parts, time);
       const values = new Array<Value | undefined>(stored.length);
-      await sideBySide(stored, maxReadsUnderWay, async (key, at) => {
+      await runBounded(stored, maxReadsUnderWay, async (key, at) => {
         const value = await reader.get(key, time);
         values[at] = value && this.#shape.decode(key, value);
       });
