@@ -66,12 +66,8 @@ function tests(target, { projects = projectsWith(target), parallel = 1, environm
 }
 
 /** As many workers as there are cores: one project on each. */
-function unitTests() {
-  return tests('test', {
-    projects: projectsWith('test').filter((project) => isThorough || hasQuickTests(project)),
-    parallel: availableParallelism(),
-    environment: { VITEST_MAX_WORKERS: '1' },
-  });
+function unitTests(projects = projectsWith('test')) {
+  return tests('test', { projects, parallel: availableParallelism(), environment: { VITEST_MAX_WORKERS: '1' } });
 }
 
 /** Installs the package and runs its main job, all with the given `node` and the npm beside it. */
@@ -113,8 +109,14 @@ function chaos() {
 }
 
 async function quickTests() {
-  await step('unit and simulation tests', unitTests);
-  await step('main job', () => mainJob(process.execPath));
+  const projects = projectsWith('test').filter(hasQuickTests);
+  const isSimulation = ({ name }) => name === '@flotilla/sim';
+  // The two longest files run beside the others. At the end of the run, each would leave a core idle.
+  const longest = async () => {
+    await step('simulation', () => unitTests(projects.filter(isSimulation)));
+    await step('main job', () => mainJob(process.execPath));
+  };
+  await Promise.all([step('unit tests', () => unitTests(projects.filter((each) => !isSimulation(each)))), longest()]);
 }
 
 async function thoroughTests() {
