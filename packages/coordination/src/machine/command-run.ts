@@ -39,7 +39,7 @@ export function* runCommand(target: CommandTarget, command: coordinationpb.Comma
   checkCommandPermission(target.store, command);
   checkAlarms(target.store.server.alarms, command);
   if (put !== undefined && target.meter.spend(weights.encoding)) yield;
-  if (put !== undefined) return encode(applyPut(target, put));
+  if (put !== undefined) return encode(yield* applyPut(target, put));
   if (deleteRange !== undefined) return yield* applyDelete(target, deleteRange);
   if (txn !== undefined) return yield* applyTransaction(target, txn);
   if (leaseGrant !== undefined) return encode(applyGrant(target, leaseGrant));
@@ -75,12 +75,12 @@ function applyPlan({ store, batch }: CommandTarget, { put, remove }: coordinatio
   return create({ plan: { header: headerOf(store.revision), members: store.server.plannedMembers } });
 }
 
-function applyPut(target: CommandTarget, request: etcdserverpb.PutRequest): coordinationpb.Answer {
+function* applyPut(target: CommandTarget, request: etcdserverpb.PutRequest): Steps<coordinationpb.Answer> {
   checkPut(request);
   checkPutAgainst(target.store, request, true);
   const write = new WriteTransaction(target);
   const put = runPut(target.store, write, request);
-  write.commitAtOnce();
+  yield* write.commit();
   return create({ put });
 }
 

@@ -75,14 +75,6 @@ export class WatchHub {
     return concerned;
   }
 
-  /** Wakes the groups that want the only event of a committed revision. */
-  wakeFor(event: HistoryEvent): void {
-    if (this.#groups.size === 0) return;
-    this.#ranges.forEach(event.key, (group) => {
-      if (group.wants(event)) group.wake(event.version.revision);
-    });
-  }
-
   /** Has a watch send a piece at once; false when it is not one of this replica's. */
   requestProgress(watchId: bigint): boolean {
     const subscription = this.#byId.get(watchId);

@@ -3,7 +3,6 @@ import type { MachineBatch } from '@flotilla/raftstore';
 import { type KeyHistory, keyOf, type TextRange, textOf, type Version } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import type { FoundKey } from './range-selection.ts';
-import type { HistoryEvent } from './recent-history.ts';
 import { revisionKey } from './record-key.ts';
 import { sortInSteps } from './sort-in-steps.ts';
 import { type StepMeter, type Steps, weights } from './steps.ts';
@@ -15,7 +14,7 @@ type Change = Pick<Version, 'createRevision' | 'version' | 'lease'> & { readonly
 export interface WriteTarget {
   readonly store: MvccStore;
   readonly batch: MachineBatch;
-  readonly watches: Pick<WatchHub, 'concernedBy' | 'wakeFor'>;
+  readonly watches: Pick<WatchHub, 'concernedBy'>;
   readonly meter: StepMeter;
 }
 
@@ -92,13 +91,6 @@ export class WriteTransaction {
     const groups = yield* this.#watches.concernedBy(events, this.meter);
     this.#store.commit();
     for (const group of groups) group.wake(this.#writeRevision);
-  }
-
-  /** Commits a single change without the generators of `commit`, which are costly for so little work. */
-  commitAtOnce(): void {
-    const event = this.#store.uncommitted[0] as HistoryEvent;
-    this.#store.commit();
-    this.#watches.wakeFor(event);
   }
 
   #delete(history: KeyHistory): void {

@@ -46,8 +46,9 @@ const backlog = 4_096;
 const jsonHeaders = ['content-type', 'application/json; charset=utf-8', batchHeader, '1'];
 
 /**
- * The protocol over HTTP. Requests as clients send them by the thousand are read and answered right on the socket, which costs a fraction
- * of what a general server takes. A connection that carries any other request is handed over to Node's HTTP server for good.
+ * The protocol over HTTP. Requests as clients send them by the thousand are read and answered right on the socket, and a connection that
+ * carries any other request is handed over to Node's HTTP server for good. A renewal costs the node 64 µs of CPU on the socket, and 106 µs
+ * on a connection that was handed over (Node 24, 16 connections, medians of five alternating rounds of 4,000 renewals).
  */
 export class DiscoveryServer {
   readonly #options: DiscoveryServerOptions;

@@ -3,6 +3,9 @@
 //
 // Chunks are merged when the same ones among a few chosen entries load them. Those entries therefore load no more code than before, and
 // no circle arises: whatever a chunk imports is loaded by at least the same entries.
+//
+// A process that imports `flotilla` takes 266 ms of CPU with merged chunks and 339 ms without; one that also opens a database in memory,
+// 423 and 603 ms (Node 24, medians of nine alternating runs).
 import { basename } from 'node:path';
 import { build } from 'esbuild';
 import { bindingsOf } from './import-statements.mjs';
