@@ -1,5 +1,12 @@
 import { defaultEtcdVersion } from '@flotilla/etcd-server';
-import { type ProgramOption, programOption, protectionRows, siteRows } from '@flotilla/program';
+import {
+  type OptionRow,
+  type ProgramOption,
+  programOptions,
+  protectionRows,
+  type ShortRow,
+  siteRows,
+} from '@flotilla/program';
 import type { StorageNodeConfig } from './config.ts';
 
 /** One option of a node, in a group of the help. */
@@ -7,7 +14,7 @@ export interface NodeOption extends ProgramOption<keyof StorageNodeConfig> {
   readonly group: 'Node' | 'Cluster' | "etcd's clients" | 'Logs' | 'Raft';
 }
 
-type Row = readonly [NodeOption['key'], NodeOption['argument'], NodeOption['description']];
+type Row = OptionRow<NodeOption['key']> | ShortRow<NodeOption['key']>;
 
 const nodeRows: readonly Row[] = [
   ['dataDir', '<path>', 'where the node keeps everything'],
@@ -26,6 +33,8 @@ const nodeRows: readonly Row[] = [
   ],
   ['scrubBytesPerSecond', '<bytes>', 'the rate at which the data are verified in the background; 0 turns that off'],
   ['shutdownTimeoutMs', '<ms>', 'the longest a shutdown spends on handing leadership away'],
+  ...protectionRows,
+  ...siteRows,
 ];
 const clusterRows: readonly Row[] = [
   ['join', '<host:port,...>', 'addresses of the cluster; empty nodes that all list each other and themselves found it'],
@@ -91,36 +100,9 @@ const raftRows: readonly Row[] = [
   ['consistencyChecksPerSecond', '<regions>', 'comparisons that the store begins in a second at most'],
 ];
 
-const textKeys = new Set<NodeOption['key']>([
-  'dataDir',
-  'listen',
-  'advertise',
-  'http',
-  'console',
-  'renewal',
-  'join',
-  'scheduler',
-  'schedulerListen',
-  'coordination',
-  'etcdSnapshot',
-  'etcdAutoCompactionMode',
-  'etcdAutoCompactionRetention',
-  'etcdVersion',
-  'etcdListen',
-  'etcdAdvertise',
-  'etcdName',
-  'etcdCertFile',
-  'etcdKeyFile',
-  'etcdTrustedCaFile',
-  'etcdMetricsListen',
-  'logLevel',
-  'logFormat',
-]);
-
 /** Every option of a node, in the order of the help. */
 export const nodeOptions: readonly NodeOption[] = [
   ...rowsOf('Node', nodeRows),
-  ...[...protectionRows, ...siteRows].map((row) => ({ ...programOption('FLOTILLA_', row), group: 'Node' as const })),
   ...rowsOf('Cluster', clusterRows),
   ...rowsOf("etcd's clients", etcdRows),
   ...rowsOf('Logs', logRows),
@@ -128,9 +110,5 @@ export const nodeOptions: readonly NodeOption[] = [
 ];
 
 function rowsOf(group: NodeOption['group'], rows: readonly Row[]): NodeOption[] {
-  return rows.map(([key, argument, description]) => {
-    const valueType = textKeys.has(key) ? 'text' : 'number';
-    const type = argument === '' ? 'flag' : valueType;
-    return { ...programOption('FLOTILLA_', { key, argument, type, description }), group };
-  });
+  return programOptions('FLOTILLA_', rows).map((option) => ({ ...option, group }));
 }

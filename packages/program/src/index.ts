@@ -3,7 +3,14 @@ export { answerCommandLine, type CommandLineProcess } from './answer-command-lin
 export { type CommandLine, type CommandLineOutput, readCommandLine } from './command-line.ts';
 export { type ExitCode, exitCode } from './exit-code.ts';
 export { cureOf } from './file-failure.ts';
-export { type ForeignOption, type OptionRow, type ProgramOption, programOption } from './option.ts';
+export {
+  type ForeignOption,
+  type OptionRow,
+  type ProgramOption,
+  programOption,
+  programOptions,
+  type ShortRow,
+} from './option.ts';
 export {
   addressList,
   dialAddress,

@@ -31,3 +31,21 @@ export function programOption<Key extends string>(
   const words = row.key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   return { ...row, flag: `--${words}`, environment: `${prefix}${words.replaceAll('-', '_').toUpperCase()}` };
 }
+
+/** An option in short. An empty argument makes it a flag, a unit such as `<ms>` a number, and any other a text. */
+export type ShortRow<Key extends string> = readonly [key: Key, argument: string, description: string];
+
+const units = /^<(bytes|entries|factor|ms|regions|replicas|ticks)>$/;
+
+/** {@link programOption} for each of the rows, in their order. */
+export function programOptions<Key extends string>(
+  prefix: ProgramOption['environment'],
+  rows: readonly (OptionRow<Key> | ShortRow<Key>)[],
+): ProgramOption<Key>[] {
+  return rows.map((row) => {
+    if ('key' in row) return programOption(prefix, row);
+    const [key, argument, description] = row;
+    const valueType = units.test(argument) ? 'number' : 'text';
+    return programOption(prefix, { key, argument, type: argument === '' ? 'flag' : valueType, description });
+  });
+}

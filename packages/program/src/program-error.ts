@@ -1,15 +1,8 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 import { isFileFailure } from './file-failure.ts';
 
 /** Why a program does not start, or has stopped; the message tells a person what to do about it. */
-export abstract class ProgramError<Code extends string, ExitCode extends number> extends FlotillaError {
-  readonly code: Code;
-
-  constructor(code: Code, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.code = code;
-  }
-
+export abstract class ProgramError<Code extends string, ExitCode extends number> extends CodedError<Code> {
   abstract get exitCode(): ExitCode;
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
-import { FlotillaError, type Runtime, type TimerHandle } from '@flotilla/runtime';
+import { CodedError, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { RegionSnapshot, SnapshotScanOptions } from './command-result.ts';
 import type { RegionFlow } from './peer/region-flow.ts';
 
@@ -19,14 +19,8 @@ import type { RegionFlow } from './peer/region-flow.ts';
 export type RegionSnapshotErrorCode = 'keyNotInRegion' | 'unknownColumnFamily' | 'snapshotExpired' | 'snapshotClosed';
 
 /** A read outside what a region snapshot holds, or after its end. */
-export class RegionSnapshotError extends FlotillaError {
-  readonly code: RegionSnapshotErrorCode;
-
-  constructor(code: RegionSnapshotErrorCode, message: string) {
-    super(message);
-    this.name = 'RegionSnapshotError';
-    this.code = code;
-  }
+export class RegionSnapshotError extends CodedError<RegionSnapshotErrorCode> {
+  override name = 'RegionSnapshotError';
 }
 
 /** Limits on the region snapshots of a store. */

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 
 /** Why a store cannot be opened or has stopped. */
 export type RaftStoreErrorCode =
@@ -22,14 +22,8 @@ export type RaftStoreErrorCode =
   | 'internalError';
 
 /** A store that cannot be opened or has had to stop. */
-export class RaftStoreError extends FlotillaError {
-  readonly code: RaftStoreErrorCode;
-
-  constructor(code: RaftStoreErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'RaftStoreError';
-    this.code = code;
-  }
+export class RaftStoreError extends CodedError<RaftStoreErrorCode> {
+  override name = 'RaftStoreError';
 }
 
 /** Names what stopped a store: a full disk, a disk that fails, a damaged record, or a defect. */

@@ -1,4 +1,5 @@
 import { firstWhere } from '@flotilla/runtime';
+import { compareKeys } from './key-range.ts';
 
 /** Length of an abbreviated key: six bytes fit a number exactly. */
 const abbreviatedBytes = 6;
@@ -32,7 +33,7 @@ export class KeyRun {
 
   /** Whether `key` is the key at `index`. */
   isAt(index: number, key: Uint8Array): boolean {
-    return index >= 0 && compareBytes(key, this.#keys[index] as Uint8Array) === 0;
+    return index >= 0 && compareKeys(key, this.#keys[index] as Uint8Array) === 0;
   }
 
   /** The index of the highest key at or below `key`, or -1 if all keys are higher. */
@@ -46,7 +47,7 @@ export class KeyRun {
     if (low + stride < high && (abbreviations[low + stride] as number) > wanted) high = low + stride;
     const firstAbove = firstWhere(low, high, (index) => {
       const found = abbreviations[index] as number;
-      return wanted === found && !isExact ? compareBytes(key, this.#keys[index] as Uint8Array) < 0 : wanted < found;
+      return wanted === found && !isExact ? compareKeys(key, this.#keys[index] as Uint8Array) < 0 : wanted < found;
     });
     return firstAbove - 1;
   }
@@ -106,16 +107,6 @@ export class KeyRun {
     this.#abbreviations = [];
     for (const key of this.#keys) this.#abbreviations.push(this.#abbreviate(key));
   }
-}
-
-/** Byte order of two keys. For short keys this loop is faster than a call of `Buffer.compare`. */
-function compareBytes(left: Uint8Array, right: Uint8Array): number {
-  const length = Math.min(left.length, right.length);
-  for (let at = 0; at < length; at += 1) {
-    const difference = (left[at] as number) - (right[at] as number);
-    if (difference !== 0) return difference;
-  }
-  return left.length - right.length;
 }
 
 /**

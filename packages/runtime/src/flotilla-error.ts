@@ -3,3 +3,13 @@ export abstract class FlotillaError extends Error {
   /** Names the kind of failure, and stays the same from version to version. */
   abstract readonly code: string;
 }
+
+/** An error whose kinds of failure are one set of codes. A subclass gives itself its `name`. */
+export abstract class CodedError<Code extends string> extends FlotillaError {
+  readonly code: Code;
+
+  constructor(code: Code, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}

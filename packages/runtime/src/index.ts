@@ -23,7 +23,7 @@ export {
 export { createElapsedClock } from './elapsed-clock.ts';
 export { hasCode } from './error-code.ts';
 export { firstWhere } from './first-where.ts';
-export { FlotillaError } from './flotilla-error.ts';
+export { CodedError, FlotillaError } from './flotilla-error.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';

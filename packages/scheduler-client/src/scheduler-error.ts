@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 
 /**
  * Why a call to the scheduler failed.
@@ -32,14 +32,8 @@ export type SchedulerErrorCode =
   | 'unknown';
 
 /** A failed call to the scheduler. */
-export class SchedulerError extends FlotillaError {
-  readonly code: SchedulerErrorCode;
-
-  constructor(code: SchedulerErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'SchedulerError';
-    this.code = code;
-  }
+export class SchedulerError extends CodedError<SchedulerErrorCode> {
+  override name = 'SchedulerError';
 }
 
 /** A member cannot be sure that it leads, and refused a call before the call had any effect. So every call may be repeated. */

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import type { KeyRange } from '@flotilla/engine';
 import type { Codec } from '@flotilla/protocol';
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 import type { StateStorage } from './state-storage.ts';
 
 /**
@@ -136,14 +136,10 @@ export function decodeJson(bytes: Uint8Array | undefined, what: string): unknown
 }
 
 /** Data on disk that this code cannot go on from; nothing has been changed. */
-export class SchedulerDataError extends FlotillaError {
-  readonly code: 'formatVersionMismatch' | 'notASchedulerDatabase' | 'schedulerDataCorrupted' | 'otherCluster';
-
-  constructor(code: SchedulerDataError['code'], message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'SchedulerDataError';
-    this.code = code;
-  }
+export class SchedulerDataError extends CodedError<
+  'formatVersionMismatch' | 'notASchedulerDatabase' | 'schedulerDataCorrupted' | 'otherCluster'
+> {
+  override name = 'SchedulerDataError';
 }
 
 function letter(text: string): Uint8Array {

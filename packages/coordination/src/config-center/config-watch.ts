@@ -2,6 +2,7 @@ import { whenAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import type { Watch, WatchEvent, WatchUpdate } from '../backend/watch.ts';
+import { ClosableIterator } from '../closable-iterator.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
 import type { ConfigChange, ConfigValue } from './config-value.ts';
 
@@ -35,7 +36,7 @@ export interface ConfigWatchContext {
 }
 
 /** A watch of the values in `range`. */
-export class BackendConfigWatch implements ConfigWatch {
+export class BackendConfigWatch extends ClosableIterator<ConfigChange> implements ConfigWatch {
   readonly #context: ConfigWatchContext;
   readonly #range: KeyRange;
   /** Ends reads and the watch beneath. */
@@ -45,6 +46,7 @@ export class BackendConfigWatch implements ConfigWatch {
   readonly #standing: Promise<Beginning>;
 
   constructor(context: ConfigWatchContext, range: KeyRange, { signal, initial, fromVersion }: ConfigWatchOptions) {
+    super();
     this.#context = context;
     this.#range = range;
     this.#unlink = whenAborted(signal, () => this.#end.abort(signal?.reason));
@@ -62,21 +64,9 @@ export class BackendConfigWatch implements ConfigWatch {
     return this.#changes.next();
   }
 
-  async return(): Promise<IteratorResult<ConfigChange, void>> {
-    this.#end.abort();
-    return this.#changes.return();
-  }
-
   async close(): Promise<void> {
-    await this.return();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return();
+    this.#end.abort();
+    await this.#changes.return();
   }
 
   #open(startRevision: bigint | undefined): Watch {

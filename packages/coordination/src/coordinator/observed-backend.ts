@@ -19,6 +19,7 @@ import type {
   TransactionResult,
 } from '../backend/transaction.ts';
 import type { Watch, WatchRequest, WatchUpdate } from '../backend/watch.ts';
+import { ClosableIterator } from '../closable-iterator.ts';
 import { checkOptionsOf, checkRequestOf } from './backend-options.ts';
 import type { CallObserver } from './call-observer.ts';
 import type { RetryPolicy } from './retry-policy.ts';
@@ -150,11 +151,12 @@ function mayRetry(error: unknown): boolean {
 }
 
 /** A watch that is counted while it is open. */
-class CountedWatch implements Watch {
+class CountedWatch extends ClosableIterator<WatchUpdate> implements Watch {
   readonly #watch: Watch;
   #ended: (() => void) | undefined;
 
   constructor(watch: Watch, metrics: { watchOpened(): void; watchClosed(): void }) {
+    super();
     this.#watch = watch;
     metrics.watchOpened();
     this.#ended = () => metrics.watchClosed();
@@ -171,11 +173,6 @@ class CountedWatch implements Watch {
     }
   }
 
-  async return(): Promise<IteratorResult<WatchUpdate>> {
-    await this.close();
-    return { done: true, value: undefined };
-  }
-
   requestProgress(): void {
     this.#watch.requestProgress();
   }
@@ -183,14 +180,6 @@ class CountedWatch implements Watch {
   async close(): Promise<void> {
     this.#end();
     await this.#watch.close();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #end(): void {

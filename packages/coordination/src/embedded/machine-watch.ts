@@ -3,6 +3,7 @@ import { backoffMs, type Runtime, type TimerHandle, whenAborted, withOwnBytes } 
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { fromWireEvent, toWireWatch } from '../backend/wire-message.ts';
+import { ClosableIterator } from '../closable-iterator.ts';
 import type { MachineCaller } from './machine-caller.ts';
 import type { MachineChannel } from './machine-channel.ts';
 
@@ -31,7 +32,7 @@ type Step =
   | { readonly type: 'lost'; readonly error?: unknown };
 
 /** A watch over a machine's subscriptions, one after another: each begins after the last revision that was taken in. */
-export class MachineWatch implements Watch {
+export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch {
   readonly #request: WatchRequest;
   readonly #options: MachineWatchOptions;
   /** The next revision of interest, once known. */
@@ -57,6 +58,7 @@ export class MachineWatch implements Watch {
   #isEnded = false;
 
   constructor(request: WatchRequest, options: MachineWatchOptions) {
+    super();
     this.#request = withOwnBytes(request);
     this.#options = options;
     whenAborted(options.signal, this.#onAbort);
@@ -75,15 +77,6 @@ export class MachineWatch implements Watch {
     }
   }
 
-  async return(): Promise<IteratorResult<WatchUpdate, undefined>> {
-    this.#finish();
-    return done;
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
   requestProgress(): void {
     if (this.#isEnded) return;
     this.#wanted = { revision: undefined };
@@ -91,10 +84,6 @@ export class MachineWatch implements Watch {
   }
 
   async close(): Promise<void> {
-    this.#finish();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
     this.#finish();
   }
 

@@ -3,6 +3,7 @@ import { whenAborted, withOwnBytes } from '@flotilla/runtime';
 import { BackendError } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { fromWireEvent, revisionOf, toWireWatch } from '../backend/wire-message.ts';
+import { ClosableIterator } from '../closable-iterator.ts';
 import type { EtcdConnection, EtcdStream } from './etcd-connection.ts';
 import { EndpointError } from './etcd-endpoint.ts';
 import { etcdFailure, watchRefusal } from './etcd-failure.ts';
@@ -21,7 +22,7 @@ type StreamEnd = 'again' | 'over';
  *
  * Invariant: `#next` is the first revision that the reader has not been told about; a stream that takes over begins there.
  */
-export class EtcdWatch implements Watch {
+export class EtcdWatch extends ClosableIterator<WatchUpdate> implements Watch {
   readonly #connection: EtcdConnection;
   readonly #request: WatchRequest;
   readonly #currentRevision: (signal: AbortSignal) => Promise<bigint>;
@@ -46,6 +47,7 @@ export class EtcdWatch implements Watch {
     signal: AbortSignal | undefined,
     currentRevision: (signal: AbortSignal) => Promise<bigint>,
   ) {
+    super();
     this.#connection = connection;
     this.#request = withOwnBytes(request);
     this.#next = request.startRevision === undefined || request.startRevision <= 0n ? undefined : request.startRevision;
@@ -60,15 +62,6 @@ export class EtcdWatch implements Watch {
     return this.#updates.take();
   }
 
-  async return(): Promise<IteratorResult<WatchUpdate>> {
-    await this.close();
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
   requestProgress(): void {
     void this.#wantProgress();
   }
@@ -81,10 +74,6 @@ export class EtcdWatch implements Watch {
   async close(): Promise<void> {
     this.#stopping.abort();
     await this.#running;
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   async #run(): Promise<void> {

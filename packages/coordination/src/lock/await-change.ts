@@ -1,6 +1,7 @@
 import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange } from '../backend/key-value.ts';
+import type { WatchEvent, WatchRequest } from '../backend/watch.ts';
 import { ClosedError, coordinationErrorOf } from '../coordination-error.ts';
 
 /** A change to wait for. */
@@ -24,14 +25,25 @@ export async function awaitChange(
   signal: AbortSignal,
   action: string,
 ): Promise<'changed' | 'unknown'> {
-  signal.throwIfAborted();
   const { range, type, fromRevision } = change;
-  const ignore = type === 'put' ? 'delete' : 'put';
-  const watch = backend.watch({ ...range, startRevision: fromRevision, ignore }, { signal });
+  const request = { ...range, startRevision: fromRevision, ignore: type === 'put' ? 'delete' : 'put' } as const;
+  for await (const _event of eventsOf(backend, request, signal, action)) return 'changed';
+  return 'unknown';
+}
+
+/** The events of a watch, which end only where its history is compacted. Throws as {@link awaitChange} does. */
+export async function* eventsOf(
+  backend: CoordinationBackend,
+  request: WatchRequest,
+  signal: AbortSignal,
+  action: string,
+): AsyncGenerator<WatchEvent, void> {
+  signal.throwIfAborted();
+  const watch = backend.watch(request, { signal });
   try {
     for await (const update of watch) {
-      if (update.type === 'compacted') return 'unknown';
-      if (update.type === 'events' && update.events.length > 0) return 'changed';
+      if (update.type === 'compacted') return;
+      if (update.type === 'events') yield* update.events;
     }
   } catch (error) {
     signal.throwIfAborted();

@@ -6,6 +6,7 @@ import { callPersistently } from '../persistent-call.ts';
 import { openSession } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
+import { leaseKeysOf } from './line-layout.ts';
 import { defaultTtlMs, type LineOptions, lineName } from './line-options.ts';
 import type { LockCallOptions } from './lock.ts';
 import { intervalWithin } from './session-hold.ts';
@@ -144,7 +145,7 @@ export class DoubleBarrier {
   /** Deletes the last participant's key and `ready`, unless another participant has come meanwhile. */
   async #closeDoor(key: Uint8Array, signal: AbortSignal): Promise<void> {
     const { backend, runtime } = this.#options;
-    const { key: from, end } = this.#waiterRange();
+    const { key: from, end } = leaseKeysOf(`${this.#name}/waiters`);
     const absent = { target: 'createRevision', createRevision: 0n, result: '=' } as const;
     const request = {
       compare: [
@@ -170,7 +171,7 @@ export class DoubleBarrier {
     const request = {
       compare: [],
       success: [
-        { type: 'range', ...this.#waiterRange(), sort, keysOnly: true },
+        { type: 'range', ...leaseKeysOf(`${this.#name}/waiters`), sort, keysOnly: true },
         { type: 'range', key: this.#readyKey(), keysOnly: true },
       ],
     } as const;
@@ -187,11 +188,6 @@ export class DoubleBarrier {
 
   #readyKey(): Uint8Array {
     return Buffer.from(`${this.#name}/ready`);
-  }
-
-  /** A lease id begins with a digit or a letter up to f. */
-  #waiterRange(): { readonly key: Uint8Array; readonly end: Uint8Array } {
-    return { key: Buffer.from(`${this.#name}/waiters/0`), end: Buffer.from(`${this.#name}/waiters/g`) };
   }
 }
 

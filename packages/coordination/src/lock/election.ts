@@ -1,10 +1,8 @@
 import { assert, optionCheck } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { ScopeOptions } from '../call-scope.ts';
-import { ClosedError, coordinationErrorOf } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
-import { awaitChange } from './await-change.ts';
+import { awaitChange, eventsOf } from './await-change.ts';
 import { HoldKeeper } from './hold-keeper.ts';
 import { rivalsOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
@@ -140,25 +138,11 @@ export class Election implements AsyncDisposable {
 
   /** Yields a leader's proclamations from a revision on, until its leadership ends or the history is compacted. */
   async *#follow(leader: KeyValue, startRevision: bigint, signal: AbortSignal): AsyncGenerator<Leader, void> {
-    const { backend } = this.#options;
-    const watch = backend.watch({ key: leader.key, startRevision }, { signal });
-    try {
-      for await (const update of watch) {
-        if (update.type === 'compacted') return;
-        if (update.type === 'progress') continue;
-        for (const { type, kv } of update.events) {
-          if (type === 'delete') return;
-          yield leaderOf(kv);
-        }
-      }
-    } catch (error) {
-      signal.throwIfAborted();
-      throw error instanceof BackendError ? coordinationErrorOf(error, 'observing an election') : error;
-    } finally {
-      await watch.close();
+    const request = { key: leader.key, startRevision };
+    for await (const { type, kv } of eventsOf(this.#options.backend, request, signal, 'observing an election')) {
+      if (type === 'delete') return;
+      yield leaderOf(kv);
     }
-    signal.throwIfAborted();
-    throw new ClosedError('observing an election: the watch was ended');
   }
 
   #look(signal: AbortSignal): ReturnType<typeof firstInLine> {

@@ -25,8 +25,11 @@ export function placeKey(name: string, leaseId: bigint, kind: PlaceKind): Uint8A
  */
 export function rivalsOf(name: string, kind: PlaceKind): KeyRange & { readonly end: Uint8Array } {
   const { key, end } = prefixRange(Buffer.from(`${name}/`));
-  if (kind === 'exclusive') return { key, end };
-  // A lease id begins with a digit or a letter up to f.
+  return kind === 'exclusive' ? { key, end } : leaseKeysOf(name);
+}
+
+/** The range of the keys `<name>/<lease id>`: a lease id begins with a digit or a letter up to f. */
+export function leaseKeysOf(name: string): KeyRange & { readonly end: Uint8Array } {
   return { key: Buffer.from(`${name}/0`), end: Buffer.from(`${name}/g`) };
 }
 

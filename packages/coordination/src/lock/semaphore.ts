@@ -6,6 +6,7 @@ import { callPersistently } from '../persistent-call.ts';
 import { SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
 import { HoldKeeper } from './hold-keeper.ts';
+import { leaseKeysOf } from './line-layout.ts';
 import { type LineOptions, lineName } from './line-options.ts';
 import { SessionHold, type SessionHoldOptions } from './session-hold.ts';
 import type { HeldKey, Turn } from './stand-in-line.ts';
@@ -103,7 +104,11 @@ export class Semaphore implements AsyncDisposable {
       const { count, revision } = await this.#count(signal);
       if (count < this.permits) break;
       if (onlyIfFree) return undefined;
-      const change = { range: this.#permitRange(), type: 'delete', fromRevision: revision + 1n } as const;
+      const change = {
+        range: leaseKeysOf(`${this.#name}/permits`),
+        type: 'delete',
+        fromRevision: revision + 1n,
+      } as const;
       await awaitChange(backend, change, signal, 'waiting for a permit');
     }
     const { createRevision } = place;
@@ -127,12 +132,7 @@ export class Semaphore implements AsyncDisposable {
 
   async #count(signal: AbortSignal): Promise<{ readonly count: number; readonly revision: bigint }> {
     const { backend, runtime } = this.#options;
-    const range = { ...this.#permitRange(), countOnly: true };
+    const range = { ...leaseKeysOf(`${this.#name}/permits`), countOnly: true };
     return callPersistently(runtime, signal, 'counting permits', (options) => backend.range(range, options));
-  }
-
-  /** A lease id begins with a digit or a letter up to f. */
-  #permitRange(): { readonly key: Uint8Array; readonly end: Uint8Array } {
-    return { key: Buffer.from(`${this.#name}/permits/0`), end: Buffer.from(`${this.#name}/permits/g`) };
   }
 }

@@ -1,4 +1,4 @@
-import type { Runtime, Timers } from '@flotilla/runtime';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
@@ -139,13 +139,6 @@ async function tidy({ runtime, onAbandoned, what }: LineRequest, session: Sessio
     runtime.logger.warn('the lease of an abandoned place in line is left to run out', { what, error });
   });
   onAbandoned(closing);
-  await within(runtime.timers, tidyMs, closing);
-}
-
-/** Waits for `promise`, for at most so long. */
-async function within(timers: Timers, limitMs: number, promise: Promise<void>): Promise<void> {
-  const done = new AbortController();
-  const limit = timers.sleep(limitMs, done.signal).catch(() => {});
-  await Promise.race([promise, limit]);
-  done.abort();
+  using patience = new Deadline(runtime, { timeoutMs: tidyMs });
+  await untilAborted(closing, patience.signal).catch(() => {});
 }

@@ -1,4 +1,5 @@
 import { whenAborted } from '@flotilla/runtime';
+import { ClosableIterator } from '../closable-iterator.ts';
 import type { InstanceFeed } from './instance-feed.ts';
 import { callerError } from './registry-error.ts';
 import type { ServiceList, ServiceQuery } from './service-info.ts';
@@ -27,7 +28,7 @@ export interface FeedWatchOptions {
 }
 
 /** The watch of a feed: nothing waits in it but its readers, since a list is made when one is read. */
-export class FeedWatch implements ServiceWatch {
+export class FeedWatch extends ClosableIterator<ServiceList> implements ServiceWatch {
   readonly #options: FeedWatchOptions;
   readonly #readers: Reader[] = [];
   readonly #unsubscribe: () => void;
@@ -37,6 +38,7 @@ export class FeedWatch implements ServiceWatch {
   #isEnded = false;
 
   constructor(options: FeedWatchOptions) {
+    super();
     this.#options = options;
     this.#refusals = options.feed.refusals;
     this.#unsubscribe = options.feed.subscribe(() => this.#serve());
@@ -55,21 +57,8 @@ export class FeedWatch implements ServiceWatch {
     });
   }
 
-  async return(): Promise<IteratorResult<ServiceList>> {
-    this.#end();
-    return { done: true, value: undefined };
-  }
-
   async close(): Promise<void> {
     this.#end();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#end();
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
   }
 
   readonly #end = (): void => {

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 
 /**
  * Why a snapshot cannot be read.
@@ -10,12 +10,6 @@ import { FlotillaError } from '@flotilla/runtime';
 export type SnapshotErrorCode = 'notReadable' | 'notADatabase' | 'damaged';
 
 /** A snapshot that cannot be read. */
-export class SnapshotError extends FlotillaError {
-  readonly code: SnapshotErrorCode;
-
-  constructor(code: SnapshotErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'SnapshotError';
-    this.code = code;
-  }
+export class SnapshotError extends CodedError<SnapshotErrorCode> {
+  override name = 'SnapshotError';
 }

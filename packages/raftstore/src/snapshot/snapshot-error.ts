@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 
 /** Why a snapshot could not be received, sent or applied. */
 export type SnapshotErrorCode =
@@ -18,12 +18,6 @@ export type SnapshotErrorCode =
   | 'closed';
 
 /** A snapshot that could not be received, sent or applied. */
-export class SnapshotError extends FlotillaError {
-  readonly code: SnapshotErrorCode;
-
-  constructor(code: SnapshotErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'SnapshotError';
-    this.code = code;
-  }
+export class SnapshotError extends CodedError<SnapshotErrorCode> {
+  override name = 'SnapshotError';
 }

@@ -1,4 +1,4 @@
-import { FlotillaError } from '@flotilla/runtime';
+import { CodedError } from '@flotilla/runtime';
 
 /**
  * Why a server cannot listen.
@@ -19,14 +19,8 @@ export type ServerErrorCode =
   | 'closed';
 
 /** A server that could not be started. */
-export class ServerError extends FlotillaError {
-  readonly code: ServerErrorCode;
-
-  constructor(code: ServerErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'ServerError';
-    this.code = code;
-  }
+export class ServerError extends CodedError<ServerErrorCode> {
+  override name = 'ServerError';
 }
 
 /** Turns what listening on `address` failed with into a typed error. */

@@ -138,7 +138,8 @@ function emptyOfLeaders(
   return undefined;
 }
 
-function isAtLimit({ operators, settings }: ClusterView, notes: Notes): boolean {
+/** Whether no further change of leader may begin; the notes say so then. */
+export function isAtLimit({ operators, settings }: ClusterView, notes: Notes): boolean {
   if (operators.count('leader') < settings.leaderScheduleLimit) return false;
   notes(() => 'as many changes of leader are under way as leaderScheduleLimit allows');
   return true;

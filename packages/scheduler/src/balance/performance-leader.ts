@@ -1,4 +1,5 @@
 import { couldLead, heirOf, planTransfer } from '../operator/operator-plan.ts';
+import { isAtLimit } from './leader-policies.ts';
 import type { Scheduler } from './scheduler.ts';
 
 /** Regions whose way back is remembered. */
@@ -14,10 +15,7 @@ export function performanceLeader(): Scheduler {
   return {
     name: 'performance-leader',
     run(view, notes) {
-      if (view.operators.count('leader') >= view.settings.leaderScheduleLimit) {
-        notes(() => 'as many changes of leader are under way as leaderScheduleLimit allows');
-        return undefined;
-      }
+      if (isAtLimit(view, notes)) return undefined;
       for (const store of view.stores.values()) {
         if (!view.isSlow(store.id)) continue;
         notes(() => `store ${store.id} is clearly slower than the others`);

@@ -1,6 +1,6 @@
 import { type raft_serverpb, tinykvpb } from '@flotilla/protocol';
 import { clusterHeaders } from '@flotilla/rpc/server';
-import { Deadline, FlotillaError, onceAborted, type Runtime } from '@flotilla/runtime';
+import { CodedError, Deadline, onceAborted, type Runtime } from '@flotilla/runtime';
 import type { Client, ClientWritableStream } from '@grpc/grpc-js';
 import type { TransportConfig } from '../config.ts';
 import { openPeerClient } from './grpc-peer-link.ts';
@@ -10,14 +10,8 @@ import type { StoreResolver } from './transport-stream.ts';
 export type SnapshotSendErrorCode = 'unknownStore' | 'aborted' | 'timeout' | 'rejected' | 'sourceFailed';
 
 /** A snapshot that could not be sent. */
-export class SnapshotSendError extends FlotillaError {
-  readonly code: SnapshotSendErrorCode;
-
-  constructor(code: SnapshotSendErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = 'SnapshotSendError';
-    this.code = code;
-  }
+export class SnapshotSendError extends CodedError<SnapshotSendErrorCode> {
+  override name = 'SnapshotSendError';
 }
 
 /** The options of `sendSnapshot`. */
