@@ -4,7 +4,7 @@ export const exitCode = {
   ok: 0,
   /** There is no such key, value or instance. */
   notFound: 1,
-  /** The command line does not make sense. */
+  /** The command line is invalid. */
   usage: 64,
   /** A record, key or value is malformed or too large; nothing of it was written. Also stored data that are damaged. */
   badData: 65,
@@ -15,17 +15,17 @@ export const exitCode = {
   /** A port of the playground is in use. */
   portInUse: 72,
   /**
-   * An order is impossible as the cluster stands, or has ended without being done; replicas differ; another version, or another
-   * holder of the lock, is in the way.
+   * The cluster's state does not allow the change, or its operator has failed; replicas differ; the stored version is not the
+   * expected one; or another process holds the lock.
    */
   notDone: 73,
   /** The results could not be written, for instance because the disk is full. */
   outputFailed: 74,
-  /** A write may or may not have been applied; a get tells. */
+  /** A write may or may not have been applied; read the key to find out. */
   outcomeUnknown: 75,
-  /** The lock, the office or the registration was lost; a command that was run under the lock was ended. */
+  /** The lock, leadership or the registration was lost; a command that was run under the lock was ended. */
   lockLost: 76,
-  /** The cluster does not let this user do that, or does not know who it is. */
+  /** The user lacks the permission, or could not be authenticated. */
   notPermitted: 77,
   /** The command to run under a lock cannot be run. This code and the next are those of shells. */
   commandNotRunnable: 126,

@@ -200,7 +200,7 @@ const charsetHelp = 'encoding of the file, such as windows-1252; default: UTF-8,
 function addTransaction(program: Command, run: Run): void {
   withEncoding(program.command('txn'))
     .addOption(inOption())
-    .description('apply operations, one a line, all at once or none; keys of transactions are apart from those of put')
+    .description('apply operations, one a line, all at once or none; transactional keys are separate from raw keys')
     .argument('[file]', 'put KEY VALUE, delete KEY, get KEY, expect KEY [VALUE]; standard input unless given', '-')
     .option('--charset <name>', charsetHelp)
     .action(runs(run, async () => (await import('./transaction/txn.ts')).txn, 'file'));

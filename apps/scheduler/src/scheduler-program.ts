@@ -5,7 +5,7 @@ import { schedulerOptions } from './option.ts';
 /** The command `flotilla-scheduler`. */
 export const schedulerProgram: ProgramDescription<SchedulerAppConfig> = {
   name: 'flotilla-scheduler',
-  description: 'Runs the scheduler of a cluster: it knows stores and regions, gives out ids and timestamps.',
+  description: 'Runs the scheduler of a cluster, which places regions on stores and gives out ids and timestamps.',
   options: schedulerOptions,
   defaults: defaultSchedulerAppConfig,
   fileVariable: 'FLOTILLA_SCHEDULER_CONFIG',

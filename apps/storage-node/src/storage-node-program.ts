@@ -18,6 +18,6 @@ After the word etcd, or with --listen-client-urls, the options are etcd's: see f
 
 Exit codes: 0 stopped · 64 invalid options · 65 damaged data · 70 internal error · 72 port in use ·
 73 data directory cannot be written · 75 data directory in use · 76 data of another cluster ·
-77 the store lives on elsewhere or was removed · 78 data of another version · 130 forced to stop`,
+77 outdated data directory or removed store · 78 data of another version · 130 forced to stop`,
   resolve: resolveStorageNodeConfig,
 };

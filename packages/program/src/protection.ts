@@ -24,7 +24,7 @@ export const protectionRows: readonly OptionRow<keyof Protection>[] = [
     key: 'certs',
     argument: '<path>',
     type: 'text',
-    description: 'certificates, by which all connections are encrypted',
+    description: 'directory of the certificates that encrypt all connections',
   },
   { key: 'insecure', argument: '', type: 'flag', description: 'let other machines connect without certificates' },
 ];

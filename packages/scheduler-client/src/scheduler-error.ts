@@ -3,14 +3,15 @@ import { CodedError } from '@flotilla/runtime';
 /**
  * Why a call to the scheduler failed.
  *
- * - `notBootstrapped`, `alreadyBootstrapped`: the cluster's life has not begun, or has begun already.
+ * - `notBootstrapped`: no store has started the cluster yet.
+ * - `alreadyBootstrapped`: another store has started the cluster already.
  * - `storeTombstone`: the store was removed from the cluster for good.
  * - `storeOutdated`: the store's data directory is an old copy, or another process runs the store.
  * - `regionNotFound`: no region is known under this id or at this key.
  * - `clusterIdMismatch`: this scheduler serves another cluster; no retry can help.
  * - `invalidArgument`: the request itself is wrong; nothing was changed.
  * - `impossible`: an order that cannot be carried out as the cluster stands; nothing was changed.
- * - `denied`: the scheduler does not let this caller do that, or one of the two does not know the other; the message says what to do.
+ * - `denied`: the caller lacks the permission, or caller and scheduler cannot authenticate each other; the message says what to do.
  * - `unavailable`: no scheduler could be reached in time; the call may or may not have been applied.
  * - `cancelled`: the caller's signal aborted; the call may or may not have been applied.
  * - `closed`: the client was closed.

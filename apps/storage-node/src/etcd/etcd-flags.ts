@@ -11,13 +11,17 @@ type Row = readonly [name: string, argument: string, description: string];
 
 const honoured: readonly Row[] = [
   ['name', '<name>', "this member's name (default: default)"],
-  ['data-dir', '<path>', 'where the member keeps everything (default: NAME.etcd)'],
+  ['data-dir', '<path>', "the directory for the member's data (default: NAME.etcd)"],
   ['listen-client-urls', '<urls>', 'where clients connect (default: http://localhost:2379)'],
-  ['advertise-client-urls', '<urls>', 'where the member list sends clients (default: where they connect)'],
+  ['advertise-client-urls', '<urls>', 'the client URLs in the member list (default: --listen-client-urls)'],
   ['listen-peer-urls', '<url>', "where members and Flotilla's own clients connect (default: http://localhost:2380)"],
-  ['initial-advertise-peer-urls', '<url>', 'where they reach it (default: as in --initial-cluster)'],
+  [
+    'initial-advertise-peer-urls',
+    '<url>',
+    'the peer URL under which others reach this member (default: as in --initial-cluster)',
+  ],
   ['initial-cluster', '<name=url,...>', 'the members with their peer URLs (default: this member alone)'],
-  ['initial-cluster-state', '<new|existing>', 'whether empty members found the cluster, or only join it'],
+  ['initial-cluster-state', '<new|existing>', 'whether empty members start a new cluster, or only join one'],
   ['listen-metrics-urls', '<urls>', 'addresses for /metrics and the probes alone'],
   ['cert-file', '<path>', 'the certificate of the https:// client URLs'],
   ['key-file', '<path>', 'the key of that certificate'],
@@ -68,9 +72,9 @@ export const ownKeys = ['etcdSnapshot', 'etcdVersion', 'certs', 'insecure', 'htt
 /** Every option of `flotilla-etcd`, in the order of the help. */
 export const etcdFlags: readonly EtcdFlag[] = [
   ...honoured.map((row) => flagOf("etcd's options", row)),
-  ...needless.map((row) => flagOf('Taken without effect', row)),
+  ...needless.map((row) => flagOf('Accepted and ignored', row)),
   ...Object.entries(fixed).map(([name, only]) => ({
-    ...flagOf('Taken with one value only', [name, typeof only === 'boolean' ? '' : '<value>', String(only)]),
+    ...flagOf('Accepted with this value only', [name, typeof only === 'boolean' ? '' : '<value>', String(only)]),
     only,
   })),
   ...nodeOptions

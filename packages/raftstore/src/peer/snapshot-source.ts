@@ -8,7 +8,7 @@ type Generated = Extract<RegionTaskResult, { type: 'generated' }>;
 
 /** The peer's state that a request for a snapshot depends on. */
 export interface SnapshotNeeds {
-  /** Where the log begins: a snapshot from before cannot be followed by it. */
+  /** The last index that the log has dropped. A snapshot below this index is useless, because the entries after it are gone. */
   readonly truncatedIndex: number;
   /** The region as it is: a snapshot of other members, or of the range from before a split, is of no use any more. */
   readonly epoch: metapb.RegionEpoch;
