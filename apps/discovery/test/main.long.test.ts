@@ -3,7 +3,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { eventually, freeAddresses, startProcess } from './node-process.ts';
+import { eventually } from '../../../packages/test-harness/test/until.ts';
+import { freeAddresses, startProcess } from './node-process.ts';
 
 async function read(address: string, path: string): Promise<unknown> {
   return (await fetch(`http://${address}${path}`)).json();

@@ -70,16 +70,3 @@ export async function freeAddresses(count: number): Promise<string[]> {
   await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   return addresses;
 }
-
-/** Repeats a check until it passes, for 5 seconds at most. */
-export async function eventually<T>(check: () => Promise<T>): Promise<T> {
-  const untilMs = performance.now() + 5_000;
-  for (;;) {
-    try {
-      return await check();
-    } catch (error) {
-      if (performance.now() > untilMs) throw error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 25));
-  }
-}

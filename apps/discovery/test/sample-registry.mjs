@@ -82,7 +82,7 @@ export async function freePorts(count) {
   return ports;
 }
 
-/** Repeats a check until it holds, for 60 seconds at most. */
+/** Repeats a check until it holds, for 110 seconds at most. */
 export async function until(check) {
   const end = performance.now() + 110_000;
   for (;;) {

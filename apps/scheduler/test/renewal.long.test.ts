@@ -2,6 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { type SchedulerAppConfig, testSchedulerAppConfig } from '../src/config.ts';
 import { type SchedulerServer, startSchedulerServer } from '../src/scheduler-server.ts';
 import { temporaryDirectory } from './scheduler-process.ts';
@@ -17,7 +18,7 @@ async function start(config: Partial<SchedulerAppConfig>): Promise<SchedulerServ
 
 async function untilThreeVote(servers: readonly SchedulerServer[]): Promise<void> {
   const voters = ({ member }: SchedulerServer) => member.describeMembers().filter(({ isVoter }) => isVoter).length;
-  while (!servers.every((server) => voters(server) === 3 && server.member.leader)) await runtime.timers.sleep(20);
+  await until(() => servers.every((server) => voters(server) === 3 && server.member.leader));
 }
 
 test('the first member, without --join, replaces itself after damage, unless it is told not to', async () => {

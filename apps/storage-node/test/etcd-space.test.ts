@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
-import { until } from './test-cluster.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 const noSpace = 'etcdserver: mvcc: database space exceeded';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from './test-cluster.ts';
+import { until } from '../../../packages/test-harness/test/until.ts';
 
 const program = fileURLToPath(new URL('../bin/flotilla-node.js', import.meta.url));
 

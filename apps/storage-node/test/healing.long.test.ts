@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import type { Glance } from '@flotilla/console';
 import { metapb } from '@flotilla/protocol';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { readMarker, updateMarker } from '../src/marker.ts';
-import { contentsOf, flipBitIn, TestCluster, until, value } from './test-cluster.ts';
+import { contentsOf, flipBitIn, TestCluster, value } from './test-cluster.ts';
 
 test("the first node renews a damaged store and a damaged member, and keeps the cluster's data", async () => {
   const cluster = await TestCluster.start(3);

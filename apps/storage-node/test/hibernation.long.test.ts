@@ -10,6 +10,7 @@ import {
   testGrpcSchedulerClientConfig,
 } from '@flotilla/scheduler-client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { defaultStorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -51,29 +52,32 @@ async function sleepers(node: StorageNode): Promise<number> {
 }
 
 async function untilAsleep(count: number): Promise<void> {
-  for (const node of nodes) while ((await sleepers(node)) < count) await runtime.timers.sleep(20);
+  for (const node of nodes) await until(async () => (await sleepers(node)) >= count);
 }
 
 /** Orders a change; asks again until the scheduler has heard of its store. */
 async function ordered(regionId: number, order: OrderFields): Promise<flotillapb.OperatorInfo | undefined> {
-  for (;;) {
+  let operator: flotillapb.OperatorInfo | undefined;
+  await until(async () => {
     try {
-      return await operators!.order(regionId, order);
+      operator = await operators!.order(regionId, order);
+      return true;
     } catch (error) {
       if (!isSchedulerError(error, 'impossible') || !error.message.includes('not been heard of')) throw error;
-      await runtime.timers.sleep(20);
+      return false;
     }
-  }
+  });
+  return operator;
 }
 
 /** Orders a change and waits until it is done. */
 async function carryOut(regionId: number, order: OrderFields): Promise<void> {
   let operator = await ordered(regionId, order);
   const id = operator?.id ?? 0;
-  while (operator?.status === schedulerpb.OperatorStatus.RUNNING) {
-    await runtime.timers.sleep(20);
-    operator = await operators!.find(id);
-  }
+  await until(async () => {
+    if (operator?.status === schedulerpb.OperatorStatus.RUNNING) operator = await operators!.find(id);
+    return operator?.status !== schedulerpb.OperatorStatus.RUNNING;
+  });
   expect(operator?.reason).toBe('');
   expect(operator?.status).toBe(schedulerpb.OperatorStatus.SUCCESS);
 }

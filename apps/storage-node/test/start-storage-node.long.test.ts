@@ -5,6 +5,7 @@ import { flotillapb, type metapb, schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
 import { SchedulerHost, startGrpcServer, testServerConfig } from '@flotilla/server';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -33,11 +34,6 @@ async function start(
   const node = await startStorageNode(merged, runtime, { version: '1.2.3', signal });
   nodes.push(node);
   return node;
-}
-
-/** Looks again whenever something may have changed, until it holds. */
-async function until(holds: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await holds())) await runtime.timers.sleep(5);
 }
 
 interface StatusPage {

@@ -5,6 +5,7 @@ import type { metapb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -98,13 +99,13 @@ test('two nodes may exchange their addresses', async () => {
   const [two, three] = [await joined('two'), await joined('three')];
   const client = first.createClient();
   await client.put(Buffer.from('ship'), Buffer.from('Endurance'));
-  while (!first.store.status().every(({ region }) => region?.peers.filter(({ role }) => role === 0).length === 3)) {
-    await runtime.timers.sleep(20);
-  }
+  await until(() =>
+    first.store.status().every(({ region }) => region?.peers.filter(({ role }) => role === 0).length === 3),
+  );
   await Promise.all([two.close(), three.close()]);
   const moved = [await joined('two', three.addresses.grpc), await joined('three', two.addresses.grpc)];
   expect(moved.map(({ storeId }) => storeId)).toEqual([two.storeId, three.storeId]);
-  while (!moved.every((node) => node.readiness().isReady)) await runtime.timers.sleep(20);
+  await until(() => moved.every((node) => node.readiness().isReady));
   await client.put(Buffer.from('ship'), Buffer.from('Fram'));
   expect(Buffer.from((await client.get(Buffer.from('ship'))) ?? []).toString()).toBe('Fram');
   await client.close();

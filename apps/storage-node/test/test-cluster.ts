@@ -2,22 +2,17 @@ import { randomBytes } from 'node:crypto';
 import { mkdtemp, open, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { metapb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { expect, onTestFinished } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
 
 /** The value of the key `ship`. It has no repetition, so that it stands in a compressed table as it is. */
 export const value = 'Endurance/7Qz0pLx3Vb9KmW2';
-
-/** Looks again and again until it holds. */
-export async function until(holds: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await holds())) await sleep(25);
-}
 
 /** Flips a bit wherever a file of the directory holds `text`, in place, as a disk would. */
 export async function flipBitIn(directory: string, text: string, names = /\.log$/): Promise<void> {

@@ -9,6 +9,7 @@ import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runti
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -97,8 +98,10 @@ test('old versions are forgotten, snapshots of then say so, and a live transacti
   expect(await live.get('other')).toBeUndefined();
   const read = async (agoMs: number) =>
     (await client.snapshot({ agoMs })).get('key').catch((error: { readonly code: string }) => error.code);
-  while ((await read(Date.now() - beganMs + 1_000)) !== 'snapshotExpired') await runtime.timers.sleep(100);
-  await runtime.timers.sleep(3_000);
+  await until(async () => (await read(Date.now() - beganMs + 1_000)) === 'snapshotExpired');
+  // Old versions are collected when the transaction is older than the shortest lifetime that a node takes.
+  await until(() => Date.now() - beganMs > 10_000);
+  await client.collect(10_000);
   live.put('other', (await live.get('key')) ?? '');
   await live.commit();
   expect(await entries(client)).toEqual({ key: 'new', other: 'new' });

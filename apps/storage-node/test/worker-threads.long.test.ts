@@ -5,6 +5,7 @@ import type { Worker } from 'node:worker_threads';
 import type { RaftStore } from '@flotilla/raftstore';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { until } from '../../../packages/test-harness/test/until.ts';
 import { testStorageNodeConfig } from '../src/config.ts';
 import { startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
@@ -47,7 +48,6 @@ async function logBytes(): Promise<number> {
   return sizes.reduce((total, size) => total + size, 0);
 }
 
-const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000 });
 const statsOf = (name: string) => (node.store as RaftStore).metrics().workers[name]!;
 const threadOf = (name: string) => threads.find(({ threadId }) => threadId === statsOf(name).threadId)!;
 

@@ -1,7 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { BatchIncompleteError } from '../src/index.ts';
-import { bytes, startTestCluster, until } from './test-client.ts';
+import { bytes, startTestCluster } from './test-client.ts';
 
 const pairsOf = (keys: string) => [...keys].map((key) => ({ key: bytes(key), value: bytes(key.toUpperCase()) }));
 const alphabet = 'abcdefghijklmnopqrstuvwxyz';

@@ -1,9 +1,10 @@
 import { kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import type { CommandStream } from '../src/command-stream.ts';
 import { answer, start } from './command-server.ts';
-import { bytes, until } from './test-client.ts';
+import { bytes } from './test-client.ts';
 
 const { rawGet, rawScan } = tinykvpb.TinyKv;
 const never = new AbortController().signal;

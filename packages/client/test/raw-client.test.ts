@@ -1,6 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { bytes, collect, startTestCluster, until } from './test-client.ts';
+import { until } from '../../test-harness/test/until.ts';
+import { bytes, collect, startTestCluster } from './test-client.ts';
 
 describe('single keys', () => {
   it('puts, gets, deletes and tells an empty value from no value', async () => {

@@ -2,8 +2,9 @@ import net from 'node:net';
 import { createSystemRuntime, silentLogger, type Timers } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import type { Misbehaviour } from './fake-cluster.ts';
-import { bytes, startTestCluster, until } from './test-client.ts';
+import { bytes, startTestCluster } from './test-client.ts';
 
 /** Misbehaves so once, or `times` times, then no more. */
 function faults(...queue: Misbehaviour[]): () => Misbehaviour | undefined {

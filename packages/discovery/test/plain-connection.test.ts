@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { PlainConnection } from '../src/server/plain-connection.ts';
 import { readPlainRequest } from '../src/server/plain-request.ts';
 
@@ -33,7 +34,7 @@ test('pipelined requests are answered only as fast as their client reads', async
   expect(answered).toBe(1);
   isReading = true;
   taken();
-  await expect.poll(() => answered).toBe(30);
+  await until(() => answered === 30);
 });
 
 test("a space before a header's colon is left to Node's server, which refuses it", () => {

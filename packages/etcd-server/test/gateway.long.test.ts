@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { gatewayRoutes } from '../src/index.ts';
 import { type MemoryNode, startMemoryNode } from './memory-node.ts';
 
@@ -142,9 +143,13 @@ test('a lock is given to whoever waits once its holder unlocks', async () => {
   const name = base64('lock');
   const first = await call('lock/lock', { name });
   const second = call('lock/lock', { name });
-  expect(await Promise.race([second, new Promise((resolve) => setTimeout(resolve, 100, 'waits'))])).toBe('waits');
-  await call('lock/unlock', { key: first.key });
-  expect((await second).key).not.toBe(first.key);
+  const line = { key: base64('lock/'), range_end: base64('lock0') };
+  await until(async () => (await call('kv/range', line)).count === '2');
+  const unlocked = await call('lock/unlock', { key: first.key });
+  const { key, header } = await second;
+  expect(key).not.toBe(first.key);
+  // The revision tells when the lock was granted.
+  expect(Number(header.revision)).toBeGreaterThanOrEqual(Number(unlocked.header.revision));
 });
 
 test('with accounts enabled a caller needs a token that was issued', async () => {

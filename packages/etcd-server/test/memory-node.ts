@@ -8,6 +8,7 @@ import { MemorySnapshotDirectory, openRaftStore, type RaftStore } from '@flotill
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { LocalSchedulerClient, SchedulerCore } from '@flotilla/scheduler';
 import { formatListenAddress } from '@flotilla/server';
+import { until } from '../../test-harness/test/until.ts';
 import type { EtcdServerOptions } from '../src/index.ts';
 import { serveEtcd } from './readme-example.ts';
 
@@ -42,7 +43,7 @@ export async function startMemoryNode(
   const scratchDirectory = mkdtempSync(join(tmpdir(), 'flotilla-etcd-'));
   const server = await serveEtcd(store, schedulerClient, runtime, { scratchDirectory, ...more });
   const endpoint = formatListenAddress(server.address);
-  while (!(await fetch(`http://${endpoint}/health`)).ok) await runtime.timers.sleep(20);
+  await until(async () => (await fetch(`http://${endpoint}/health`)).ok);
   return {
     endpoint,
     store,

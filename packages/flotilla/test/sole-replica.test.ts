@@ -1,17 +1,22 @@
-import { setImmediate, setTimeout } from 'node:timers/promises';
-import { expect, test, vi } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../src/index.ts';
 
-test('a get right after another waits for no turn of the event loop, and one after a pause does', async () => {
+test('a get right after a turn of the event loop waits for no other turn, and one after a pause does', async () => {
   await using db = await open();
+  // Coordination answers once its region has been split off, so that no split disturbs the gets.
+  await db.config.get('none');
   await db.put('ship', 'Endurance');
-  const getOrTurn = () => Promise.race([setImmediate('turned'), db.get('ship')]);
-  await vi.waitUntil(async () => (await db.get('ship').then(getOrTurn)) === 'Endurance', {
-    timeout: 60_000,
-    interval: 1,
-  });
-  await setTimeout(5);
-  expect(await getOrTurn()).toBe('turned');
+  // The next tick comes after all microtasks, and before anything that the event loop runs.
+  const getOrWait = () => Promise.race([new Promise((resolve) => process.nextTick(resolve, 'waits')), db.get('ship')]);
+  const stoppedMs = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(stoppedMs);
+  onTestFinished(() => clock.mockRestore());
+  await db.get('ship');
+  await setImmediate();
+  expect(await getOrWait()).toBe('Endurance');
+  clock.mockReturnValue(stoppedMs + 5);
+  expect(await getOrWait()).toBe('waits');
 });
 
 test('gets in a loop do not starve the write that they wait for', async () => {

@@ -3,6 +3,7 @@ import { MemoryEngine } from '@flotilla/engine';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { expect, it } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { MemorySnapshotDirectory, openRaftStore, type Transport } from '../src/index.ts';
 import { watch } from './readme-watch-example.ts';
 
@@ -27,11 +28,11 @@ it('runs the example of watching a store', async () => {
     taskWorkers: 'inline',
   });
   const regionId = scheduler.mustRegion(new Uint8Array(0)).id;
-  while (store.metrics().leaders === 0) await runtime.timers.sleep(1);
+  await until(() => store.metrics().leaders !== 0);
 
   const tellFailures = watch(store, log);
   await store.splitRegion({ regionId, regionEpoch: undefined, splitKeys: [Buffer.from('m')] });
-  while (store.metrics().leaders < 2) await runtime.timers.sleep(1);
+  await until(() => store.metrics().leaders >= 2);
   tellFailures();
   await store.close();
   expect(lines).toEqual(['serving', 'split into 2', 'leads another region', '0 failed', 'closing', 'closed']);

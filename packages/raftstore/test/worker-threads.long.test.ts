@@ -13,6 +13,7 @@ import {
 import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger } from '@flotilla/runtime';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { spawnRegionWorker } from '../src/region-worker/spawn.ts';
 import { spawnSplitCheckWorker } from '../src/split-check-worker/spawn.ts';
 
@@ -64,10 +65,7 @@ function observed<Task, Result>(name: string, deadlineMs = 30_000) {
     onResult: (result: Result) => void results.push(result),
     onFailure: (failure: TaskFailure<Task>) => void failures.push(failure),
   };
-  const until = async (predicate: () => boolean): Promise<void> => {
-    while (!predicate()) await runtime.timers.sleep(2);
-  };
-  return { options, results, failures, until };
+  return { options, results, failures };
 }
 
 function kept<Task>(worker: TaskWorker<Task>): TaskWorker<Task> {
@@ -91,7 +89,7 @@ const destroy = { type: 'destroy', regionId: 9, startKey: Buffer.from('x'), endK
 
 describe('the region worker on its thread', () => {
   it('does a task again whose thread was ended, and delivers its result once', async () => {
-    const { worker, results, failures, until } = regionWorker(500_000);
+    const { worker, results, failures } = regionWorker(500_000);
     worker.schedule({ type: 'generate', regionId });
     worker.schedule(destroy);
     // At that rate the task takes a second.
@@ -108,7 +106,7 @@ describe('the region worker on its thread', () => {
   });
 
   it('fails by name a task whose handler throws each time, and goes on with the next', async () => {
-    const { worker, results, failures, until } = regionWorker(megabytes);
+    const { worker, results, failures } = regionWorker(megabytes);
     worker.schedule({ type: 'generate', regionId: 99 });
     worker.schedule(destroy);
     await until(() => results.length === 1);
@@ -119,7 +117,7 @@ describe('the region worker on its thread', () => {
   });
 
   it('fails by name a task that hangs past its deadline, and goes on with the next', async () => {
-    const { worker, results, failures, until } = regionWorker(1, 200);
+    const { worker, results, failures } = regionWorker(1, 200);
     worker.schedule({ type: 'generate', regionId });
     worker.schedule(destroy);
     await until(() => results.length === 1);
@@ -144,16 +142,16 @@ describe('the split-check worker on its thread', () => {
     const hanging = observed<unknown, unknown>('split-check', 1);
     const slow = kept(spawnSplitCheckWorker({ type: 'thread', kvPath: path() }, hanging.options as never));
     slow.schedule(task);
-    await hanging.until(() => hanging.failures.length === 1);
+    await until(() => hanging.failures.length === 1);
     expect(hanging.failures[0]).toMatchObject({ code: 'deadlineExceeded', attempts: 3 });
 
     const seen = observed<unknown, { readonly type: string; readonly keys: number }>('split-check');
     const worker = kept(spawnSplitCheckWorker({ type: 'thread', kvPath: path() }, seen.options as never));
     worker.schedule(task);
-    await seen.until(() => seen.results.length === 1);
+    await until(() => seen.results.length === 1);
     await threads.at(-1)!.terminate();
     worker.schedule(task);
-    await seen.until(() => seen.results.length === 2);
+    await until(() => seen.results.length === 2);
     for (const result of seen.results) expect(result).toMatchObject({ type: 'checked' });
   });
 });

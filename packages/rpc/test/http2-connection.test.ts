@@ -4,6 +4,7 @@ import { type AddressInfo, createConnection, createServer, type Socket } from 'n
 import { buffer } from 'node:stream/consumers';
 import { createSystemTimers } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { Http2Connection } from '../src/http2/http2-connection.ts';
 import { frameOf, frameType } from '../src/http2/http2-frame.ts';
 import type { Http2Stream } from '../src/http2/http2-stream.ts';
@@ -179,7 +180,7 @@ test('holds a request back while it is paused', async () => {
   const stream = client.request(request);
   stream.end(Buffer.alloc(3_000_000));
   const answer = answerOf(stream);
-  while (received < 1024 * 1024) await new Promise(setImmediate);
+  await until(() => received >= 1024 * 1024);
   await new Promise((resolve) => client.ping(resolve));
   expect(received).toBe(1024 * 1024);
   served?.resume();
@@ -191,7 +192,7 @@ test('a connection that closes answers what is under way, and takes nothing more
   const { connections, port } = await listen((stream) => waiting.push(stream));
   const client = connectTo(port);
   const answer = ask(client, Buffer.alloc(0));
-  while (waiting.length === 0) await new Promise(setImmediate);
+  await until(() => waiting.length !== 0);
   const closed = new Promise<void>((resolve) => connections[0]?.whenClosed(resolve));
   connections[0]?.close();
   await once(client, 'goaway');

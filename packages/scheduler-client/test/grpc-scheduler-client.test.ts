@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { resolveGrpcSchedulerClientConfig } from '../src/remote/grpc-client-config.ts';
 import { GrpcSchedulerClient } from '../src/remote/grpc-scheduler-client.ts';
 import { clusterId, connectTo, deadAddress, FakeScheduler, runtime } from './fake-scheduler.ts';
@@ -214,10 +215,10 @@ describe('region heartbeats', () => {
     client.regionHeartbeatResponses.subscribe(({ regionId }) => answered.add(regionId));
     for (const id of [1, 2, 3]) {
       // As a store does: one that goes down with its stream is said again.
-      while (!answered.has(id)) {
-        client.regionHeartbeat(heartbeat(id, 1));
-        await new Promise((resolve) => setImmediate(resolve));
-      }
+      await until(() => {
+        if (!answered.has(id)) client.regionHeartbeat(heartbeat(id, 1));
+        return answered.has(id);
+      });
     }
     expect(new Set(seen.map(([cluster]) => cluster))).toEqual(new Set([clusterId]));
     expect([...answered]).toEqual([1, 2, 3]);

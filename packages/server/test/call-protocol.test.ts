@@ -4,8 +4,9 @@ import { FramedCalls, textFrame } from '@flotilla/rpc';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { testContext } from './fake-store.ts';
-import { startTestServer, type TestServer, until } from './test-server.ts';
+import { startTestServer, type TestServer } from './test-server.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const { rawGet, rawPut } = tinykvpb.TinyKv;

@@ -3,9 +3,9 @@ import { commandOpening, encodeFrame, flotillapb, kvrpcpb, tinykvpb } from '@flo
 import { emptyFrame, FrameReader, openFramedConnection, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSeededRandom, createSystemRuntime } from '@flotilla/runtime';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { createCommandProtocol, startGrpcServer, testServerConfig } from '../src/index.ts';
 import { FakeStore, testContext } from './fake-store.ts';
-import { until } from './test-server.ts';
 
 const { CommandMethod } = flotillapb;
 const { rawGet, rawPut } = tinykvpb.TinyKv;

@@ -4,9 +4,10 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
 import { expect, it } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { parseListenAddress, startGrpcServer, startHttpServer, testServerConfig } from '../src/index.ts';
 import { testContext } from './fake-store.ts';
-import { startTestServer, until } from './test-server.ts';
+import { startTestServer } from './test-server.ts';
 
 const { TinyKv } = tinykvpb;
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });

@@ -3,8 +3,9 @@ import { eraftpb, flotillapb, raft_serverpb, tinykvpb } from '@flotilla/protocol
 import { createSystemRuntime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
 import { Server, ServerCredentials, type ServerReadableStream, status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { GrpcTransport, type GrpcTransportOptions, type ServerConfig, testTransportConfig } from '../src/index.ts';
-import { startTestServer, type TestServer, until } from './test-server.ts';
+import { startTestServer, type TestServer } from './test-server.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 

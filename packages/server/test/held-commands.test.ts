@@ -2,9 +2,9 @@ import { flotillapb } from '@flotilla/protocol';
 import { RecentCallers } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { defaultServerConfig } from '../src/config.ts';
 import { ServedCommands, type ServedCommandsParts } from '../src/store/served-commands.ts';
-import { until } from './test-server.ts';
 
 const { CommandBatch, CommandMethod } = flotillapb;
 const { timers } = createSystemRuntime({ logger: silentLogger });

@@ -2,10 +2,11 @@ import { createMachineClient, type MachineClient, type RawClientConfig } from '@
 import { flotillapb, metapb } from '@flotilla/protocol';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import type { ServerConfig } from '../src/index.ts';
 import { type EchoTrace, echoKind } from './echo-machine.ts';
 import { RealCluster } from './real-cluster.ts';
-import { startTestServer, until } from './test-server.ts';
+import { startTestServer } from './test-server.ts';
 
 const key = Buffer.from('m');
 

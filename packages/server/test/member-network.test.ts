@@ -2,7 +2,8 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { flotillapb } from '@flotilla/protocol';
 import { serveClientStream, serveUnary, undecoded } from '@flotilla/rpc/server';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../test-harness/test/until.ts';
 import { defaultServerConfig, startGrpcServer } from '../src/index.ts';
 import { GrpcMemberNetwork } from '../src/scheduler/member-network.ts';
 
@@ -20,13 +21,10 @@ test('a connection to a member that stays silent is given up for a new one', asy
     silent.close();
   });
   const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-  await vi.waitFor(
-    async () => {
-      expect(await network.send(address, 7, [])).toBe(false);
-      expect(sockets.length).toBeGreaterThan(1);
-    },
-    { timeout: 10_000 },
-  );
+  await eventually(async () => {
+    expect(await network.send(address, 7, [])).toBe(false);
+    expect(sockets.length).toBeGreaterThan(1);
+  });
 });
 
 test.each([

@@ -3,6 +3,7 @@ import { raft_serverpb } from '@flotilla/protocol';
 import { frameHeader, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { expect, it, onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import {
   createRaftProtocol,
   GrpcTransport,
@@ -12,7 +13,6 @@ import {
 } from '../src/index.ts';
 import { raftOpening } from '../src/transport/raft-protocol.ts';
 import { FakeStore } from './fake-store.ts';
-import { until } from './test-server.ts';
 
 const logger = createMemoryLogger();
 const runtime = createSystemRuntime({ logger, seed: 1 });

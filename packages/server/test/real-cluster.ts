@@ -12,6 +12,7 @@ import {
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { onTestFinished } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import {
   createAdminService,
   createCommandProtocol,
@@ -157,11 +158,8 @@ export class RealCluster {
   }
 
   async #until<T>(find: () => T | undefined): Promise<T> {
-    while (true) {
-      const found = find();
-      if (found !== undefined) return found;
-      await this.runtime.timers.sleep(5);
-    }
+    await until(() => find() !== undefined);
+    return find() as T;
   }
 }
 

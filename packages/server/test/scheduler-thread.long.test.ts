@@ -20,6 +20,7 @@ import {
 import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
@@ -70,10 +71,6 @@ async function exchange(client: SchedulerClient): Promise<number> {
   const answer = firstValueFrom(client.regionHeartbeatResponses);
   client.regionHeartbeat(heartbeat);
   return (await answer).regionId;
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await runtime.timers.sleep(5);
 }
 
 beforeEach(async () => {
@@ -174,7 +171,8 @@ describe('the thread is lost', () => {
     });
     // The first thread goes round in circles from its first heartbeat on.
     client.regionHeartbeat(heartbeat);
-    await runtime.timers.sleep(20);
+    // Heartbeats leave for the thread in the next turn of the event loop.
+    await new Promise<void>((resolve) => runtime.timers.defer(resolve));
     await expect(client.allocId()).rejects.toMatchObject({ name: 'SchedulerError', code: 'unavailable' });
     expect(await client.isBootstrapped()).toBe(false);
     expect(threads).toHaveLength(2);

@@ -89,8 +89,3 @@ function metadataOf(headers: Readonly<Record<string, string>>): Metadata {
   for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
   return metadata;
 }
-
-/** Resolves once `holds` does, asked after each turn of the event loop. */
-export async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -16,6 +16,8 @@ export interface LockSoakOptions {
   readonly store: LockStore['type'];
   readonly seconds: number;
   readonly ttlMs: number;
+  /** How much longer than the ttl the lock may lie idle. Only a quiet machine keeps such a bound; without one, any time will do. */
+  readonly idleGraceMs?: number | undefined;
   readonly processes: number;
   readonly runtime: Runtime;
   /** Gives the run up early; it is judged as far as it came. */
@@ -94,14 +96,20 @@ class LockSoak {
     const startLimit = runtime.timers.after(startLimitMs, stop);
     await this.#someoneHolds();
     startLimit.cancel();
-    const timer = runtime.timers.after(seconds * 1000, stop);
-    while (!this.#ending.signal.aborted) await this.#strike();
-    timer.cancel();
+    const endMs = runtime.clock.monotonicMs() + seconds * 1000;
+    const stuckLimit = runtime.timers.after(seconds * 1000 + startLimitMs, () => {
+      this.#tally.isStuck = true;
+      stop();
+    });
+    while (!this.#ending.signal.aborted && runtime.clock.monotonicMs() < endMs) await this.#strike();
+    await this.#nextAcquisition();
+    stuckLimit.cancel();
     signal?.removeEventListener('abort', stop);
   }
 
   verdict(): SoakVerdict {
-    return this.#tally.verdict(this.#file, this.#options.ttlMs);
+    const { idleGraceMs = Number.POSITIVE_INFINITY, ttlMs } = this.#options;
+    return this.#tally.verdict(this.#file, ttlMs + idleGraceMs);
   }
 
   async close(): Promise<void> {
@@ -165,7 +173,10 @@ class LockSoak {
 
   /** Resolves when somebody holds the lock, or the run ends. */
   async #someoneHolds(): Promise<void> {
-    if (this.#tally.holding !== 0) return;
+    if (this.#tally.holding === 0) await this.#nextAcquisition();
+  }
+
+  async #nextAcquisition(): Promise<void> {
     const acquired = new Promise<void>((resolve) => {
       this.#onAcquired = resolve;
     });

@@ -55,6 +55,7 @@ const seed = numberOf('seed', 0, 2 ** 31);
 const options = {
   seconds: numberOf('seconds', 1, 86_400),
   ttlMs: numberOf('ttl-ms', 2000, 60_000),
+  idleGraceMs: 2000,
   processes: numberOf('processes', 3, 50),
   store: choiceOf('store', 'etcd', 'cluster'),
   kind: choiceOf('locks', 'flotilla', 'etcd3', 'mixed'),

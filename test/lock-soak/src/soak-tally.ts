@@ -9,9 +9,6 @@ export interface SoakVerdict {
   readonly counts: Readonly<Record<string, number>>;
 }
 
-/** How much longer than the ttl the lock may lie idle. */
-const idleGraceMs = 2000;
-
 /** Tracks the holder of the lock, and counts events. */
 export class SoakTally {
   /** The holder that acquired the lock last; 0 for none. */
@@ -23,6 +20,8 @@ export class SoakTally {
   lost = 0;
   /** Refusals that reached a holder who thought that it held the lock. */
   believed = 0;
+  /** Whether nobody got the lock after the last pause or kill. */
+  isStuck = false;
   readonly #clock: Clock;
   readonly #failures: string[] = [];
   #crashes = 0;
@@ -63,16 +62,16 @@ export class SoakTally {
     this.#failures.push(`a holder ended with code ${code}`);
   }
 
-  verdict(file: GuardedFile, ttlMs: number): SoakVerdict {
+  verdict(file: GuardedFile, mostIdleMs: number): SoakVerdict {
     const stale = file.staleAccepted + file.staleLines();
     const longestIdleMs = Math.round(this.#longestIdleMs);
-    const mostIdleMs = ttlMs + idleGraceMs;
     const complaints = [
       stale > 0 ? `${stale} writes of former holders were accepted` : '',
       file.lostUpdates > 0 ? `${file.lostUpdates} writes overwrote another holder's` : '',
       this.believed > 0 ? `${this.believed} holders thought that they held the lock when another had it` : '',
       longestIdleMs > mostIdleMs ? `the lock was idle for ${longestIdleMs} ms, of ${mostIdleMs} ms at most` : '',
       this.#acquisitions === 0 || file.writes === 0 ? 'nobody ever used the file under the lock' : '',
+      this.isStuck ? 'nobody got the lock any more' : '',
       this.#crashes > 0 ? `${this.#crashes} holders ended by themselves` : '',
     ].filter((complaint) => complaint !== '');
     const counts = {

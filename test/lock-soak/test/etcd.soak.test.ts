@@ -10,7 +10,7 @@ if (!hasEtcd) console.warn('etcd is not on the PATH: locks are not put to the te
 
 describe('the locks, with holders paused past their ttl and killed', () => {
   it.skipIf(!hasEtcd)(
-    'let in no former holder and are soon free again, over etcd',
+    'let in no former holder and come free again, over etcd',
     async () => {
       const { complaints, counts } = await runLockSoak({ ...short, store: 'etcd', kind: 'flotilla' });
       expect(complaints.join('\n')).toBe('');
@@ -22,7 +22,10 @@ describe('the locks, with holders paused past their ttl and killed', () => {
   it('exclude those of etcd’s Go client, and the other way round, over three storage nodes', async (context) => {
     const options = { ...short, seconds: 15, store: 'cluster', kind: 'mixed' } as const;
     const verdict = await runLockSoak(options).catch((error: Error) => error);
-    if (verdict instanceof Error) return context.skip(verdict.message);
+    if (verdict instanceof Error) {
+      if (!verdict.message.includes('cannot be built')) throw verdict;
+      return context.skip(verdict.message);
+    }
     expect(verdict.complaints.join('\n')).toBe('');
     expect(verdict.counts['acquisitions']).toBeGreaterThan(5);
   }, 180_000);

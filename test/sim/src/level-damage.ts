@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ClassicLevelEngine, DamageError, type Engine, openClassicLevelEngine } from '@flotilla/engine';
 import { createSeededRandom, createSystemRuntime, type Random, silentLogger } from '@flotilla/runtime';
+import { waitUntil } from '@flotilla/test-harness';
 
 const keyCount = 400;
 /** A value is preceded by eight bytes, the first of which tells a put from a delete. */
@@ -71,7 +72,7 @@ const scenes: Readonly<Record<string, Scene>> = {
     const { integrity } = await database.open();
     database.flip(random, putMarkDistance);
     integrity?.scrub({ runtime, bytesPerSecond: 2 ** 30 });
-    while (integrity?.stats.scrubPasses === 0) await runtime.timers.sleep(1);
+    await waitUntil('a pass of the scrub', () => integrity?.stats.scrubPasses !== 0);
     database.audit();
   },
   async 'after a compaction of a damaged table'(database, random) {

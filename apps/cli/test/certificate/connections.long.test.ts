@@ -7,6 +7,7 @@ import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles } from '@flotilla/security';
 import { defaultServerConfig, type GrpcServer, serveUnary, startGrpcServer, undecoded } from '@flotilla/server';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CertificateDirectory } from '../../src/certificate/certificate-directory.ts';
 import { createAuthority, issueCertificate } from '../../src/certificate/issue-certificate.ts';
 
@@ -194,7 +195,7 @@ test('certificates and authorities are exchanged under load without a lost call'
     const before = calls;
     await change();
     await Promise.all([ofServer.certificates.refresh(), ofClient.certificates.refresh()]);
-    while (calls < before + 50) await ofServer.timers.sleep(5);
+    await until(() => calls >= before + 50);
   };
   const first = ofServer.certificates.current;
   await exchange(() => issue(home, node, loopback));

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CommandBench } from '../run-command.ts';
 
 let bench: CommandBench;
@@ -208,8 +209,3 @@ test('arguments that cannot be are refused as wrong usage', async () => {
     expect(await run(...args), args.join(' ')).toMatchObject({ code: 64 });
   }
 });
-
-/** Waits for what other tasks do. */
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setImmediate(resolve));
-}

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSystemTimers } from '@flotilla/runtime';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 import { type GuardedCommand, runGuarded } from '../../src/coordination/guarded-command.ts';
 
 const timers = createSystemTimers({ unref: false });
@@ -41,7 +42,7 @@ function guarded(script: string, options: Partial<GuardedCommand> = {}) {
 
 /** Waits until a script has written a file. */
 async function written(name: string): Promise<string> {
-  while (!existsSync(file(name)) || readFileSync(file(name), 'utf8') === '') await timers.sleep(5);
+  await until(() => existsSync(file(name)) && readFileSync(file(name), 'utf8') !== '');
   return readFileSync(file(name), 'utf8').trim();
 }
 
@@ -78,7 +79,7 @@ test('when the lock is lost, the command and what it started are asked to end', 
   const { ended, lost } = guarded('trap "echo asked > asked; exit 0" TERM\nsleep 1000 &\necho $! > child\nwait');
   const child = Number(await written('child'));
   // Until it has become what it is, it still has the shell's trap.
-  while (readFileSync(`/proc/${child}/comm`, 'utf8') !== 'sleep\n') await timers.sleep(5);
+  await until(() => readFileSync(`/proc/${child}/comm`, 'utf8') === 'sleep\n');
   lost.abort();
   expect(await ended).toBe(76);
   expect(await written('asked')).toBe('asked');
@@ -92,7 +93,7 @@ test('what does not end when asked is ended', async () => {
   const child = Number(await written('child'));
   lost.abort();
   expect(await ended).toBe(76);
-  while (isRunning(child)) await timers.sleep(5);
+  await until(() => !isRunning(child));
 });
 
 test('a lock that was lost before the command was started ends it as well', async () => {
@@ -119,11 +120,11 @@ test('a stopped command goes on with its holder only while the lock is held', as
   const state = (): string => /^State:\s+(\S)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? '';
   const stop = async (): Promise<void> => {
     process.kill(-pid, 'SIGSTOP');
-    while (state() !== 'T') await timers.sleep(5);
+    await until(() => state() === 'T');
   };
   await stop();
   signal('SIGCONT');
-  while (state() === 'T') await timers.sleep(5);
+  await until(() => state() !== 'T');
   await stop();
   isHeld = false;
   signal('SIGCONT');

@@ -10,10 +10,10 @@ import { connect as connectTls } from 'node:tls';
 import { etcdserverpb, flotillapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 import { resolveStorageNodeConfig, type StorageNodeConfig, testStorageNodeConfig } from '../../src/config.ts';
 import { startStorageNode } from '../../src/start-storage-node.ts';
 import type { StorageNode } from '../../src/storage-node.ts';
-import { until } from '../test-cluster.ts';
 
 const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 if (!hasOpenssl) console.warn("no openssl, which makes etcd's certificates: skipped");

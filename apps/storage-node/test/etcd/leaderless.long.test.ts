@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { TestCluster, until } from '../test-cluster.ts';
+import { until } from '../../../../packages/test-harness/test/until.ts';
+import { TestCluster } from '../test-cluster.ts';
 
 test('a member without a leader is alive but not ready, and says so in its status and its metrics', async () => {
   const cluster = await TestCluster.start(3);

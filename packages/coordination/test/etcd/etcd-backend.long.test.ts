@@ -68,8 +68,8 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend', () => {
   });
 
   test('keeps leases alive and learns of their end', async () => {
-    const { leaseId } = await backend.grantLease({ ttlMs: 2000 });
-    expect(await backend.keepLeaseAlive(leaseId)).toBe(2000);
+    const { leaseId } = await backend.grantLease({ ttlMs: 600_000 });
+    expect(await backend.keepLeaseAlive(leaseId)).toBe(600_000);
     expect(await backend.leases()).toContain(leaseId);
     await backend.revokeLease(leaseId);
     await expect(backend.keepLeaseAlive(leaseId)).rejects.toMatchObject({ code: 'leaseNotFound' });

@@ -1,6 +1,7 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import {
   type CoordinationBackend,
   type EtcdLocation,
@@ -10,7 +11,6 @@ import {
   type WatchUpdate,
 } from '../../src/index.ts';
 import { type EtcdProcess, freePorts, isEtcdInstalled, startEtcd, startEtcdCluster } from './etcd-process.ts';
-import { eventually } from './eventually.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
@@ -157,7 +157,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
     const pending = valuesOf(watch, 1);
     await eventually(async () => {
       if (proxy.connections < 2) throw new Error('it does not connect again');
-    }, 25_000);
+    });
     proxy.mode = 'open';
     expect(await pending).toEqual(['1']);
   }, 45_000);
@@ -263,9 +263,10 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
     await backend.ping();
     proxy.mode = 'silent';
     expect((await backend.range({ key: utf8('a') })).count).toBe(0);
-    const startedMs = runtime.clock.monotonicMs();
+    // A write is not repeated. It would fail on the silent connection, and have to wait on a new one.
+    const { connections } = proxy;
     await backend.put({ key: utf8('a'), value: utf8('1') });
-    expect(runtime.clock.monotonicMs() - startedMs).toBeLessThan(1500);
+    expect(proxy.connections).toBe(connections);
   });
 
   test('options that cannot be used are refused, and no password is told', () => {

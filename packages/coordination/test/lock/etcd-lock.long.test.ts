@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import {
   AtomicCounter,
   Barrier,
@@ -16,7 +17,6 @@ import {
   TimeoutError,
 } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
-import { eventually } from '../etcd/eventually.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 const all = { ...prefixRange(Buffer.alloc(0)), keysOnly: true };

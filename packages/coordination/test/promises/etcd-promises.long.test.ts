@@ -1,12 +1,10 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import { type CoordinationBackend, openEtcdBackend } from '../../src/index.ts';
 import { isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
-import { eventually } from '../etcd/eventually.ts';
 import { TcpProxy } from '../etcd/tcp-proxy.ts';
 import { describePromises, type PromiseWorld } from './failure-promises.ts';
-
-const longMs = 60_000;
 
 /** An etcd of its own, and processes that reach it through proxies. */
 async function openEtcdWorld(): Promise<PromiseWorld> {
@@ -41,10 +39,7 @@ async function openEtcdWorld(): Promise<PromiseWorld> {
       };
     },
     run: (promise) => promise,
-    until: (condition) =>
-      eventually(async () => {
-        if (!(await condition())) throw new Error('it did not come to it');
-      }, longMs),
+    until: (condition) => eventually(async () => expect(await condition()).toBe(true)),
     pass: (ms) => observer.runtime.timers.sleep(ms),
     close: async () => {
       for (const proxy of proxies) proxy.mode = 'open';

@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { describe, expect, test } from 'vitest';
+import { until } from '../../../test-harness/test/until.ts';
 import { openEtcdBackend } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
-import { NamedServer, NamesClient, tally, until } from './balancer/named-server.ts';
+import { NamedServer, NamesClient, tally } from './balancer/named-server.ts';
 import { listWhere, openClient, type SuiteServer, testRegistry } from './registry-suite.ts';
 
 function serverOf(etcd: EtcdProcess): SuiteServer {

@@ -1,5 +1,6 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '../../../test-harness/test/until.ts';
 import {
   type CoordinationBackend,
   createServiceRegistry,
@@ -120,9 +121,7 @@ export function testRegistry(open: () => Promise<SuiteServer>): void {
     const registration = await register(one, name, 'a');
     const registered = registration.info.registerTime.getTime();
     const renewed = async (): Promise<Date> => (await other.registry.lastHeartbeatOf(name, 'a')) as Date;
-    while ((await renewed()).getTime() < registered + 2 * ttlMs) {
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+    await until(async () => (await renewed()).getTime() >= registered + 2 * ttlMs);
     expect(registration.isRegistered).toBe(true);
     expect(idsOf(await other.registry.discover(name))).toEqual(['a']);
   });

@@ -1,9 +1,9 @@
 import type { Worker } from 'node:worker_threads';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger } from '@flotilla/runtime';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import { type CoordinationBackend, openEtcdBackend, openSession, SessionLostError } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
-import { eventually } from '../etcd/eventually.ts';
 
 /** The shortest that etcd grants. */
 const ttlMs = 2_000;

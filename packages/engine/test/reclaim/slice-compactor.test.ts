@@ -1,12 +1,12 @@
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { expect, test, vi } from 'vitest';
+import { SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
 import type { Level } from '../../src/level.ts';
 import { LevelEngine } from '../../src/level-engine.ts';
 
-const runtime = createSystemRuntime({ logger: silentLogger });
-
 // A real LevelDB takes its memory table within microseconds, so only a stand-in can be held at that moment.
 test('a compaction waits for older snapshots, and writes wait until it has taken the memory table, not until it ends', async () => {
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('engine');
   const events: string[] = [];
   let [newestLog, polls] = [1, 0];
   const level = {
@@ -34,15 +34,16 @@ test('a compaction waits for older snapshots, and writes wait until it has taken
   const snapshot = engine.epochs.enter();
   await put('first');
   void engine.space!.compact([{ start: Buffer.from('a') }]);
-  await runtime.timers.sleep(5);
+  await world.advance(100);
   expect(events).toEqual(['first']);
   engine.epochs.leave(snapshot);
-  await vi.waitFor(() => expect(events).toContain('compaction'));
+  expect(await world.runUntil(() => events.includes('compaction'), 100)).toBe(true);
   const second = put('second');
   const pollsBefore = polls;
-  await vi.waitFor(() => expect(polls).toBeGreaterThan(pollsBefore + 2));
+  expect(await world.runUntil(() => polls > pollsBefore + 2, 100)).toBe(true);
   expect(events).toEqual(['first', 'compaction']);
   newestLog = 2;
+  await world.advance(100);
   await second;
   expect(events).toEqual(['first', 'compaction', 'second']);
   stop.abort();

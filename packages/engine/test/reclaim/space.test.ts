@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { cp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../../test-harness/test/until.ts';
 import { type Engine, openClassicLevelEngine, type WatchedDisk } from '../../src/index.ts';
 import { makeTemporaryDirectory } from '../temporary-directory.ts';
 
@@ -98,7 +99,7 @@ test('deletes are remembered without a clean end, and a damaged note of them is 
   const engine = await open();
   await write(engine, 'gone', 0, 300, value);
   await engine.deleteRange({ start: Buffer.of() });
-  const note = await vi.waitFor(() => readFile(join(engine.path, 'DELETED-RANGES')));
+  const note = await eventually(() => readFile(join(engine.path, 'DELETED-RANGES')));
   await engine.close();
   const [whole, damaged] = [engine.path, await makeTemporaryDirectory()];
   await cp(whole, damaged, { recursive: true });

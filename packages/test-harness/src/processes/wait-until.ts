@@ -1,6 +1,7 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 
-const pollMs = 50;
+/** The pause between two looks doubles from a millisecond up to this. */
+const maxPauseMs = 50;
 /** Other processes run in real time, so that there is no clock to be given. */
 const { clock, timers } = createSystemRuntime({ logger: silentLogger });
 
@@ -18,7 +19,7 @@ export async function waitUntil<T>(
 ): Promise<T> {
   const deadline = clock.monotonicMs() + limitMs;
   let last: unknown;
-  for (;;) {
+  for (let pauseMs = 1; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
     try {
       const found = await look();
       if (found !== undefined && found !== false) return found;
@@ -27,6 +28,6 @@ export async function waitUntil<T>(
       last = error;
     }
     if (clock.monotonicMs() > deadline) throw new Error(`waited ${limitMs} ms for ${what}`, { cause: last });
-    await timers.sleep(pollMs);
+    await timers.sleep(pauseMs);
   }
 }

@@ -5,20 +5,18 @@ import { parseArgs } from 'node:util';
 import type { Runtime } from '@flotilla/runtime';
 import { wholeNumber } from '../whole-number.ts';
 import { type LargeRequest, largeRequests } from './large-requests.ts';
-import { type Hold, MeasuredNode } from './measured-node.ts';
+import { MeasuredNode } from './measured-node.ts';
 
 /** The text of `--help`. */
 export const largeRequestsUsage = `usage: npm run chaos -- large-requests [option ...]
 
 Lists, compares, deletes and compacts many keys with one request each, and reads from the node's metrics how long its thread was held.
-A request passes when that is within the limit in one of three attempts. Run this on a quiet machine.
+A request passes when that is within the limit. Run this on a quiet machine.
 
   --keys N       the number of keys (100000)
   --limit-ms N   the longest that the thread may be held (50)
   --help         this
 `;
-
-const attempts = 3;
 
 /** The size of a run. */
 export interface LargeRequestsOptions {
@@ -54,20 +52,16 @@ export async function runLargeRequests(
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-large-requests-'));
   say(`== requests about ${keys} keys; the node's log is in ${directory} until all have passed`);
   const node = await MeasuredNode.start(directory);
-  const isShort = ({ heldMs }: Hold): boolean => heldMs <= limitMs;
   let filledBy: LargeRequest['fill'] | undefined;
   let failed = 0;
   for (const { deletes, fill, name, prepare, send } of largeRequests) {
-    const holds: Hold[] = [];
-    while (holds.length < attempts && !holds.some(isShort)) {
-      if (filledBy !== fill) await fill(node, keys);
-      await prepare?.(node);
-      holds.push(await node.measure(() => send(node)));
-      filledBy = deletes ? undefined : fill;
-    }
-    if (!holds.some(isShort)) failed += 1;
-    const times = holds.map(({ heldMs, tookMs }) => `${Math.round(heldMs)} of ${Math.round(tookMs)} ms`);
-    say(`${holds.some(isShort) ? 'ok  ' : 'FAIL'} ${name} held the thread for ${times.join(', then ')}`);
+    if (filledBy !== fill) await fill(node, keys);
+    await prepare?.(node);
+    const { heldMs, tookMs } = await node.measure(() => send(node));
+    filledBy = deletes ? undefined : fill;
+    const isShort = heldMs <= limitMs;
+    if (!isShort) failed += 1;
+    say(`${isShort ? 'ok  ' : 'FAIL'} ${name} held the thread for ${Math.round(heldMs)} of ${Math.round(tookMs)} ms`);
   }
   await node.close();
   if (failed === 0) rmSync(directory, { recursive: true, force: true });

@@ -8,6 +8,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { errorOf, getCommand, headerOf, putCommand } from '@flotilla/test-harness';
 import { afterAll, describe, expect, it } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 
 const mib = 1024 * 1024;
 const mountPoint = mkdtempSync(join(tmpdir(), 'flotilla-small-disk-'));
@@ -47,7 +48,7 @@ describe.runIf(isMounted)('a store on a small file system', () => {
         },
       });
       const running = store;
-      while (running.metrics().leaders === 0) await runtime.timers.sleep(5);
+      await until(() => running.metrics().leaders !== 0);
       const header = () => headerOf(scheduler.mustRegion(new Uint8Array(0)));
       const put = async (key: string) =>
         errorOf(await running.execute(putCommand(header(), key, Buffer.alloc(64 * 1024, key))));
@@ -62,7 +63,7 @@ describe.runIf(isMounted)('a store on a small file system', () => {
       const read = await running.execute(getCommand(header(), 'key 0'));
       expect(read.response.responses[0]?.get?.value).toHaveLength(64 * 1024);
       rmSync(ballast);
-      while ((await put('after')) !== undefined) await runtime.timers.sleep(5);
+      await until(async () => (await put('after')) === undefined);
       expect(fatal).toBeUndefined();
     } finally {
       await store?.close();

@@ -14,6 +14,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { errorOf, headerOf, InProcessNetwork, putCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 
 const mib = 1024 * 1024;
 
@@ -129,7 +130,7 @@ it('a store that is written to faster than LevelDB compacts never fills level 0'
     await kvEngine.close();
     await rm(directory, { recursive: true, force: true });
   });
-  while (store.metrics().leaders === 0) await runtime.timers.sleep(5);
+  await until(() => store.metrics().leaders !== 0);
   const header = headerOf(store.status()[0]!.region!);
   const value = randomBytes(24 * 1024).toString('base64');
   const errors = new Set<unknown>();

@@ -8,6 +8,7 @@ import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { errorOf, getCommand, headerOf, InProcessNetwork, putCommand } from '@flotilla/test-harness';
 import { afterEach, describe, expect, it } from 'vitest';
+import { until } from '../../../../packages/test-harness/test/until.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const cleanUps: (() => Promise<void>)[] = [];
@@ -53,10 +54,6 @@ async function openOnDisk(scheduler: MockScheduler, network: InProcessNetwork): 
   cleanUps.push(() => store.close());
   network.attach(store);
   return { store, kvEngine };
-}
-
-async function until(predicate: () => boolean): Promise<void> {
-  while (!predicate()) await runtime.timers.sleep(5);
 }
 
 describe('stores on LevelDB with their workers on threads', () => {

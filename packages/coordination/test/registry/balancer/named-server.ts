@@ -113,15 +113,6 @@ export function tally(names: readonly string[]): Record<string, number> {
   return counted;
 }
 
-/** Waits until a condition holds, as fast as the event loop turns. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) {
-    await new Promise((resolve) => {
-      setImmediate(resolve);
-    });
-  }
-}
-
 /** The status code that a call failed with. */
 export async function codeOf(call: Promise<unknown>): Promise<status | undefined> {
   return await call.then(

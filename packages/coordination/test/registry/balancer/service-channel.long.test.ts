@@ -1,6 +1,7 @@
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { connectivityState, status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
+import { until } from '../../../../test-harness/test/until.ts';
 import {
   BackendError,
   type ConnectionOptions,
@@ -13,7 +14,7 @@ import {
 } from '../../../src/index.ts';
 import { DirectMachine } from '../../machine/direct-machine.ts';
 import { DistantBackend } from '../distant-backend.ts';
-import { codeOf, NamedServer, NamesClient, tally, until } from './named-server.ts';
+import { codeOf, NamedServer, NamesClient, tally } from './named-server.ts';
 
 const servers: NamedServer[] = [];
 const registries: ServiceRegistry[] = [];
