@@ -6,6 +6,7 @@ import {
   openEmbeddedCoordination,
 } from '@flotilla/coordination';
 import { createSystemRuntime, type Runtime, SimulatedWorld, silentLogger } from '@flotilla/runtime';
+import { CommanderError } from 'commander';
 import { exitCode } from '../src/exit-code.ts';
 import { describeFailure } from '../src/failure.ts';
 import { runProgram } from '../src/program.ts';
@@ -53,6 +54,7 @@ export class CommandBench {
       });
     } catch (error) {
       if (interrupt.aborted) return exitCode.interrupted;
+      if (error instanceof CommanderError && error.exitCode === 0) return exitCode.ok;
       const failure = describeFailure(error);
       this.terminal.writeError(`${failure.message}\n`);
       this.hint = failure.hint;

@@ -152,10 +152,17 @@ test('waits for its scheduler, alive but not ready, until it is told to stop', a
 
 test('goes on waiting when the leader of the scheduler is lost before the store has registered', async () => {
   const host = new SchedulerHost({ logger, maxRequestBytes: 65_536, nowMs: () => 0, observe: () => {} });
-  const server = await startGrpcServer({ services: host.services, listen: ':0', config: testServerConfig, runtime });
+  // The process names a leader, and is unavailable for every other call. A member's refusal would mean an election, which the node awaits for 50 s.
+  const grpcUnavailable = 14;
+  const unavailable = (_call: unknown, answer: (error: object) => void) => answer({ code: grpcUnavailable });
+  const services = host.services.map(({ definition, implementation }) => {
+    const lost = Object.entries(definition).filter(([name, method]) => name !== 'getMembers' && !method.responseStream);
+    const refusals = Object.fromEntries(lost.map(([name]) => [name, unavailable]));
+    return { definition, implementation: { ...implementation, ...refusals } };
+  });
+  const server = await startGrpcServer({ services, listen: ':0', config: testServerConfig, runtime });
   onTestFinished(async () => void (await server.close()));
   const leader = schedulerpb.Member.create({ memberId: 1, clientUrls: [`http://127.0.0.1:${server.address.port}`] });
-  // The process names a leader, and refuses every other call.
   host.askElsewhere = async () => ({ clusterId: 7, members: [leader], leader });
   const giveUp = new AbortController();
   const starting = start('waiting', { scheduler: `127.0.0.1:${server.address.port}` }, giveUp.signal);

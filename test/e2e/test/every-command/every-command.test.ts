@@ -78,12 +78,9 @@ describe.skipIf(process.platform === 'win32')('on a terminal', () => {
     });
   }
 
-  test('the help of every command fits the terminal', async () => {
-    const wide: string[] = [];
-    for (const name of ['', ...commands]) {
-      wide.push(...tooWide(await commandOf(name).run('--help', new RegExp(`^Usage: flotilla ${name}`))));
-    }
-    expect(wide).toEqual([]);
+  // The tests of `apps/cli` measure the help of every command, without a process for each.
+  test.for(['', 'load', 'role grant'])('the help of "%s" fits the terminal', async (name) => {
+    expect(tooWide(await commandOf(name).run('--help', new RegExp(`^Usage: flotilla ${name}`)))).toEqual([]);
   });
 
   test.for(groups.filter((name) => !covered.has(name)))('%s only lists its commands', async (name) => {
