@@ -118,7 +118,8 @@ it('ends endless streams of raft messages when it closes', async () => {
 });
 
 it('cuts off what has not ended in time', async () => {
-  const { store, server, call } = await startTestServer({ shutdownTimeoutMs: 20 });
+  // A failed keepalive would end the call too.
+  const { store, server, call } = await startTestServer({ shutdownTimeoutMs: 20, keepaliveTimeMs: 3_600_000 });
   let isRunning = false;
   store.execute = () => {
     isRunning = true;
@@ -127,5 +128,5 @@ it('cuts off what has not ended in time', async () => {
   const answer = call(TinyKv.rawPut, put);
   await until(() => isRunning);
   expect(await server.close()).toBe('cutOff');
-  await expect(answer).rejects.toMatchObject({ code: expect.any(Number) });
+  await expect(answer).rejects.toMatchObject({ code: status.UNAVAILABLE });
 });

@@ -20,6 +20,7 @@ import { namedClusterOf } from './cluster-header.ts';
 export class GrpcConnection {
   readonly #server: Server;
   readonly #paced = new PacedCalls(() => this.#unsentBytes);
+  #socket: Socket | undefined;
   #unsentBytes = 0;
 
   constructor(options: ServerOptions) {
@@ -65,15 +66,20 @@ export class GrpcConnection {
 
   /** Takes over the connection, from its first byte on. */
   serve(socket: Socket): void {
+    this.#socket = socket;
     this.#server.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(socket);
   }
 
-  /** Refuses new calls, and resolves when those under way have ended. */
-  close(): Promise<void> {
-    return new Promise((resolve) => this.#server.tryShutdown(() => resolve()));
+  /** Refuses new calls, and resolves when those under way have ended. On Node 24, grpc-js calls back before that, so the socket tells. */
+  async close(): Promise<void> {
+    this.#server.tryShutdown(() => {});
+    const socket = this.#socket;
+    if (socket?.closed === false) await new Promise((resolve) => socket.once('close', resolve));
   }
 
+  /** Cuts off the calls under way. Without channelz, grpc-js keeps no list of sessions to destroy, so the socket is destroyed here. */
   destroy(): void {
     this.#server.forceShutdown();
+    this.#socket?.destroy();
   }
 }
