@@ -68,6 +68,7 @@ export class RecordCursor {
     this.#page = isEmpty ? [] : await this.#snapshot.scan(this.#family, range);
     this.#position = 0;
     const bytes = this.#page.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-    this.#isLast = this.#page.length < limit && bytes < pageBytes;
+    // The engine also counts the family's prefix of each key, so a page that it has cut is below `pageBytes` here, but never by half.
+    this.#isLast = this.#page.length < limit && bytes < pageBytes / 2;
   }
 }
