@@ -116,7 +116,7 @@ class NodeConsole implements Console {
         access: () => (this.#opened as Opened).access,
         allowsOf,
         isEditable,
-        timers: runtime.timers,
+        runtime,
       });
       api.setErrorHandler(async (error, _request, reply) => {
         const { statusCode, message } = failureOf(error);

@@ -1,4 +1,4 @@
-import type { Timers } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
@@ -18,7 +18,7 @@ export interface RequestRouteOptions {
   /** Whether anything may be changed from here. */
   readonly isEditable: boolean;
   readonly allowsOf: (request: FastifyRequest) => Allows;
-  readonly timers: Timers;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
 }
 
 /** The largest value, as base64 in JSON. */
@@ -35,7 +35,7 @@ const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^
 
 /** Adds the routes for single reads and for changes. */
 export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOptions): void {
-  const { access, allowsOf, isEditable, timers } = options;
+  const { access, allowsOf, isEditable, runtime } = options;
   api.post('/api/settings/preview', async ({ body }) => {
     return previewSetting(await access().operators(), settingChange.parse(body));
   });
@@ -58,11 +58,10 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
     return readRegionOfKey(access().cluster.schedulerClient, name, key);
   });
   api.get('/api/data/spaces', (request) => readSpaces(access(), allowsOf(request)));
-  api.get('/api/data/elsewhere', (request): Promise<DataElsewhere> => {
+  api.get('/api/data/elsewhere', async (request): Promise<DataElsewhere> => {
     const { key } = valueQuery.parse(request.query);
-    const late = new AbortController();
-    const timer = timers.after(searchMs, () => late.abort());
-    return readElsewhere(access(), key, allowsOf(request), late.signal).finally(() => timer.cancel());
+    using deadline = new Deadline(runtime, { timeoutMs: searchMs });
+    return await readElsewhere(access(), key, allowsOf(request), deadline.signal);
   });
   api.get('/api/data/tuple', async ({ query }): Promise<DataTuple> => {
     return { key: Buffer.from(keyOfTupleText(tupleQuery.parse(query).text)).toString('base64') };
