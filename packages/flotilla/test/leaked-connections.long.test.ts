@@ -54,7 +54,7 @@ test.runIf(process.platform === 'linux')('a node without room for clients serves
     ),
   );
   expect(await early.get('ship')).toBe('Fram');
-  expect(await cluster.isReady(0)).toBe(true);
+  await cluster.awaitReady(0);
   const status = await new ProcessUnderTest('status', [program('flotilla'), '--scheduler', listen, 'status']).ended;
   expect(status.output.toString()).toContain(listen);
 

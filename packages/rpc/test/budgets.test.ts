@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { createMemoryLogger } from '@flotilla/runtime';
+import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
 import { PacedCalls } from '../src/answer-budget.ts';
 import { timeoutMsOf } from '../src/grpc/grpc-timeout.ts';
@@ -53,18 +53,35 @@ test('calls with small answers soon run by the thousand, and a dropped call neve
   expect(hasRun).toBe(false);
 });
 
-test('beyond the room for clients, a node keeps its place, and other connections make way for the next', () => {
+/** A budget of 256 descriptors, whose 96 places for clients and 32 spare places are taken. */
+function fullBudget() {
+  const { clock } = new SimulatedWorld(1).createRuntime('node');
   const [budget, logger] = [new DescriptorBudget(256), createMemoryLogger()];
   const closed: number[] = [];
   const sockets: Socket[] = [];
-  const arrive = (): boolean => {
+  const arrive = (remoteAddress = 'leaky'): boolean => {
     const remotePort = sockets.length;
-    const socket = Object.assign(new EventEmitter(), { remotePort, destroy: () => closed.push(remotePort) });
+    const socket = Object.assign(new EventEmitter(), {
+      remoteAddress,
+      remotePort,
+      destroy: () => closed.push(remotePort),
+    });
     sockets.push(socket as unknown as Socket);
-    return budget.admit(socket as unknown as Socket, logger);
+    return budget.admit(socket as unknown as Socket, { clock, logger });
   };
-  const placeOf = (remotePort: number) => budget.sparePlaceOf({ remotePort } as Socket);
+  const placeOf = (remotePort: number) => budget.sparePlaceOf({ remoteAddress: 'leaky', remotePort } as Socket);
   while (sockets.length < 128) arrive();
+  return { arrive, closed, logger, placeOf, sockets };
+}
+
+test('an address that keeps connecting is turned away at once, and another still gets in', () => {
+  const { arrive } = fullBudget();
+  expect(Array.from({ length: 100 }, () => arrive()).filter(Boolean)).toHaveLength(32);
+  expect(arrive('peer')).toBe(true);
+});
+
+test('beyond the room for clients, a node keeps its place, and other connections make way for the next', () => {
+  const { arrive, closed, logger, placeOf, sockets } = fullBudget();
   expect([placeOf(95), placeOf(96)?.refusal()]).toEqual([undefined, expect.stringContaining('ulimit -n')]);
   placeOf(96)?.keep();
   expect([arrive(), closed]).toEqual([true, [97]]);

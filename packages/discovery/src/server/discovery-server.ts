@@ -81,7 +81,7 @@ export class DiscoveryServer {
             },
           });
     this.#server = createServer({ noDelay: true }, (socket) => {
-      if (!descriptorBudget().admit(socket, logger)) return;
+      if (!descriptorBudget().admit(socket, options.runtime)) return;
       if (this.#secure === undefined) this.#accept(socket);
       else this.#secure.accept(socket);
     });

@@ -5,13 +5,19 @@
 // about the cluster, but not for data, and the oldest such connection is closed for the next. A node of the cluster keeps its place.
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import type { Logger } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 
 /** Half of the limit is kept for files, threads and outgoing connections, within these bounds. An idle node has about 70. */
 const reserved = { least: 112, most: 2_048 };
 /** A quarter of the connections are spare, but no more than this. */
 const mostSpare = 512;
 const leastConnections = 8;
+/**
+ * Clients whose connections are closed come back, and each costs a handshake. So once this many connections were replaced within a second, an
+ * address that has a few spare places gets no more. Peers and probes on other machines are not held up by that.
+ */
+const replacedPerSecond = 32;
+const fewPlaces = 8;
 
 const refusal =
   'new clients are refused, because the server is near its limit of open files; ' +
@@ -33,6 +39,7 @@ export class DescriptorBudget {
   /** Oldest first, each with its `endsOf`. */
   readonly #spare = new Map<Socket, string>();
   #hasWarned = false;
+  #replaced = { second: 0, count: 0 };
 
   constructor(openFilesLimit: number) {
     const reserve = Math.min(reserved.most, Math.max(reserved.least, Math.ceil(openFilesLimit / 2)));
@@ -40,8 +47,8 @@ export class DescriptorBudget {
     this.#mostClients = this.#mostConnections - Math.min(mostSpare, Math.floor(this.#mostConnections / 4));
   }
 
-  /** Counts a connection that was just accepted. Returns false, and closes the connection, if nodes have all spare places. */
-  admit(socket: Socket, logger: Logger): boolean {
+  /** Counts a connection that was just accepted. Returns false, and closes the connection, if it gets no place. */
+  admit(socket: Socket, { clock, logger }: Pick<Runtime, 'clock' | 'logger'>): boolean {
     socket.once('close', () => this.#kept.delete(socket) || this.#spare.delete(socket));
     if (this.#kept.size < this.#mostClients / 2) this.#hasWarned = false;
     if (this.#kept.size < this.#mostClients) this.#kept.add(socket);
@@ -51,10 +58,17 @@ export class DescriptorBudget {
       this.#spare.set(socket, endsOf(socket));
     }
     if (this.#kept.size + this.#spare.size <= this.#mostConnections) return true;
-    const [oldest = socket] = this.#spare.keys();
-    this.#spare.delete(oldest);
-    oldest.destroy();
-    return oldest !== socket;
+    const second = Math.floor(clock.monotonicMs() / 1_000);
+    if (second !== this.#replaced.second) this.#replaced = { second, count: 0 };
+    this.#replaced.count += 1;
+    const spare = [...this.#spare.keys()];
+    const isFlood =
+      this.#replaced.count > replacedPerSecond &&
+      spare.filter(({ remoteAddress }) => remoteAddress === socket.remoteAddress).length > fewPlaces;
+    const [closed = socket] = isFlood ? [] : spare;
+    this.#spare.delete(closed);
+    closed.destroy();
+    return closed !== socket;
   }
 
   /** The place of a connection, encrypted or not, if that is a spare one. */

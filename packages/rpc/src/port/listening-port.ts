@@ -130,7 +130,7 @@ class Reception {
   }
 
   accept(socket: Socket): void {
-    if (descriptorBudget().admit(socket, this.#options.runtime.logger)) this.#greet(socket, this.#outside);
+    if (descriptorBudget().admit(socket, this.#options.runtime)) this.#greet(socket, this.#outside);
   }
 
   /** Ends the connections that no protocol has taken over. */
