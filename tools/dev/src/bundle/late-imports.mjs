@@ -8,7 +8,7 @@ import { bindingsOf, namedImport } from './import-statements.mjs';
  * must not share one with what a client needs.
  */
 const libraryGroups = {
-  grpc: ['@grpc/grpc-js', '@grpc/proto-loader'],
+  grpc: ['@grpc/grpc-js'],
   native: ['@node-rs/crc32', 'classic-level'],
   node: ['node:child_process', 'node:crypto', 'node:http', 'node:http2', 'node:https', 'node:tls', 'node:zlib'],
   telemetry: ['@opentelemetry/api', 'pino', 'prom-client'],
