@@ -17,7 +17,7 @@ export interface NodeOption extends ProgramOption<keyof StorageNodeConfig> {
 type Row = OptionRow<NodeOption['key']> | ShortRow<NodeOption['key']>;
 
 const nodeRows: readonly Row[] = [
-  ['dataDir', '<path>', 'where the node keeps everything'],
+  ['dataDir', '<path>', "the directory for the node's data"],
   ['listen', '<host:port>', 'the address for clients and other nodes'],
   ['advertise', '<host:port>', 'the address under which others reach this process, if it differs from --listen'],
   ['http', '<host:port>', 'the address of the console, /livez, /readyz, /metrics and /status'],
