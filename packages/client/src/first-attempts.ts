@@ -25,8 +25,9 @@ export interface FirstAttempt<Response> {
 
 /** Makes the result of a call from a region's answer; may throw. */
 export type ResultOf<Request, Response, Result> = (
-  answer: RegionAnswer<Response>,
+  response: Response,
   request: RegionRequest<Request, Response>,
+  region: metapb.Region,
 ) => Result;
 
 /** The dependencies of first attempts. */
@@ -47,6 +48,8 @@ export interface FirstAttemptsOptions {
 /** What the attempts of one client share. */
 interface AttemptParts extends FirstAttemptsOptions {
   readonly waiting: WaitingCalls<WaitingAttempt>;
+  /** The header of the latest command. Most commands go to the same region as the one before, and share it. */
+  last?: { readonly located: CachedRegion; readonly header: raft_cmdpb.RaftRequestHeader };
 }
 
 type WaitingAttempt = { readonly startMs: number; handOver(): void };
@@ -88,20 +91,8 @@ export class FirstAttempts {
     const local = peer.storeId === localStore?.storeId ? localStore : undefined;
     const commands = local === undefined ? commandsTo(peer.storeId) : undefined;
     if (local === undefined && commands?.takes(method) !== true) return undefined;
-    return new Promise((resolve, reject) => {
-      const call = { request, options, resultOf, resolve, reject };
-      new Attempt(this.#parts, call, located, peer, startMs).send(local, commands);
-    });
+    return new Attempt(this.#parts, resultOf, request, options, located, peer, startMs).send(local, commands);
   }
-}
-
-/** A call with the functions that settle its promise. */
-interface Call<Request, Response, Result> {
-  readonly request: RegionRequest<Request, Response>;
-  readonly options: RegionCallOptions;
-  readonly resultOf: ResultOf<Request, Response, Result>;
-  readonly resolve: (result: Result | Promise<Result>) => void;
-  readonly reject: (error: unknown) => void;
 }
 
 class Attempt<Request, Response extends RegionResponse, Result> implements FirstAttempt<Response> {
@@ -109,7 +100,10 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   readonly peer: metapb.Peer;
   readonly startMs: number;
   readonly #parts: AttemptParts;
-  readonly #call: Call<Request, Response, Result>;
+  readonly #resultOf: ResultOf<Request, Response, Result>;
+  readonly #request: RegionRequest<Request, Response>;
+  readonly #options: RegionCallOptions;
+  #resolve!: (result: Result | Promise<Result>) => void;
   #commands: OpenCommands | undefined;
   #pending: unknown;
   #place: WaitingPlace<WaitingAttempt> | undefined;
@@ -120,36 +114,42 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
 
   constructor(
     parts: AttemptParts,
-    call: Call<Request, Response, Result>,
+    resultOf: ResultOf<Request, Response, Result>,
+    request: RegionRequest<Request, Response>,
+    options: RegionCallOptions,
     located: CachedRegion,
     peer: metapb.Peer,
     startMs: number,
   ) {
     this.#parts = parts;
-    this.#call = call;
+    this.#resultOf = resultOf;
+    this.#request = request;
+    this.#options = options;
     this.located = located;
     this.peer = peer;
     this.startMs = startMs;
   }
 
   /** Sends the request to the store of this process, or else over `commands`. */
-  send(local: LocalStore | undefined, commands: OpenCommands | undefined): void {
-    const { options, request } = this.#call;
+  send(local: LocalStore | undefined, commands: OpenCommands | undefined): Promise<Result> {
     this.#commands = commands;
-    if (local !== undefined) this.#sendLocally(local);
-    else this.#pending = commands?.start(request.method, this.#build(), (outcome) => this.#hear(outcome));
-    // A store of this process may have answered already.
-    if (this.#outcome !== undefined) return;
-    this.#place = this.#parts.waiting.add(this);
-    if (options.signal === undefined) return;
-    this.#onAbort = this.handOver.bind(this);
-    onceAborted(options.signal, this.#onAbort);
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      if (local !== undefined) this.#sendLocally(local);
+      else this.#pending = commands?.start(this.#request.method, this.#build(), (outcome) => this.#hear(outcome));
+      // A store of this process may have answered already.
+      if (this.#outcome !== undefined) return;
+      this.#place = this.#parts.waiting.add(this);
+      if (this.#options.signal === undefined) return;
+      this.#onAbort = this.handOver.bind(this);
+      onceAborted(this.#options.signal, this.#onAbort);
+    });
   }
 
   handOver(): void {
-    const { options, request, resolve, resultOf } = this.#call;
     this.#leave();
-    resolve(this.#parts.takeOver(request, options, this).then((answer) => resultOf(answer, request)));
+    const answer = this.#parts.takeOver(this.#request, this.#options, this);
+    this.#resolve(answer.then(({ region, response }) => this.#resultOf(response, this.#request, region)));
   }
 
   finish(limits: AttemptLimits): CommandOutcome<Response> | Promise<CommandOutcome<Response>> {
@@ -161,16 +161,14 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #build(): Request {
-    const {
-      located: { region },
-      peer,
-    } = this;
+    const { located, peer } = this;
+    const { region } = located;
     const context = kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
-    return this.#call.request.build(context, region);
+    return this.#request.build(context, region);
   }
 
   #sendLocally(store: LocalStore): void {
-    const { request } = this.#call;
+    const request = this.#request;
     const command = store.execute && request.toCommand?.();
     if (command === undefined) {
       const answer = store.call(request.method.path, this.#build());
@@ -178,11 +176,18 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
       else followLocalCall<Response>(answer, (outcome) => this.#hear(outcome));
       return;
     }
-    const { id: regionId, regionEpoch } = this.located.region;
-    const header = raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer: this.peer });
-    store.execute?.({ header, requests: [command], adminRequest: undefined }, ({ response }) => {
-      this.#hear({ type: 'answered', response: request.fromCommand?.(response) as Response });
+    store.execute?.({ header: this.#header(), requests: [command], adminRequest: undefined }, ({ response }) => {
+      this.#hear({ type: 'answered', response: this.#request.fromCommand?.(response) as Response });
     });
+  }
+
+  #header(): raft_cmdpb.RaftRequestHeader {
+    const { located, peer } = this;
+    if (this.#parts.last?.located !== located) {
+      const { id: regionId, regionEpoch } = located.region;
+      this.#parts.last = { located, header: raft_cmdpb.RaftRequestHeader.create({ regionId, regionEpoch, peer }) };
+    }
+    return this.#parts.last.header;
   }
 
   #hear(outcome: CommandOutcome<Response>): void {
@@ -194,17 +199,16 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   }
 
   #succeed(response: Response): void {
-    const { reject, request, resolve, resultOf } = this.#call;
     this.#leave();
     try {
-      resolve(resultOf({ response, region: this.located.region }, request));
+      this.#resolve(this.#resultOf(response, this.#request, this.located.region));
     } catch (error) {
-      reject(error);
+      this.#resolve(Promise.reject(error));
     }
   }
 
   #leave(): void {
     if (this.#place !== undefined) this.#parts.waiting.delete(this.#place);
-    if (this.#onAbort !== undefined) this.#call.options.signal?.removeEventListener('abort', this.#onAbort);
+    if (this.#onAbort !== undefined) this.#options.signal?.removeEventListener('abort', this.#onAbort);
   }
 }

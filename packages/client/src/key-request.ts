@@ -1,7 +1,7 @@
 import { type kvrpcpb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import { isForTransactions } from '@flotilla/region';
 import { RejectedError } from './client-error.ts';
-import type { RegionAnswer, RegionRequest } from './region-request.ts';
+import type { RegionRequest } from './region-request.ts';
 
 const { CmdType } = raft_cmdpb;
 const { rawDelete, rawGet, rawPut } = tinykvpb.TinyKv;
@@ -54,10 +54,9 @@ export class KeyRequest implements RegionRequest<Request, Response> {
 
 /** The value that a get has found; `undefined` if there is none, and for a write. @throws {RejectedError} */
 export function keyResultOf(
-  { response }: RegionAnswer<Response>,
+  { error, notFound, value }: Response,
   { name, isWrite }: Pick<RegionRequest<Request, Response>, 'name' | 'isWrite'>,
 ): Uint8Array | undefined {
-  const { error, notFound, value } = response;
   if (error !== '') throw new RejectedError(`${name}: ${error}`);
   return isWrite || notFound === true ? undefined : value;
 }

@@ -53,7 +53,7 @@ interface AskedPeer extends CachedRegion {
 }
 
 const noOptions: RegionCallOptions = {};
-const asItIs = <Answer>(answer: Answer): Answer => answer;
+const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({ response, region });
 
 /**
  * Sends requests to the regions of their keys: finds the region and its leader, follows what the stores answer, and retries
@@ -95,7 +95,7 @@ export class RegionCaller {
     request: RegionRequest<Request, Response>,
     options?: RegionCallOptions,
   ): Promise<RegionAnswer<Response>> {
-    return this.callFor(asItIs, request, options);
+    return this.callFor(answerOf, request, options);
   }
 
   /** As `call`, but resolves with what `resultOf` makes of the answer, which saves the caller a promise. */
@@ -106,7 +106,9 @@ export class RegionCaller {
   ): Promise<Result> {
     if (this.#isClosed) return Promise.reject(new ClosedError('the client was closed'));
     const fast = this.#first.run(resultOf, request, options);
-    return fast ?? this.#callInTime(request, options).then((answer) => resultOf(answer, request));
+    return (
+      fast ?? this.#callInTime(request, options).then(({ region, response }) => resultOf(response, request, region))
+    );
   }
 
   async #callInTime<Request, Response extends RegionResponse>(
