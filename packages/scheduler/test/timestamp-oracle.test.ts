@@ -1,3 +1,4 @@
+import { setImmediate as turn } from 'node:timers/promises';
 import { MemoryDisk } from '@flotilla/engine';
 import type { schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
@@ -45,7 +46,10 @@ test('timestamps only rise, across crashes and whatever the wall clock does', as
           core = (await openCore(runtime, disk)).core;
         }
         if (happening.type !== 'ask') continue;
-        const given = await core.timestamps.allocate(happening.count);
+        const asked = core.timestamps.allocate(happening.count);
+        // Only a request that does not fit into the millisecond needs time to pass.
+        if ((await Promise.race([asked, turn()])) === undefined) await world.advance(2);
+        const given = await asked;
         expect(given.logical).toBeLessThan(2 ** 18);
         const first = order(given) - BigInt(happening.count - 1);
         expect(first > last).toBe(true);
@@ -111,4 +115,39 @@ test('what a cluster inherits outlasts a crash', async () => {
   const { core } = await openCore(runtime, disk);
   expect((await core.timestamps.allocate()).physical).toBeGreaterThan(leapMs);
   expect(core.ancestry).toEqual(ancestry);
+});
+
+test.each([0, -2_000, -60_000])(
+  'full milliseconds gain nothing on a wall clock that has jumped by %d ms',
+  async (byMs) => {
+    const world = new SimulatedWorld(1);
+    const runtime = world.createRuntime('scheduler');
+    const { timestamps } = (await openCore(runtime)).core;
+    const first = await timestamps.allocate();
+    runtime.clock.jumpWall(byMs);
+    const given: number[] = [];
+    for (let asked = 0; asked < 300; asked += 1)
+      void timestamps.allocate(2 ** 18).then(({ physical }) => given.push(physical));
+    await world.advance(100);
+    expect(given.length).toBeGreaterThan(40);
+    expect(Math.max(...given) - first.physical).toBeLessThanOrEqual(100);
+  },
+);
+
+test('a user gets a sixteenth of the timestamps, and holds up nobody else', async () => {
+  const world = new SimulatedWorld(1);
+  const { timestamps } = (await openCore(world.createRuntime('scheduler'))).core;
+  const outcomes: string[] = [];
+  for (let asked = 0; asked < 100; asked += 1) {
+    timestamps.allocate(2 ** 18, 'alice').then(
+      () => outcomes.push('given'),
+      ({ code }) => outcomes.push(code),
+    );
+  }
+  await world.advance(168);
+  expect(outcomes.filter((outcome) => outcome === 'given')).toHaveLength(11);
+  expect(outcomes.filter((outcome) => outcome === 'unavailable')).toHaveLength(37);
+  // Neither needs time to pass.
+  await timestamps.allocate(100_000, 'bob');
+  await timestamps.allocate(1, 'alice');
 });

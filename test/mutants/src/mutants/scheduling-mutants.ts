@@ -47,8 +47,8 @@ export const schedulingMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'scheduler/timestamp-oracle',
-        find: 'if (now > this.#physical) {',
-        replace: 'if (now !== this.#physical) {',
+        find: 'if (physical <= this.#physical)',
+        replace: 'if (physical === this.#physical)',
       },
     ],
   },
