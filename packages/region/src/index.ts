@@ -32,7 +32,7 @@ export {
 } from './region.ts';
 export { epochOf, isEpochStale, isSameEpoch } from './region-epoch.ts';
 export { type RegionEntry, RegionTree } from './region-tree.ts';
-export { isSnapshotHold, snapshotHoldPrefix } from './snapshot-hold-record.ts';
+export { isSnapshotHold, maxHeldMs, readSnapshotHold, snapshotHoldPrefix } from './snapshot-hold-record.ts';
 export { createKeyTextMap, createSortedMap, type KeyTextMap, type SortedMap } from './sorted-map.ts';
 export {
   isForTransactions,

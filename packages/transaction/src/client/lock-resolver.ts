@@ -1,4 +1,4 @@
-import type { CallOptions } from '@flotilla/client';
+import { type CallOptions, InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
@@ -33,6 +33,11 @@ export function byTransaction(locks: readonly kvrpcpb.LockInfo[]): Locks[] {
     else group.push(lock);
   }
   return [...groups.values()];
+}
+
+/** Whether a store has refused a request that was made from a lock's fields. Earlier versions stored such locks. */
+export function isBadLock(error: unknown): boolean {
+  return error instanceof InvalidArgumentError;
 }
 
 /** The most cached outcomes, so that not every lock of a large transaction costs a status request. */

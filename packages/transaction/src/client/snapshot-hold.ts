@@ -1,5 +1,12 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { compareKeys, isSnapshotHold, prefixEnd, snapshotHoldPrefix, successorOf } from '@flotilla/region';
+import {
+  compareKeys,
+  isSnapshotHold,
+  prefixEnd,
+  readSnapshotHold,
+  snapshotHoldPrefix,
+  successorOf,
+} from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
@@ -119,10 +126,7 @@ export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
     const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, budget.options);
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
-    for (const { key, value } of ours.filter(isSnapshotHold)) {
-      const bytes = Buffer.from(value);
-      holds.push({ key, oldest: bytes.readBigUInt64BE(0), untilMs: Number(bytes.readBigUInt64BE(8)) });
-    }
+    for (const { key, value } of ours.filter(isSnapshotHold)) holds.push({ key, ...readSnapshotHold(value) });
     const last = ours.at(-1)?.key;
     if (last === undefined || ours.length < response.kvs.length) return holds;
     startKey = successorOf(last);

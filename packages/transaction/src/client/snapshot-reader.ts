@@ -2,9 +2,9 @@ import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
-import { byTransaction, type Locks } from './lock-resolver.ts';
+import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { awaitUnlock } from './lock-wait.ts';
-import type { TimeBudget } from './time-budget.ts';
+import { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** One pair as bytes. */
@@ -24,11 +24,18 @@ export interface ByteRange {
   readonly isReverse: boolean;
   /** Leaves the values out. */
   readonly keysOnly?: boolean | undefined;
+  /** A key counts as present, without a value, if its lock is in the way for this long or cannot be asked about. */
+  readonly maxLockWaitMs?: number | undefined;
 }
 
 const { TinyKv } = tinykvpb;
 
-/** Reads the cluster as it was at one timestamp, and passes the locks of transactions that do not concern it. */
+/**
+ * Reads the cluster as it was at one timestamp, and passes the locks of transactions that do not concern it.
+ *
+ * A store passes locks by their start timestamp alone, and any user can lock their own keys under another transaction's. So what a get
+ * or a scan has found out about a lock does not count for the next one.
+ */
 export class SnapshotReader {
   readonly version: bigint;
   readonly #parts: ClientParts;
@@ -47,14 +54,16 @@ export class SnapshotReader {
   /** As `get`, with the timestamps of an entry. */
   async getPair(key: Uint8Array, budget: TimeBudget): Promise<BytePair | undefined> {
     if (isReservedKey(key)) await this.#parts.requireCollections(budget.signal);
+    let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
-      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...this.#passLocks] });
+      return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...(passed ?? [])] });
     };
     while (true) {
       const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, budget.options);
       const { commitTs, error, notFound, startTs, value } = answer;
       if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
-      await this.settle([error], budget);
+      passed ??= new Set();
+      await this.settle([error], budget, passed);
     }
   }
 
@@ -66,8 +75,9 @@ export class SnapshotReader {
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
     let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
+    const passed = new Set<bigint>();
     while (compareKeys(start, end) < 0) {
-      const { pairs, region, last } = await this.#scanRegion(start, end, range, limit, budget());
+      const { pairs, region, last } = await this.#scanRegion(start, end, { ...range, limit, passed }, budget());
       if (pairs.length > 0) yield pairs;
       if (last === undefined) {
         const bound = range.isReverse ? region.startKey : region.endKey;
@@ -88,14 +98,18 @@ export class SnapshotReader {
    *
    * @throws {TransactionError} with code `snapshotExpired`, or `lockTimeout` when the time to wait is over.
    */
-  async settle(errors: readonly kvrpcpb.KeyError[], budget: TimeBudget): Promise<void> {
+  async settle(
+    errors: readonly kvrpcpb.KeyError[],
+    budget: TimeBudget,
+    passed: Set<bigint> = this.#passLocks,
+  ): Promise<void> {
     budget.check();
     const refusal = errors.find(({ locked }) => locked === undefined);
     if (refusal !== undefined) {
       throw new TransactionError('snapshotExpired', refusal.abort || 'a store refuses to read the snapshot');
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
-    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, budget)));
+    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, budget, passed)));
   }
 
   /** The locks that do not block, for requests that read in other ways. */
@@ -103,13 +117,13 @@ export class SnapshotReader {
     return [...this.#passLocks];
   }
 
-  async #pass(locks: Locks, budget: TimeBudget): Promise<void> {
+  async #pass(locks: Locks, budget: TimeBudget, passed: Set<bigint>): Promise<void> {
     const [lock] = locks;
     const { inBackground, resolver } = this.#parts;
     const { key, lockVersion: other } = lock;
     const fate = await resolver.fateOf(lock, this.version, budget.options);
     if (fate.type === 'alive') {
-      if (fate.mayPass) this.#passLocks.add(other);
+      if (fate.mayPass) passed.add(other);
       else if (budget.remainingMs > 0) await awaitUnlock(lock, this.#parts, budget);
       else throw new TransactionError('lockTimeout', 'a transaction is being committed for too long', { key, other });
       return;
@@ -118,7 +132,7 @@ export class SnapshotReader {
       await resolver.resolve(locks, fate, budget.options);
       return;
     }
-    this.#passLocks.add(other);
+    passed.add(other);
     inBackground(() => resolver.resolve(locks, fate, {}));
   }
 
@@ -126,15 +140,28 @@ export class SnapshotReader {
   async #scanRegion(
     start: Uint8Array,
     end: Uint8Array,
-    range: ByteRange,
-    limit: number,
+    range: ByteRange & { readonly limit: number; readonly passed: Set<bigint> },
     budget: TimeBudget,
   ): Promise<{
     readonly pairs: readonly BytePair[];
     readonly region: metapb.Region;
     readonly last: Uint8Array | undefined;
   }> {
-    const { isReverse: reverse } = range;
+    const { isReverse: reverse, limit, maxLockWaitMs, passed } = range;
+    const { config, runtime } = this.#parts;
+    const lockBudget =
+      maxLockWaitMs === undefined
+        ? budget
+        : new TimeBudget(runtime.clock, config, Math.min(maxLockWaitMs, budget.remainingMs / 2), budget.signal);
+    const isSettled = (errors: readonly kvrpcpb.KeyError[]): Promise<boolean> =>
+      this.settle(errors, lockBudget, passed).then(
+        () => true,
+        (error: unknown) => {
+          const isLocked = isBadLock(error) || (error instanceof TransactionError && error.code === 'lockTimeout');
+          if (maxLockWaitMs === undefined || !isLocked) throw error;
+          return false;
+        },
+      );
     let routed = reverse ? keyBefore(end) : start;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.ScanRequest.create({
@@ -144,7 +171,7 @@ export class SnapshotReader {
         endKey: userKeyOf(end) ?? range.end ?? noKey,
         limit,
         version: this.version,
-        passLocks: this.passLocks,
+        passLocks: [...passed],
         reverse,
         mayStop: true,
         keysOnly: range.keysOnly === true,
@@ -158,12 +185,11 @@ export class SnapshotReader {
         continue;
       }
       const errors = response.pairs.flatMap(({ error }) => error ?? []);
-      if (errors.length === 0) {
+      if (errors.length === 0 || !(await isSettled(errors))) {
         const { isCut, pairs, resumeKey } = response;
         if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
         return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
       }
-      await this.settle(errors, budget);
     }
   }
 }

@@ -1,15 +1,13 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { compareKeys, successorOf } from '@flotilla/region';
+import { compareKeys, maxHeldMs, successorOf } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
-import { byTransaction } from './lock-resolver.ts';
+import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
 import { TimeBudget, unlessCancelled } from './time-budget.ts';
 
-/** A hold or a live lock is respected for this long; then its transaction has to begin anew. */
-const maxHeldMs = 3_600_000;
 const locksPerRequest = 256;
 
 const { Transactions } = flotillapb;
@@ -39,7 +37,8 @@ export async function collectVersions(
   const nowMs = physicalOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
   for (const hold of await readHolds(parts)) {
-    if (hold.untilMs < nowMs) await removeHold(hold, parts);
+    // A client renews its hold for a minute at a time. One that claims to last for hours would never go.
+    if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, parts);
     // What began at the safe point itself could still read, but no longer write.
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
@@ -78,17 +77,32 @@ async function endOldLocks(
     const { kvScanLocks } = Transactions;
     const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, budget.options);
     for (const locks of byTransaction(response.locks)) {
-      const [{ lockVersion, primaryLock }] = locks;
-      const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
-      const fate = isOverdue
-        ? await parts.resolver.finish(lockVersion, primaryLock, budget.options)
-        : await parts.resolver.fateOf(locks[0], 0n, budget.options);
-      if (fate.type === 'alive') live.push(lockVersion);
-      else await parts.resolver.resolve(locks, fate, budget.options);
+      if (await staysAlive(locks, nowMs, parts, budget)) live.push(locks[0].lockVersion);
     }
     const last = response.locks.at(-1);
     if (last === undefined || response.locks.length < locksPerRequest)
       return { isClean: response.isClean, live, region };
     from = clusterKeyOf(successorOf(last.key));
+  }
+}
+
+/** Ends a transaction's locks, unless it is alive. A lock that cannot be asked about stays, and holds nothing back. */
+async function staysAlive(
+  locks: Locks,
+  nowMs: number,
+  { resolver }: ClientParts,
+  budget: TimeBudget,
+): Promise<boolean> {
+  const [{ lockVersion, primaryLock }] = locks;
+  const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
+  try {
+    const fate = isOverdue
+      ? await resolver.finish(lockVersion, primaryLock, budget.options)
+      : await resolver.fateOf(locks[0], 0n, budget.options);
+    await resolver.resolve(locks, fate, budget.options);
+    return fate.type === 'alive';
+  } catch (error) {
+    if (isBadLock(error)) return false;
+    throw error;
   }
 }

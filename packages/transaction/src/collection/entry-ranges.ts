@@ -83,13 +83,16 @@ export async function visitEntries(
   return count;
 }
 
-/** The names of the collections that hold keys. Each costs one scan for its first key. */
+/** A commit under way ends within this time. One user's lock must not fail the listing for all. */
+const maxLockWaitMs = 1_000;
+
+/** The names of the collections that hold keys, or a key that stays locked. Each costs one scan for its first key. */
 export async function listCollections(parts: ClientParts, options: CollectionCallOptions = {}): Promise<string[]> {
   checkOptions('collections', options, callOptions);
   const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
   const names: string[] = [];
   for (let start: Uint8Array | undefined = entriesPrefix; start !== undefined; ) {
-    const range: ByteRange = { start, end: prefixEnd(entriesPrefix), isReverse: false, keysOnly: true };
+    const range: ByteRange = { start, end: prefixEnd(entriesPrefix), isReverse: false, keysOnly: true, maxLockWaitMs };
     start = undefined;
     for await (const key of scanEntries(parts, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
       const name = splitEntryKey(key)?.name;
