@@ -4,11 +4,13 @@ import type { metapb } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
 import { transactionalKeyLength } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
+import { lineageNumbersPerMs } from '@flotilla/scheduler-client';
 import { physicalOf, versionOf } from '@flotilla/transaction';
 import type { CommandContext } from '../command-context.ts';
 import { withProgress } from './check-progress.ts';
 import type { Examination } from './examine.ts';
 import type { Doubt } from './finding.ts';
+import { readMembersFile } from './members-file.ts';
 import { readPairs } from './read-pairs.ts';
 
 /** The data in the private copy, once the raft log has been applied to them. */
@@ -72,12 +74,25 @@ export async function timeAfterCommits(
   examination: Examination,
   scheduler: SchedulerDataSummary | undefined,
 ): Promise<number> {
-  const latestMs = await latestCommitMs(context, examination);
+  const latestMs = await latestCommitMs(context, examination, scheduler);
   return Math.max(latestMs + 1, scheduler?.timestampMarkMs ?? 0, Math.floor(context.runtime.clock.wallMs()));
 }
 
-/** The physical part of the latest commit in the copy; 0 if there is none. */
-export async function latestCommitMs(context: CommandContext, { copy }: Examination): Promise<number> {
+/** A lost scheduler may have been ahead of all that is known of its time, but not by this much. */
+const maxUnknownLeadMs = 365 * 24 * 3_600_000;
+
+/**
+ * The physical part of the latest commit in the copy; 0 if there is none. Earlier versions stored any timestamp that a client made up, so a
+ * record that lies absurdly far beyond the cluster's time does not count.
+ */
+export async function latestCommitMs(
+  context: CommandContext,
+  { copy, directory, ident }: Examination,
+  scheduler: SchedulerDataSummary | undefined,
+): Promise<number> {
+  const clockMs = Math.max(context.runtime.clock.wallMs(), (ident?.lineage?.latest ?? 0) / lineageNumbersPerMs);
+  const { timestampLeadMs } = await readMembersFile(directory);
+  const limitMs = Math.max(clockMs + timestampLeadMs, scheduler?.timestampMarkMs ?? 0) + maxUnknownLeadMs;
   const kv = await copy.open('kv');
   const commits = dataRange('write', new Uint8Array(0), new Uint8Array(0));
   let latestMs = 0;
@@ -86,8 +101,8 @@ export async function latestCommitMs(context: CommandContext, { copy }: Examinat
       for (const pair of pairs) {
         const key = userKey('write', pair.key);
         const length = transactionalKeyLength(key);
-        if (length > 0 && key.length === length + timestampBytes)
-          latestMs = Math.max(latestMs, physicalOf(versionOf(key)));
+        const atMs = length > 0 && key.length === length + timestampBytes ? physicalOf(versionOf(key)) : 0;
+        if (atMs <= limitMs) latestMs = Math.max(latestMs, atMs);
       }
     }
   });

@@ -119,7 +119,7 @@ async function carryOut(context: CommandContext, { clusterId, gather, ranges, sc
   const atMs = Math.max(
     ...stores.map(({ ident }) => (ident?.lineage?.latest ?? nowMs * lineageNumbersPerMs) / lineageNumbersPerMs),
   );
-  const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await latestCommitMs(context, first));
+  const lastMs = Math.max(scheduler?.timestampMarkMs ?? 0, await latestCommitMs(context, first, scheduler));
   const files = await Promise.all(stores.map(({ directory }) => readMembersFile(directory)));
   const leadMs = Math.max(...files.map(({ timestampLeadMs }) => timestampLeadMs));
   const timestampMs = timestampAfterLoss({ timestampMs: Math.max(lastMs, atMs + leadMs), atMs }, nowMs);

@@ -12,6 +12,7 @@ import {
 } from '@flotilla/coordination';
 import {
   applyStateKey,
+  dataKey,
   type Engine,
   nodeFormats,
   openClassicLevelEngine,
@@ -23,7 +24,7 @@ import { metapb, raft_serverpb } from '@flotilla/protocol';
 import { readStoredReplicas } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { createLocalStore } from '@flotilla/server/local-store';
-import { createTransactionClient, type KeyCollection } from '@flotilla/transaction';
+import { clusterKeyOf, createTransactionClient, type KeyCollection, versionKeyOf } from '@flotilla/transaction';
 import { openTransactionStore } from '@flotilla/transaction/store';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-file.ts';
@@ -235,6 +236,17 @@ it.each([
     expect(types).toEqual(['reset', 'put', 'current']);
     expect((await orders.put('1042', 'shipped')) > after).toBe(true);
   });
+});
+
+it('does not take a timestamp that a client has made up for the time of the cluster', async () => {
+  const before = await withOrders((orders) => orders.put('1042', 'packed'));
+  await withKv((_, batch) => {
+    const key = versionKeyOf(clusterKeyOf(Buffer.from('made up')), 2n ** 63n - 1n);
+    batch.put(dataKey('write', key), Buffer.alloc(0));
+  });
+  await flip('scheduler', /\.ldb$/);
+  expect(await check('--accept-loss')).toMatchObject({ code: 0 });
+  expect((await withOrders((orders) => orders.put('1042', 'shipped'))) > before).toBe(true);
 });
 
 async function withCoordination<T>(work: (backend: CoordinationBackend) => Promise<T>): Promise<T> {
