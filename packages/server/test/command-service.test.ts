@@ -176,6 +176,7 @@ it('answers what is under way when it shuts down, and refuses what comes later a
     status.UNAVAILABLE,
   ]);
   expect(await closing).toBe('ended');
+  await until(() => bench.ended !== undefined);
   expect(bench.ended).toBe('ok');
   expect([...bench.store.data.keys()].join()).not.toContain('late');
 });
