@@ -81,6 +81,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'raft',
     'engine',
     'region',
+    'security',
     'raftstore',
     'scheduler-client',
     'scheduler',

@@ -1,7 +1,10 @@
-import { flotillapb, healthpb, kvrpcpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
-import { isSnapshotHold } from '@flotilla/region';
+// Every call that a port serves: who may make it, and a rule for each field of its request. A call or a field without a rule does not compile.
+import { flotillapb, healthpb, type MethodDefinition, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import type { Demand } from '@flotilla/security';
-import { readsKeys, readsRange, writesKeys, writesRange, writesRaw } from './key-demand.ts';
+import { clusterFields as cluster } from './cluster-fields.ts';
+import { type Fields, type MessageRule, message } from './field-rules.ts';
+import * as store from './store-fields.ts';
+import { transactionFields as transaction } from './transaction-fields.ts';
 
 /** The permission that a call requires of an identified caller. */
 export type Access =
@@ -13,14 +16,26 @@ export type Access =
   | 'each'
   /** The permission depends on the state machine call inside the message. */
   | 'machine'
-  /** Any user of transactions may ask, but is not believed: see `lock-admission.ts`. */
-  | 'resolution'
+  /** The rules of the request's fields name the permissions. */
+  | 'fields'
   /** The same, whatever is asked. */
-  | Demand
-  /** The permissions are derived from the request. */
-  | ((request: never) => readonly Demand[]);
+  | Demand;
 
-type AccessOf<Service> = Readonly<Record<keyof Service, Access>>;
+/** Who may make a call, and what its request may hold. */
+interface CallRules<Request> {
+  readonly access: Access;
+  readonly fields: MessageRule<Request>;
+  /** Whether the guard checks the bounds. A store's handlers check them themselves, because callers in the same process pass no guard. */
+  readonly isBoundedByGuard: boolean;
+}
+
+/** Only a call of nodes needs no rules for its fields. */
+type RulesOf<Service> = {
+  readonly [Name in keyof Service]: Service[Name] extends MethodDefinition<infer Request, infer _Response>
+    ? 'node' | CallRules<Request>
+    : never;
+};
+
 type Method = MethodDefinition<unknown, unknown>;
 
 const admin = { type: 'admin' } as const;
@@ -29,118 +44,113 @@ export const order: Demand = { type: 'admin' };
 const monitor = { type: 'monitor' } as const;
 /** Any user with a grant may look up regions and stores, because clients need them for routing. */
 const membership = { type: 'membership' } as const;
-/** Any client may hold its snapshots back from collection, and wait for the locks that it meets, whose primary key may lie anywhere. */
-const transactions = { type: 'area', area: 'transactions' } as const;
 
-const scheduler: AccessOf<typeof schedulerpb.Scheduler> = {
-  ...{ bootstrap: 'node', allocID: 'node', putStore: 'node', updateGCSafePoint: 'node' },
-  ...{ storeHeartbeat: 'node', regionHeartbeat: 'node', askSplit: 'node', reportSplit: 'node' },
-  ...{ getMembers: membership, isBootstrapped: membership, getClusterConfig: membership, getGCSafePoint: membership },
-  ...{ tso: membership, allocTimestamps: membership },
-  ...{ getStore: membership, getAllStores: membership, getRegion: membership },
-  ...{ getPrevRegion: membership, getRegionByID: membership, scanRegions: membership, getOperator: monitor },
-  ...{ putClusterConfig: order, scatterRegion: order },
-};
+const { headerOnly, ofCut, ofOperator, ofRegion } = cluster;
 
-const tinyKv: AccessOf<typeof tinykvpb.TinyKv> = {
-  ...{ raft: 'node', snapshot: 'node', coprocessor: admin },
-  rawGet: ({ key }: Keyed) => readsKeys('raw', [key]),
-  rawPut: (put: kvrpcpb.RawPutRequest) => (isSnapshotHold(put) ? [transactions] : writesKeys('raw', [put.key])),
-  rawDelete: ({ key }: Keyed) => writesKeys('raw', [key]),
-  rawScan: ({ endKey, forDelete, startKey }: Ranged & Pick<kvrpcpb.RawScanRequest, 'forDelete'>) => [
-    ...readsRange('raw', startKey, endKey),
-    ...(forDelete === true ? writesRange('raw', startKey, endKey) : []),
-  ],
-  kvGet: ({ key }: Keyed) => readsKeys('transactions', [key]),
-  kvScan: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
-  kvPrewrite: ({ mutations }: { readonly mutations: readonly Keyed[] }) => {
-    return writesKeys(
-      'transactions',
-      mutations.map(({ key }) => key),
-    );
-  },
-  kvCommit: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
-  kvBatchRollback: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
-  ...{ kvCheckTxnStatus: 'resolution', kvResolveLock: 'resolution' },
-};
-
-const additionalTransactions: AccessOf<typeof flotillapb.Transactions> = {
-  kvTxnHeartBeat: ({ primaryLock }: { readonly primaryLock: Uint8Array }) => writesKeys('transactions', [primaryLock]),
-  kvPessimisticLock: ({ keys, returnValues }: ManyKeyed & { readonly returnValues: boolean }) => [
-    ...writesKeys('transactions', keys),
-    ...(returnValues ? readsKeys('transactions', keys) : []),
-  ],
-  kvPessimisticRollback: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
-  kvValidateReads: ({ keys, ranges }: ManyKeyed & { readonly ranges: readonly Ranged[] }) => [
-    ...readsKeys('transactions', keys),
-    ...ranges.flatMap(({ endKey, startKey }) => readsRange('transactions', startKey, endKey)),
-  ],
-  // The question rolls the transaction back on a key that is not locked.
-  kvCheckSecondaryLocks: ({ keys }: ManyKeyed) => writesKeys('transactions', keys),
-  ...{ kvAwaitUnlock: transactions, kvTxnWait: transactions },
-  ...{ kvGc: admin, kvScanLocks: admin },
-  // A failed condition and an increment tell the value.
-  kvWriteEntry: ({ hasCondition, key, op }: kvrpcpb.WriteEntryRequest) => [
-    ...writesKeys('transactions', [key]),
-    ...(hasCondition || op === kvrpcpb.EntryOp.IncrementEntry ? readsKeys('transactions', [key]) : []),
-  ],
-  kvVisitEntries: ({ deletes, endKey, startKey }: kvrpcpb.VisitEntriesRequest) => [
-    ...readsRange('transactions', startKey, endKey),
-    ...(deletes ? writesRange('transactions', startKey, endKey) : []),
-  ],
-  kvReadChanges: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
-  kvAwaitChange: ({ endKey, startKey }: Ranged) => readsRange('transactions', startKey, endKey),
-};
-
-const operators: AccessOf<typeof flotillapb.Operators> = {
-  ...{ orderOperator: order, cancelOperator: order, changeStoreState: order },
-  ...{ findOperator: monitor, listOperators: monitor, listRegions: monitor, listStores: monitor },
-};
-
-const scheduling: AccessOf<typeof flotillapb.Scheduling> = {
-  ...{ changeScheduler: order, changeSettings: order, changeStore: order, inherit: order },
-  ...{ listSchedulers: monitor, explain: monitor, listSettings: monitor },
-};
-
-const backups: AccessOf<typeof flotillapb.Backups> = {
-  ...{ holdWrites: admin, takeCut: order, releaseWrites: admin, readCut: admin, endCut: admin },
-};
-
-const tables: readonly (readonly [service: object, access: Readonly<Record<string, Access>>])[] = [
-  [schedulerpb.Scheduler, scheduler],
-  [tinykvpb.TinyKv, tinyKv],
-  [flotillapb.Transactions, additionalTransactions],
-  [flotillapb.Operators, operators],
-  [flotillapb.Scheduling, scheduling],
-  [flotillapb.Backups, backups],
-  accessTo(flotillapb.Members, {
-    introduce: 'node',
-    deliver: 'node',
-    deliverWhole: 'node',
-    addMember: 'node',
-    listMembers: monitor,
-    removeMember: order,
+const tables = [
+  rulesOf(schedulerpb.Scheduler, {
+    ...{ bootstrap: 'node', allocID: 'node', putStore: 'node', updateGCSafePoint: 'node' },
+    ...{ storeHeartbeat: 'node', regionHeartbeat: 'node', askSplit: 'node', reportSplit: 'node' },
+    getMembers: call(membership, headerOnly),
+    isBootstrapped: call(membership, headerOnly),
+    getClusterConfig: call(membership, headerOnly),
+    getGCSafePoint: call(membership, headerOnly),
+    tso: call(membership, cluster.timestamps),
+    allocTimestamps: call(membership, cluster.timestamps),
+    getStore: call(membership, cluster.ofStore),
+    getAllStores: call(membership, cluster.getAllStores),
+    getRegion: call(membership, cluster.getRegion),
+    getPrevRegion: call(membership, cluster.getRegion),
+    getRegionByID: call(membership, ofRegion),
+    scanRegions: call(membership, cluster.scanRegions),
+    getOperator: call(monitor, ofRegion),
+    putClusterConfig: call(order, cluster.putClusterConfig),
+    scatterRegion: call(order, cluster.scatterRegion),
   }),
-  accessTo(flotillapb.Admin, { storeStatus: monitor, regionHash: monitor, storeHistory: monitor }),
-  accessTo(flotillapb.RaftBatches, { raftBatch: 'node' }),
-  accessTo(flotillapb.RawBatch, { rawBatchWrite: writesRaw }),
-  accessTo(flotillapb.Machines, { call: 'machine', subscribe: 'machine', follow: 'each' }),
-  accessTo(flotillapb.Commands, { run: 'each' }),
-  accessTo(healthpb.Health, { check: 'open' }),
+  rulesOf(tinykvpb.TinyKv, {
+    // The coprocessor is not offered.
+    ...{ raft: 'node', snapshot: 'node', coprocessor: 'node' },
+    rawGet: storeCall(store.rawGet),
+    rawPut: storeCall(store.rawPut),
+    rawDelete: storeCall(store.rawDelete),
+    rawScan: storeCall(store.rawScan),
+    kvGet: storeCall(transaction.get),
+    kvScan: storeCall(transaction.scan),
+    kvPrewrite: storeCall(transaction.prewrite),
+    kvCommit: storeCall(transaction.commit),
+    kvBatchRollback: storeCall(transaction.batchRollback),
+    kvCheckTxnStatus: storeCall(transaction.checkTxnStatus),
+    kvResolveLock: storeCall(transaction.resolveLock),
+  }),
+  rulesOf(flotillapb.Transactions, {
+    kvTxnHeartBeat: storeCall(transaction.heartBeat),
+    kvPessimisticLock: storeCall(transaction.pessimisticLock),
+    kvPessimisticRollback: storeCall(transaction.pessimisticRollback),
+    kvValidateReads: storeCall(transaction.validateReads),
+    kvCheckSecondaryLocks: storeCall(transaction.checkSecondaryLocks),
+    kvAwaitUnlock: storeCall(transaction.awaitUnlock),
+    kvTxnWait: storeCall(transaction.txnWait),
+    kvGc: storeCall(transaction.gc, admin),
+    kvScanLocks: storeCall(transaction.scanLocks, admin),
+    kvWriteEntry: storeCall(transaction.writeEntry),
+    kvVisitEntries: storeCall(transaction.visitEntries),
+    kvReadChanges: storeCall(transaction.readChanges),
+    kvAwaitChange: storeCall(transaction.awaitChange),
+  }),
+  rulesOf(flotillapb.RawBatch, { rawBatchWrite: storeCall(store.rawBatchWrite) }),
+  rulesOf(flotillapb.Machines, {
+    call: storeCall(store.machineCall, 'machine'),
+    subscribe: storeCall<flotillapb.MachineSubscribeRequest>(store.machineSubscribe, 'machine'),
+    follow: storeCall(store.followBatch, 'each'),
+  }),
+  rulesOf(flotillapb.Commands, { run: storeCall(store.commandBatch, 'each') }),
+  rulesOf(flotillapb.Operators, {
+    orderOperator: call(order, cluster.orderOperator),
+    cancelOperator: call(order, ofOperator),
+    changeStoreState: call(order, cluster.changeStoreState),
+    findOperator: call(monitor, ofOperator),
+    listOperators: call(monitor, headerOnly),
+    listRegions: call(monitor, cluster.listRegions),
+    listStores: call(monitor, headerOnly),
+  }),
+  rulesOf(flotillapb.Scheduling, {
+    changeScheduler: call(order, cluster.changeScheduler),
+    changeSettings: call(order, cluster.changeSettings),
+    changeStore: call(order, cluster.changeStore),
+    inherit: call(order, cluster.inherit),
+    listSchedulers: call(monitor, headerOnly),
+    explain: call(monitor, cluster.explain),
+    listSettings: call(monitor, headerOnly),
+  }),
+  rulesOf(flotillapb.Backups, {
+    holdWrites: call(admin, cluster.holdWrites),
+    takeCut: call(order, cluster.takeCut),
+    releaseWrites: call(admin, ofCut),
+    readCut: call(admin, ofCut),
+    endCut: call(admin, ofCut),
+  }),
+  rulesOf(flotillapb.Members, {
+    ...{ introduce: 'node', deliver: 'node', deliverWhole: 'node', addMember: 'node' },
+    listMembers: call(monitor, headerOnly),
+    removeMember: call(order, cluster.removeMember),
+  }),
+  rulesOf(flotillapb.Admin, {
+    storeStatus: call(monitor, {}),
+    regionHash: call(monitor, cluster.regionHash),
+    storeHistory: call(monitor, cluster.storeHistory),
+  }),
+  rulesOf(flotillapb.RaftBatches, { raftBatch: 'node' }),
+  rulesOf(healthpb.Health, { check: call('open', cluster.healthCheck) }),
 ];
 
-/** A call's method definition and the permission that it requires. */
-export interface GuardedCall {
+/** A call's method definition and its rules. */
+export interface GuardedCall extends CallRules<unknown> {
   readonly method: Method;
-  readonly access: Access;
 }
 
 /** Every call that a port may serve over gRPC, by its path. A call that is not here is allowed only to nodes. */
 export const guardedCalls: ReadonlyMap<string, GuardedCall> = new Map(
-  tables.flatMap(([service, access]) => {
-    const methods = Object.entries(service) as [string, Method][];
-    return methods.map(([name, method]) => [method.path, { method, access: access[name] ?? 'node' }] as const);
-  }),
+  tables.flat().map((guarded) => [guarded.method.path, guarded]),
 );
 
 /** The paths of calls whose answers may have mebibytes, and which therefore count against a connection's budget. */
@@ -149,7 +159,9 @@ export const largeAnswers: ReadonlySet<string> = new Set(
     ...[tinykvpb.TinyKv.rawGet, tinykvpb.TinyKv.rawScan, tinykvpb.TinyKv.kvGet, tinykvpb.TinyKv.kvScan],
     ...[flotillapb.Machines.call, flotillapb.Admin.storeStatus, flotillapb.Operators.listRegions],
     schedulerpb.Scheduler.scanRegions,
-    flotillapb.Transactions.kvReadChanges,
+    ...[flotillapb.Transactions.kvReadChanges, flotillapb.Transactions.kvPessimisticLock],
+    // A failed condition is answered with the value.
+    flotillapb.Transactions.kvWriteEntry,
   ].map(({ path }) => path),
 );
 
@@ -167,18 +179,17 @@ export const aboutCluster: ReadonlySet<string> = new Set(
     .map(({ path }) => path),
 );
 
-/** Pairs a service with its permissions. The compiler checks that every call has one. */
-function accessTo<Service extends object>(service: Service, access: AccessOf<Service>) {
-  return [service, access as Readonly<Record<string, Access>>] as const;
+function call<Request>(access: Access, fields: NoInfer<Fields<Request>>): CallRules<Request> {
+  return { access, fields: message(fields), isBoundedByGuard: true };
 }
 
-interface Keyed {
-  readonly key: Uint8Array;
+function storeCall<Request>(fields: MessageRule<Request>, access: Access = 'fields'): CallRules<Request> {
+  return { access, fields, isBoundedByGuard: false };
 }
-interface ManyKeyed {
-  readonly keys: readonly Uint8Array[];
-}
-interface Ranged {
-  readonly startKey: Uint8Array;
-  readonly endKey: Uint8Array;
+
+function rulesOf<Service extends object>(service: Service, rules: NoInfer<RulesOf<Service>>): GuardedCall[] {
+  return (Object.entries(service) as [keyof Service, Method][]).map(([name, method]) => {
+    const given = rules[name] as 'node' | CallRules<unknown>;
+    return { method, ...(given === 'node' ? call<unknown>('node', {}) : given) };
+  });
 }

@@ -4,8 +4,11 @@ import { type BoundMethod, decodeRequest, type UnaryAnswer } from '@flotilla/rpc
 import type { Logger } from '@flotilla/runtime';
 import { type AccessList, Audit, describeIdentity, hashOfKey, type Identity, tokenHeader } from '@flotilla/security';
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from '@grpc/grpc-js';
+import { defaultServerConfig } from '../config.ts';
 import { aboutCluster, guardedCalls, largeAnswers, order } from './call-access.ts';
 import { Caller, noteCaller } from './caller.ts';
+import { checkBounds } from './field-rules.ts';
+import { HoldQuota } from './hold-quota.ts';
 
 /** Options of `CallGuard`. */
 export interface CallGuardOptions {
@@ -43,10 +46,12 @@ export type GrpcHandler = (
 export class CallGuard {
   readonly #options: CallGuardOptions;
   readonly #audit: Audit;
+  readonly #holds: HoldQuota;
 
   constructor(options: CallGuardOptions) {
     this.#options = options;
     this.#audit = new Audit(options.logger);
+    this.#holds = new HoldQuota(options.nowMs);
   }
 
   /**
@@ -69,7 +74,7 @@ export class CallGuard {
       this.#audit.note('refusal', describeIdentity(identity), { reason: 'the login token is invalid or has expired' });
       throw new RequestError('permissionDenied', 'your login has ended: log in again');
     };
-    return new Caller(identify, access, this.#audit);
+    return new Caller(identify, access, this.#audit, this.#holds);
   }
 
   /** A single call as one connection may make it. The request is decoded by the answer, and the object that is checked is the one that runs. */
@@ -139,7 +144,9 @@ export class CallGuard {
 
   #admit<Request>(path: string, request: Request, caller: Caller | undefined, { from }: Peer): Request {
     const admitted = caller === undefined ? request : caller.admit(path, request);
-    if (guardedCalls.get(path)?.access === order) {
+    const call = guardedCalls.get(path);
+    if (call?.isBoundedByGuard) checkBounds(call.fields, request, defaultServerConfig);
+    if (call?.access === order) {
       const { header: _, ...wish } = request as { readonly header?: unknown };
       this.#audit.note('order', describeIdentity(caller?.identity), {
         call: path,

@@ -1,4 +1,4 @@
-import { flotillapb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { RequestError } from '@flotilla/rpc';
 import {
   type AccessList,
@@ -10,8 +10,11 @@ import {
   isBound,
 } from '@flotilla/security';
 import { type Access, guardedCalls } from './call-access.ts';
-import { admitResolution } from './lock-admission.ts';
+import type { HoldQuota } from './hold-quota.ts';
+import { readsKeys, writesKeys } from './key-demand.ts';
 import { admitMachineCall, admitSubscription, isMachineRefusal, type MachineGuard } from './machine-admission.ts';
+import { noteSender } from './sender.ts';
+import { isHold } from './store-fields.ts';
 
 /** An identified caller. Checks each of its requests before the request is carried out. */
 export class Caller {
@@ -19,18 +22,36 @@ export class Caller {
   readonly #identify: () => Identity;
   readonly #access: AccessList;
   readonly #audit: Audit;
+  readonly #holds: HoldQuota;
+  readonly #allows = (demand: Demand): boolean => this.#access.refusalOf(this.identity, demand) === undefined;
 
   /** `identify` returns the caller's identity, and throws once a login has ended. */
-  constructor(identify: () => Identity, access: AccessList, audit: Audit) {
+  constructor(identify: () => Identity, access: AccessList, audit: Audit, holds: HoldQuota) {
     this.identity = identify();
     this.#identify = identify;
     this.#access = access;
     this.#audit = audit;
+    this.#holds = holds;
   }
 
   /** Whether the caller may do only what was granted. */
   get isBound(): boolean {
     return isBound(this.identity);
+  }
+
+  /** The name of a user who may do only what was granted. */
+  get boundUser(): string | undefined {
+    return isBound(this.identity) ? this.identity.name : undefined;
+  }
+
+  /** Whether the caller may read a key of transactions. */
+  mayRead(key: Uint8Array): boolean {
+    return readsKeys('transactions', [key]).every(this.#allows);
+  }
+
+  /** Whether the caller may write a key of transactions. */
+  mayWrite(key: Uint8Array): boolean {
+    return writesKeys('transactions', [key]).every(this.#allows);
   }
 
   /** Checks the permissions that a method needs whatever its request is. @throws {RequestError} as `admit`. */
@@ -49,13 +70,15 @@ export class Caller {
    */
   admit<Request>(path: string, request: Request): Request {
     if (this.identity.type === 'node') return request;
-    const access = accessTo(path);
-    if (access === 'machine') return this.#admitToMachine(path, this.identity.name, request as never) as Request;
-    if (access === 'resolution' && this.isBound) {
-      this.#check(path, [{ type: 'area', area: 'transactions' }]);
-      admitResolution(request as never, (demand) => this.#access.refusalOf(this.identity, demand) === undefined);
-    } else if (typeof access === 'function' && this.isBound) this.#check(path, access(request as never));
-    else this.admitCall(path);
+    const { boundUser } = this;
+    const call = guardedCalls.get(path);
+    if (call?.access === 'machine') return this.#admitToMachine(path, request as never) as Request;
+    if (call?.access !== 'fields') this.admitCall(path);
+    if (call === undefined || boundUser === undefined) return request;
+    this.#check(path, call.fields.demandsOf(request, request, this.#allows));
+    const put = request as kvrpcpb.RawPutRequest;
+    if (path === tinykvpb.TinyKv.rawPut.path && isHold(put)) this.#holds.take(boundUser, put);
+    noteSender(request as object, this);
     return request;
   }
 
@@ -93,9 +116,9 @@ export class Caller {
     }
   }
 
-  #admitToMachine(path: string, name: string, request: flotillapb.MachineCallRequest): unknown {
+  #admitToMachine(path: string, request: flotillapb.MachineCallRequest): unknown {
     const guard: MachineGuard = {
-      user: this.isBound ? name : undefined,
+      user: this.boundUser,
       check: (demand) => this.#check(path, [demand]),
       refuse: (reason) => this.#refuse(path, reason),
     };

@@ -1,4 +1,3 @@
-import type { flotillapb } from '@flotilla/protocol';
 import {
   entriesPrefix,
   isReservedRange,
@@ -38,15 +37,6 @@ export function writesRange(area: Area, start: Uint8Array, end: Uint8Array): rea
   return demandOf(area, 'write', spanOfRange(start, end));
 }
 
-/** The permissions needed to write a batch. Records of a backup may have any key. */
-export function writesRaw({ areRecords, writes }: flotillapb.RawBatchWriteRequest): readonly Demand[] {
-  if (areRecords) return admin;
-  return writesKeys(
-    'raw',
-    writes.map(({ key }) => key),
-  );
-}
-
 /** The permission needed to see a cluster key, such as a region boundary; `undefined` for a key that no user has chosen. */
 export function seesKey(key: Uint8Array): Demand | undefined {
   if (Buffer.compare(key.subarray(1, 1 + reservedStart.length), reservedStart) === 0 && key[0] === transactionLetter) {
@@ -62,6 +52,7 @@ export function seesKey(key: Uint8Array): Demand | undefined {
 function demandsOf(area: Area, access: 'read' | 'write', keys: readonly Uint8Array[]): readonly Demand[] {
   // A call that names no key is not free to all.
   if (keys.length === 0) return [{ type: 'area', area }];
+  if (keys.length === 1) return demandOf(area, access, spanOfKey(keys[0] as Uint8Array));
   return keys.flatMap((key) => demandOf(area, access, spanOfKey(key)));
 }
 

@@ -12,6 +12,37 @@ const membership: Demand = { type: 'area', area: 'coordination' };
 const admin: Demand = { type: 'admin' };
 const secretsRefusal = 'the key that signs logins and the hashes of passwords are given only to nodes of the cluster';
 
+/** Who may set a field of a payload. The machine bounds the messages inside, and checks their keys, leases and accounts. */
+type Sender =
+  /** Whoever the machine allows: see `permission-check.ts` of the package `coordination`. */
+  | 'machine'
+  /** It tells secrets. */
+  | 'node'
+  /** The connection's user takes its place. */
+  | 'replaced';
+
+type Senders<Message> = Readonly<Record<keyof Message, Sender>>;
+
+const commandFields: Senders<coordinationpb.Command> = {
+  ...{ put: 'machine', deleteRange: 'machine', txn: 'machine', compact: 'machine', alarm: 'machine' },
+  ...{ leaseGrant: 'machine', leaseRevoke: 'machine', purge: 'machine', expire: 'machine', configure: 'machine' },
+  ...{ account: 'machine', plan: 'machine', restore: 'machine', caller: 'replaced' },
+};
+
+const queryFields: Senders<coordinationpb.Query> = {
+  ...{ range: 'machine', txn: 'machine', watchProgress: 'machine', watchStart: 'machine', alarm: 'machine' },
+  ...{ leaseTimeToLive: 'machine', leaseKeepAlive: 'machine', leaseLeases: 'machine' },
+  ...{ account: 'machine', administration: 'machine', plan: 'machine', caller: 'replaced' },
+  ...{ maxBytes: 'machine', withoutCount: 'machine', largeAnswer: 'machine' },
+};
+
+const accountQueryFields: Senders<coordinationpb.AccountQuery> = {
+  ...{ status: 'machine', userGet: 'machine', userList: 'machine', roleGet: 'machine', roleList: 'machine' },
+  ...{ login: 'node', tokenKey: 'node' },
+};
+
+const subscriptionFields: Senders<coordinationpb.Subscription> = { dump: 'node', accounts: 'node', query: 'machine' };
+
 /** A caller who is not a node. */
 export interface MachineGuard {
   /** `undefined` for root, who needs no permissions. */
@@ -42,8 +73,7 @@ export function admitSubscription(
   guard.check(isCoordination ? membership : admin);
   if (!isCoordination) return request;
   const { Subscription } = coordinationpb;
-  const { accounts, dump, query } = decode(Subscription, request.payload);
-  if (accounts !== undefined || dump !== undefined) guard.refuse(secretsRefusal);
+  const { query } = admitted(decode(Subscription, request.payload), subscriptionFields, guard);
   if (query.length > 0)
     return { ...request, payload: Subscription.encode(Subscription.create({ query: admitQuery(query, guard) })) };
   const watch = decode(etcdserverpb.WatchCreateRequest, request.payload);
@@ -60,21 +90,31 @@ export function isMachineRefusal(payload: Uint8Array): boolean {
   return coordinationpb.Answer.decode(payload).error?.code === coordinationpb.ErrorCode.PermissionDenied;
 }
 
-function admitCommand(payload: Uint8Array, { user }: MachineGuard): Uint8Array {
-  return user === undefined
-    ? payload
-    : withCaller(coordinationpb.Command, decode(coordinationpb.Command, payload), user);
+function admitCommand(payload: Uint8Array, guard: MachineGuard): Uint8Array {
+  const { Command } = coordinationpb;
+  return guard.user === undefined ? payload : Command.encode(admitted(decode(Command, payload), commandFields, guard));
 }
 
-function admitQuery(payload: Uint8Array, { refuse, user }: MachineGuard): Uint8Array {
-  const query = decode<coordinationpb.Query>(coordinationpb.Query, payload);
-  if ((query.account?.login ?? query.account?.tokenKey) !== undefined) refuse(secretsRefusal);
-  return user === undefined ? payload : withCaller(coordinationpb.Query, query, user);
+function admitQuery(payload: Uint8Array, guard: MachineGuard): Uint8Array {
+  const query = admitted(decode<coordinationpb.Query>(coordinationpb.Query, payload), queryFields, guard);
+  if (query.account !== undefined) admitted(query.account, accountQueryFields, guard);
+  return guard.user === undefined ? payload : coordinationpb.Query.encode(query);
 }
 
-function withCaller<Call>(codec: Pick<Codec<Call>, 'encode'>, call: Call, user: string): Uint8Array {
-  const caller = coordinationpb.Caller.create({ user, loginRevision: Number.MAX_SAFE_INTEGER, isCertified: true });
-  return codec.encode({ ...call, caller });
+/** Applies the rules of its fields to a message that was decoded here. */
+function admitted<Message extends object>(
+  message: Message,
+  senders: NoInfer<Senders<Message>>,
+  guard: MachineGuard,
+): Message {
+  const { refuse, user } = guard;
+  const fields = message as Record<string, unknown>;
+  for (const name in senders) {
+    if (senders[name] === 'node' && fields[name] !== undefined) refuse(secretsRefusal);
+    if (senders[name] !== 'replaced' || user === undefined) continue;
+    fields[name] = coordinationpb.Caller.create({ user, loginRevision: Number.MAX_SAFE_INTEGER, isCertified: true });
+  }
+  return message;
 }
 
 function decode<Message>(codec: Pick<Codec<Message>, 'decode'>, bytes: Uint8Array): Message {

@@ -2,6 +2,7 @@ import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
 import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
 import { describeOperator, SchedulerError } from '@flotilla/scheduler-client';
+import { senderOf } from '../access/sender.ts';
 import { required, type ServeSchedulerCall, schedulerCalls } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
 
@@ -49,7 +50,7 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
       ...settingCalls(core, unary),
       tso: streams.tso,
       allocTimestamps: serveUnary(schedulerpb.Scheduler.allocTimestamps, context, (request) =>
-        streams.answerTso(request),
+        streams.answerTso(request, senderOf(request)),
       ),
       regionHeartbeat: streams.regionHeartbeat,
     },

@@ -3,6 +3,8 @@ import { isInternal, statusOf } from '@flotilla/rpc';
 import { type CallContext, decodeRequest } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
+import { callerOf } from '../access/caller.ts';
+import type { Sender } from '../access/sender.ts';
 import { failureHeader, refuseOtherCluster } from './scheduler-call.ts';
 
 type Duplex<Response> = ServerDuplexStream<Buffer, Response>;
@@ -23,7 +25,7 @@ export class SchedulerStreams {
     void this.#serve<schedulerpb.TsoRequest, schedulerpb.TsoResponse>(
       schedulerpb.Scheduler.tso,
       call,
-      async (request) => this.answerTso(request),
+      async (request) => this.answerTso(request, callerOf(call)),
     );
   };
 
@@ -105,11 +107,11 @@ export class SchedulerStreams {
     });
   }
 
-  async answerTso(request: schedulerpb.TsoRequest): Promise<schedulerpb.TsoResponse> {
+  async answerTso(request: schedulerpb.TsoRequest, sender: Sender | undefined): Promise<schedulerpb.TsoResponse> {
     const { clusterId } = this.#core;
     try {
       refuseOtherCluster(clusterId, request.header);
-      const timestamp = await this.#core.timestamps.allocate(request.count);
+      const timestamp = await this.#core.timestamps.allocate(request.count, sender?.boundUser);
       return { header: { clusterId, error: undefined }, count: request.count, timestamp };
     } catch (error) {
       return { header: failureHeader(clusterId, error), count: 0, timestamp: undefined };

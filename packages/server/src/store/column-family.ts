@@ -1,23 +1,24 @@
-import { RequestError } from '@flotilla/rpc';
+import { isForTransactions, transactionalKeyPrefix } from '@flotilla/region';
 
 const columnFamilies = ['default', 'write', 'lock'] as const;
 
 /** A column family of the data key space. */
 export type ColumnFamily = (typeof columnFamilies)[number];
 
-/**
- * The column family that a request names; none means `default`.
- *
- * @throws {RequestError} with code `invalidArgument` for a name that is not one.
- */
-export function resolveColumnFamily(name: string): ColumnFamily {
-  if (name === '') return 'default';
-  const found = columnFamilies.find((family) => family === name);
-  if (found === undefined) {
-    throw new RequestError(
-      'invalidArgument',
-      `cf: unknown column family; one of ${columnFamilies.join(', ')} is meant`,
-    );
-  }
-  return found;
+/** Why a request's name for a column family is none. */
+export function columnFamilyRefusal(name: string): string | undefined {
+  if (name === '' || columnFamilies.includes(name as ColumnFamily)) return undefined;
+  return `unknown column family; one of ${columnFamilies.join(', ')} is meant`;
 }
+
+/** The column family that a checked request names; none means `default`. */
+export function resolveColumnFamily(name: string): ColumnFamily {
+  return name === '' ? 'default' : (name as ColumnFamily);
+}
+
+/** Whether raw calls may use the key. Lock and write records under the prefix of transactions are reserved for transactions. */
+export function isForRawCalls(key: Uint8Array, family: ColumnFamily): boolean {
+  return key[0] !== transactionalLetter || (family === 'default' && !isForTransactions(key));
+}
+
+const transactionalLetter = transactionalKeyPrefix.charCodeAt(0);

@@ -1,7 +1,8 @@
 import { busyReason, errorpb, flotillapb, raft_cmdpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
+import { checkBounds } from '../access/field-rules.ts';
+import { checkedHeader, machineCall, machineSubscribe } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
-import { checkKey, checkPayload, requireContext } from './input-limits.ts';
 import type { LocalStream } from './served-streams.ts';
 
 /** The calls of a store's state machines. */
@@ -15,10 +16,9 @@ export interface MachineCalls {
 export function createMachineCalls(store: RaftStoreHandle, config: ServerConfig): MachineCalls {
   let subscriptions = 0;
   return {
-    async call({ context, key, payload, isRead }) {
-      const header = requireContext(context);
-      checkKey(key, config);
-      checkPayload(payload, config);
+    async call(request) {
+      const header = checkedHeader(machineCall, request, config);
+      const { key, payload, isRead } = request;
       const call = { key, payload, isRead };
       const requests = [raft_cmdpb.Request.create({ cmdType: raft_cmdpb.CmdType.Call, call })];
       const { response } = await store.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
@@ -27,12 +27,10 @@ export function createMachineCalls(store: RaftStoreHandle, config: ServerConfig)
       return flotillapb.MachineCallResponse.create({ payload: response.responses[0]?.call?.payload ?? noBytes });
     },
 
-    subscribe({ context, key, payload }) {
-      requireContext(context);
-      checkKey(key, config);
-      checkPayload(payload, config);
+    subscribe(request) {
+      checkBounds(machineSubscribe, request, config);
       if (subscriptions >= config.maxSubscriptions) return refusal(tooMany);
-      const outcome = store.subscribe(key, payload);
+      const outcome = store.subscribe(request.key, request.payload);
       if (outcome.type === 'refused') return refusal(outcome.error);
       subscriptions += 1;
       const { subscription } = outcome;

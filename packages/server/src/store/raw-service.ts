@@ -8,16 +8,9 @@ import {
 } from '@flotilla/raftstore';
 import { isKeyInRegion, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import { checkedHeader, type RequiredContext, rawDelete, rawGet, rawPut, rawScan } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
-import { type ColumnFamily, resolveColumnFamily } from './column-family.ts';
-import {
-  checkRawKey,
-  checkScan,
-  checkValue,
-  isForRawCalls,
-  type RequiredContext,
-  requireContext,
-} from './input-limits.ts';
+import { type ColumnFamily, isForRawCalls, resolveColumnFamily } from './column-family.ts';
 
 /** The raw calls of a store: one key, or one range of one region, without transactions. */
 export interface RawService {
@@ -49,11 +42,10 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
   const writeResponseOf = (result: CommandResult) => ({ regionError: regionErrorOf(result), error: '' });
   return {
     get: {
-      commandOf({ context, key, cf }) {
-        const header = requireContext(context);
-        const family = resolveColumnFamily(cf);
-        checkRawKey(key, family, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Get, get: { cf: family, key } }));
+      commandOf(request) {
+        const header = checkedHeader(rawGet, request, config);
+        const get = { cf: resolveColumnFamily(request.cf), key: request.key };
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Get, get }));
       },
       responseOf(result) {
         const regionError = regionErrorOf(result);
@@ -63,21 +55,18 @@ export function singleKeyCalls(config: ServerConfig): SingleKeyCalls {
       },
     },
     put: {
-      commandOf({ context, key, value, cf }) {
-        const header = requireContext(context);
-        const family = resolveColumnFamily(cf);
-        checkRawKey(key, family, config);
-        checkValue(value, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Put, put: { cf: family, key, value } }));
+      commandOf(request) {
+        const header = checkedHeader(rawPut, request, config);
+        const put = { cf: resolveColumnFamily(request.cf), key: request.key, value: request.value };
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Put, put }));
       },
       responseOf: writeResponseOf,
     },
     delete: {
-      commandOf({ context, key, cf }) {
-        const header = requireContext(context);
-        const family = resolveColumnFamily(cf);
-        checkRawKey(key, family, config);
-        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Delete, delete: { cf: family, key } }));
+      commandOf(request) {
+        const header = checkedHeader(rawDelete, request, config);
+        const deleted = { cf: resolveColumnFamily(request.cf), key: request.key };
+        return commandOf(header, raft_cmdpb.Request.create({ cmdType: CmdType.Delete, delete: deleted }));
       },
       responseOf: writeResponseOf,
     },
@@ -95,9 +84,9 @@ export function createRawService(store: RaftStoreHandle, config: ServerConfig): 
     put: async (request) => single.put.responseOf(await store.execute(single.put.commandOf(request))),
     delete: async (request) => single.delete.responseOf(await store.execute(single.delete.commandOf(request))),
 
-    async scan({ context, startKey, endKey, limit, cf, reverse, keysOnly }) {
-      const required = requireContext(context);
-      checkScan(startKey, limit, config);
+    async scan(request) {
+      const required = checkedHeader(rawScan, request, config);
+      const { startKey, endKey, limit, cf, reverse, keysOnly } = request;
       const family = resolveColumnFamily(cf);
       return withSnapshot(store, required, startKey, {
         refused: (regionError) => kvrpcpb.RawScanResponse.create({ regionError }),

@@ -1,9 +1,9 @@
 import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { TransactionStore } from '@flotilla/transaction/store';
+import { checkedHeader, rawBatchWrite } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
 import { type ColumnFamily, resolveColumnFamily } from './column-family.ts';
-import { checkBatch, requireContext } from './input-limits.ts';
 import { createMachineCalls } from './machine-calls.ts';
 import { createRawService } from './raw-service.ts';
 import { transactionHandlers } from './transaction-calls.ts';
@@ -53,9 +53,8 @@ export async function batchWrite(
   config: ServerConfig,
   request: flotillapb.RawBatchWriteRequest,
 ): Promise<flotillapb.RawBatchWriteResponse> {
-  const header = requireContext(request.context);
+  const header = checkedHeader(rawBatchWrite, request, config);
   const cf = resolveColumnFamily(request.cf);
-  checkBatch(request, cf, config);
   const requests = request.writes.map((write) => requestOf(write, cf));
   const { response } = await store.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
   return flotillapb.RawBatchWriteResponse.create({ regionError: response.header?.error });

@@ -1,23 +1,36 @@
-import { flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
-import { isEntryKey, isReservedRange } from '@flotilla/region';
+import { errorpb, flotillapb, kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import { RequestError } from '@flotilla/rpc';
-import { maxTimestamp, type TransactionStore } from '@flotilla/transaction/store';
-import { isBelieved } from '../access/lock-admission.ts';
+import type { TransactionStore, VerifiedResolution } from '@flotilla/transaction/store';
+import { type GuardedCall, guardedCalls } from '../access/call-access.ts';
+import { checkBounds } from '../access/field-rules.ts';
+import { withoutForeignKeys } from '../access/foreign-keys.ts';
+import { type Sender, senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
-import { checkKey, checkValue, requireContext } from './input-limits.ts';
 
 type Handler = (request: never) => Promise<unknown>;
 
-/** Takes the handler of a method, whose context and keys are checked before. */
-type Serve = <Request extends { readonly context: kvrpcpb.Context | undefined }, Response>(
+/** Takes the handler of a method, whose fields are checked before. `sender` is a user who may do only what was granted. */
+type Serve = <Request extends { readonly context: kvrpcpb.Context | undefined }, Response extends object>(
   method: MethodDefinition<Request, Response>,
-  keysOf: (request: Request) => readonly Uint8Array[],
-  handle: (request: Request) => Promise<Response>,
+  handle: (request: Request, sender: Sender | undefined) => Promise<Response>,
 ) => void;
 
 const { TinyKv } = tinykvpb;
 const { Transactions } = flotillapb;
-const entryOps = new Set(Object.values(kvrpcpb.EntryOp));
+
+/**
+ * The timestamps of these calls reach only records of keys that the sender may write, so an estimate of the scheduler's time is good enough
+ * even for a user. Those of the other calls can delay everybody's commits, directly or when a lock is resolved.
+ */
+const ownKeysOnly = new Set([Transactions.kvWriteEntry, TinyKv.kvCommit].map(({ path }) => path));
+
+const timeUnknown = errorpb.Error.create({
+  message: "the scheduler does not confirm the request's timestamps",
+  serverIsBusy: { reason: 'no timestamp' },
+});
+
+/** No caller keeps the store waiting longer; it asks again. */
+const maxWaitMs = 10_000;
 
 /**
  * The handlers of a store's transactions by path, with their input checked. What the region refuses is in the answer's `regionError`.
@@ -26,16 +39,35 @@ const entryOps = new Set(Object.values(kvrpcpb.EntryOp));
  */
 export function transactionHandlers(store: TransactionStore, config: ServerConfig): ReadonlyMap<string, Handler> {
   const handlers = new Map<string, Handler>();
-  const serve: Serve = (method, keysOf, handle) => {
-    // Not an async function, which would be one more to suspend and resume for each request.
-    const checked = (request: Parameters<typeof handle>[0]) => {
-      try {
-        requireContext(request.context);
-        for (const key of keysOf(request)) checkKey(key, config);
-        return handle(request).catch((error: unknown) => {
+  const serve: Serve = (method, handle) => {
+    type Request = Parameters<typeof handle>[0];
+    const { fields } = guardedCalls.get(method.path) as GuardedCall;
+    const isEstimateEnough = ownKeysOnly.has(method.path);
+    const refusal = (regionError: errorpb.Error) => ({ ...method.responseDeserialize(Buffer.alloc(0)), regionError });
+    const run = (request: Request, sender: Sender | undefined) =>
+      handle(request, sender).then(
+        sender && ((response) => withoutForeignKeys(response, request, sender)),
+        (error: unknown) => {
           const regionError = store.refusalFor(error, request.context);
           if (regionError === undefined) throw error;
-          return { ...method.responseDeserialize(Buffer.alloc(0)), regionError };
+          return refusal(regionError);
+        },
+      );
+    // Not an async function, which would be one more to suspend and resume for each request.
+    const checked = (request: Request) => {
+      try {
+        checkBounds(fields, request, config);
+        const sender = senderOf(request);
+        const latest = fields.timeOf(request);
+        const { time } = store;
+        if (time === undefined || time.hasReached(latest)) return run(request, sender);
+        if ((sender === undefined || isEstimateEnough) && time.hasProbablyReached(latest)) return run(request, sender);
+        return time.ask(latest).then((answer) => {
+          if (answer === 'ahead') {
+            throw new RequestError('invalidArgument', `timestamp ${latest}: the scheduler has not given it out yet`);
+          }
+          // Root and nodes go on without the scheduler.
+          return answer === 'reached' || sender === undefined ? run(request, sender) : refusal(timeUnknown);
         });
       } catch (error) {
         return Promise.reject(error);
@@ -43,117 +75,59 @@ export function transactionHandlers(store: TransactionStore, config: ServerConfi
     };
     handlers.set(method.path, checked as Handler);
   };
-  serveTinyKvCalls(serve, store, config);
-  serveAdditionalCalls(serve, store, config);
-  serveCollectionCalls(serve, store, config);
+  serveDataCalls(serve, store);
+  serveResolutionCalls(serve, store, config);
   return handlers;
 }
 
-function serveTinyKvCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {
-  const keysOf = ({ keys }: { readonly keys: readonly Uint8Array[] }) => keys;
-  const resolverFor = (request: kvrpcpb.CheckTxnStatusRequest | kvrpcpb.ResolveLockRequest) => {
-    const resolver = isBelieved(request) ? store : store.verified;
-    if (resolver !== undefined) return resolver;
+function serveDataCalls(serve: Serve, store: TransactionStore): void {
+  const { entries } = store;
+  serve(TinyKv.kvGet, (request) => store.get(request));
+  serve(TinyKv.kvScan, (request) => store.scan(request));
+  serve(TinyKv.kvPrewrite, (request) => store.prewrite(request));
+  serve(TinyKv.kvCommit, (request) => store.commit(request));
+  serve(TinyKv.kvBatchRollback, (request) => store.batchRollback(request));
+  serve(Transactions.kvTxnHeartBeat, (request) => store.heartBeat(request));
+  serve(Transactions.kvPessimisticLock, (request) => store.pessimisticLock(request));
+  serve(Transactions.kvPessimisticRollback, (request) => store.pessimisticRollback(request));
+  serve(Transactions.kvValidateReads, (request) => store.validateReads(request));
+  serve(Transactions.kvGc, (request) => store.gc(request));
+  serve(Transactions.kvWriteEntry, (request) => entries.write(request));
+  serve(Transactions.kvVisitEntries, (request) => entries.visit(request));
+  serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));
+  serve(Transactions.kvAwaitChange, (request) => entries.awaitChange(withShortWait(request)));
+}
+
+/**
+ * The calls of those who meet a lock. Earlier versions stored locks that name keys which cannot exist. Such a transaction can never lock
+ * all its keys, so it counts as rolled back.
+ */
+function serveResolutionCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {
+  const isPossible = ({ length }: Uint8Array): boolean => length > 0 && length <= config.maxKeyBytes;
+  const verified = (): VerifiedResolution => {
+    if (store.verified !== undefined) return store.verified;
     throw new RequestError('permissionDenied', "this store cannot verify the fate of other users' transactions");
   };
-  const mutatedKeys = ({ mutations, primaryLock }: kvrpcpb.PrewriteRequest) => {
-    return [primaryLock, ...mutations.map(({ key }) => key)];
-  };
-  serve(
-    TinyKv.kvGet,
-    ({ key }) => [key],
-    (request) => store.get(request),
-  );
-  serve(TinyKv.kvScan, noKeys, async (request) => {
-    checkLimit(request.limit, config);
-    return store.scan(request);
+  serve(TinyKv.kvCheckTxnStatus, async (request, sender) => {
+    if (!isPossible(request.primaryKey)) {
+      const abort = `primary_key: ${request.primaryKey.length} bytes, from 1 to ${config.maxKeyBytes} are allowed`;
+      return kvrpcpb.CheckTxnStatusResponse.create({ error: kvrpcpb.KeyError.create({ abort }) });
+    }
+    return sender === undefined ? store.checkTxnStatus(request) : verified().checkTxnStatus(request, sender);
   });
-  serve(TinyKv.kvPrewrite, mutatedKeys, (request) => {
-    checkMutations(request.mutations, config);
-    return store.prewrite(request);
+  serve(TinyKv.kvResolveLock, (request, sender) => {
+    const { keys = [] } = request;
+    const isBelieved = sender === undefined || (keys.length > 0 && keys.every((key) => sender.mayWrite(key)));
+    return (isBelieved ? store : verified()).resolveLock(request);
   });
-  serve(TinyKv.kvCommit, keysOf, (request) => store.commit(request));
-  serve(
-    TinyKv.kvCheckTxnStatus,
-    ({ primaryKey }) => [primaryKey],
-    (request) => resolverFor(request).checkTxnStatus(request),
+  serve(Transactions.kvCheckSecondaryLocks, async (request) =>
+    request.keys.every(isPossible) ? store.checkSecondaryLocks(request) : kvrpcpb.CheckSecondaryLocksResponse.create(),
   );
-  serve(TinyKv.kvBatchRollback, keysOf, (request) => store.batchRollback(request));
-  serve(
-    TinyKv.kvResolveLock,
-    ({ keys = [] }) => keys,
-    (request) => resolverFor(request).resolveLock(request),
-  );
+  serve(Transactions.kvScanLocks, (request) => store.scanLocks(request));
+  serve(Transactions.kvAwaitUnlock, (request) => store.awaitUnlock(withShortWait(request)));
+  serve(Transactions.kvTxnWait, (request) => store.txnWait(request));
 }
 
-function serveAdditionalCalls(serve: Serve, store: TransactionStore, config: ServerConfig): void {
-  const keysOf = ({ keys }: { readonly keys: readonly Uint8Array[] }) => keys;
-  serve(
-    Transactions.kvTxnHeartBeat,
-    ({ primaryLock }) => [primaryLock],
-    (request) => store.heartBeat(request),
-  );
-  serve(Transactions.kvPessimisticLock, keysOf, (request) => store.pessimisticLock(request));
-  serve(Transactions.kvPessimisticRollback, keysOf, (request) => store.pessimisticRollback(request));
-  serve(Transactions.kvCheckSecondaryLocks, keysOf, (request) => store.checkSecondaryLocks(request));
-  serve(Transactions.kvGc, noKeys, (request) => store.gc(request));
-  serve(Transactions.kvScanLocks, noKeys, async (request) => {
-    checkLimit(request.limit, config);
-    return store.scanLocks(request);
-  });
-  serve(Transactions.kvValidateReads, keysOf, (request) => store.validateReads(request));
-  serve(
-    Transactions.kvAwaitUnlock,
-    ({ key }) => [key],
-    (request) => store.awaitUnlock({ ...request, waitMs: Math.min(request.waitMs, maxWaitMs) }),
-  );
-  serve(Transactions.kvTxnWait, noKeys, (request) => store.txnWait(request));
-}
-
-function serveCollectionCalls(serve: Serve, { entries }: TransactionStore, config: ServerConfig): void {
-  const boundsOf = ({ endKey, startKey }: kvrpcpb.ReadRange) => {
-    if (isReservedRange(startKey, endKey)) return [startKey, endKey];
-    throw new RequestError('invalidArgument', 'start_key, end_key: must lie within the keys of collections');
-  };
-  const keyOf = ({ increment, key, op, startTs, value }: kvrpcpb.WriteEntryRequest) => {
-    const refusal = [
-      isEntryKey(key) ? undefined : 'key: belongs to no collection',
-      startTs > 0n && startTs < maxTimestamp >> 1n ? undefined : 'start_ts: must be a timestamp of the scheduler',
-      entryOps.has(op) ? undefined : `op: ${String(op)} is unknown`,
-      Number.isFinite(increment) ? undefined : 'increment: must be a finite number',
-    ].find((text) => text !== undefined);
-    if (refusal !== undefined) throw new RequestError('invalidArgument', refusal);
-    checkValue(value, config);
-    return [key];
-  };
-  serve(Transactions.kvWriteEntry, keyOf, (request) => entries.write(request));
-  serve(Transactions.kvVisitEntries, boundsOf, (request) => entries.visit(request));
-  serve(Transactions.kvReadChanges, boundsOf, (request) => entries.readChanges(request));
-  serve(Transactions.kvAwaitChange, boundsOf, (request) => {
-    return entries.awaitChange({ ...request, waitMs: Math.min(request.waitMs, maxWaitMs) });
-  });
-}
-
-const noKeys = (): readonly Uint8Array[] => [];
-
-/** No caller keeps the store waiting longer; it asks again. */
-const maxWaitMs = 10_000;
-
-function checkMutations(mutations: readonly kvrpcpb.Mutation[], config: ServerConfig): void {
-  for (const mutation of mutations) {
-    const { op, value } = mutation;
-    const isMutation = op === kvrpcpb.Op.Put || op === kvrpcpb.Op.Del || op === kvrpcpb.Op.Lock;
-    if (isMutation && value.length <= config.maxValueBytes) continue;
-    const field = `mutations[${mutations.indexOf(mutation)}]`;
-    checkValue(value, config, `${field}.value`);
-    throw new RequestError(
-      'invalidArgument',
-      `${field}.op: ${String(op)} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,
-    );
-  }
-}
-
-function checkLimit(limit: number, config: ServerConfig): void {
-  if (limit <= config.maxScanPairs) return;
-  throw new RequestError('invalidArgument', `limit: ${limit}, up to ${config.maxScanPairs} are allowed`);
+function withShortWait<Request extends { readonly waitMs: number }>(request: Request): Request {
+  return { ...request, waitMs: Math.min(request.waitMs, maxWaitMs) };
 }

@@ -14,7 +14,12 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
   readonly arrive: (storeId: number, arrive: () => void) => void;
   /** The store in the client's own process. Single requests to it are neither encoded, delayed nor lost. */
   readonly hostId?: (() => number) | undefined;
+  /** Sees each single request where it arrives, as a port's guard does. */
+  readonly admit?: Admit | undefined;
 }
+
+/** Gives the request that is to run, or throws the refusal. */
+export type Admit = <Request>(path: string, request: Request) => Request;
 
 /** Carries a client's requests to the stores of a test cluster, in virtual time; a store's end breaks its pending calls. */
 export class InProcessChannels implements StoreChannels {
@@ -71,7 +76,7 @@ export class InProcessChannels implements StoreChannels {
     request: Request,
     end: (outcome: AttemptOutcome<Response>) => void,
   ): void {
-    const { arrive, nowMs, storeOf } = this.#options;
+    const { admit, arrive, nowMs, storeOf } = this.#options;
     if (storeOf(storeId) === undefined) {
       end({ type: 'notSent', cause: new Error(`store ${storeId} is not there`) });
       return;
@@ -88,11 +93,12 @@ export class InProcessChannels implements StoreChannels {
         answered();
         this.#carry(storeId, () => end(outcome), end);
       };
-      callStore(store.calls, method, request, this.#isHost(storeId)).then(
+      callStore(store.calls, method, request, this.#isHost(storeId), admit).then(
         (response) => answer({ type: 'answered', response }),
         (cause: Error & { readonly code?: unknown }) => {
           const isInvalid = cause.code === 'invalidArgument';
-          answer(isInvalid ? { type: 'refused', isInvalid, cause } : { type: 'broken', cause });
+          const isRefused = isInvalid || cause.code === 'permissionDenied';
+          answer(isRefused ? { type: 'refused', isInvalid, cause } : { type: 'broken', cause });
         },
       );
     });
@@ -115,11 +121,10 @@ async function callStore<Request, Response>(
   method: MethodDefinition<Request, Response>,
   request: Request,
   isHost: boolean,
+  admit: Admit | undefined,
 ): Promise<Response> {
-  const answer = calls.call(
-    method.path,
-    isHost ? request : method.requestDeserialize(method.requestSerialize(request)),
-  );
+  const arrived = isHost ? request : method.requestDeserialize(method.requestSerialize(request));
+  const answer = calls.call(method.path, admit?.(method.path, arrived) ?? arrived);
   if (answer === undefined) throw new Error(`${method.path} is not offered in process`);
   const response = (await answer) as Response;
   return isHost ? response : method.responseDeserialize(method.responseSerialize(response));

@@ -33,7 +33,7 @@ import { CallLedger } from './call-ledger.ts';
 import { getCommand, headerOf, putCommand } from './command.ts';
 import { withClockRate } from './drifting-runtime.ts';
 import { embeddedStore, type FastPath, type FastPathHits, withOpenCommands } from './fast-paths.ts';
-import { InProcessChannels, type InProcessChannelsOptions } from './in-process-channels.ts';
+import { type Admit, InProcessChannels, type InProcessChannelsOptions } from './in-process-channels.ts';
 import { InProcessNetwork } from './in-process-network.ts';
 import { NodeRun } from './node-run.ts';
 import { RegionOrders } from './region-orders.ts';
@@ -96,6 +96,8 @@ export interface TransactionClientPlan {
   readonly runtime?: SimulatedRuntime | undefined;
   /** Puts something between the client and its connections. */
   readonly through?: ((channels: StoreChannels) => StoreChannels) | undefined;
+  /** The guard that its requests pass; see `userOf`. Without one the client may do everything. */
+  readonly admit?: Admit | undefined;
 }
 
 const noKey = new Uint8Array(0);
@@ -239,6 +241,7 @@ export class TestCluster implements AsyncDisposable {
       store,
       schedulerClient: node.schedulerLink,
       runtime,
+      channels: new InProcessChannels(this.#linksOf(node.runtime)),
       limits: this.#limits.transactionLimits,
       maxWalkedVersions: this.#limits.maxWalkedVersions,
       sweeps: this.#sweepsExpiredKeys,
@@ -307,7 +310,7 @@ export class TestCluster implements AsyncDisposable {
   transactionClientOptions(name: string, plan: TransactionClientPlan = {}): TransactionClientOptions {
     const runtime = plan.runtime ?? this.world.createRuntime(`client ${name}`);
     return {
-      ...this.#reachOf(runtime, plan.through),
+      ...this.#reachOf(runtime, plan),
       config: plan.config,
       routing: { requestTimeoutMs: 10_000, attemptTimeoutMs: 1_000, retryMaxMs: 100, ...plan.routing },
     };
@@ -315,12 +318,13 @@ export class TestCluster implements AsyncDisposable {
 
   #reachOf(
     runtime: SimulatedRuntime,
-    through?: TransactionClientPlan['through'],
+    { admit, through }: TransactionClientPlan = {},
   ): ClusterReach & { channels: StoreChannels } {
-    const isEmbedded = this.#fastPath === 'embedded';
+    // A client in a store's process passes no guard.
+    const isEmbedded = this.#fastPath === 'embedded' && admit === undefined;
     const place = runtime.random.fork('host').fraction();
     const hostId = (): number => (isEmbedded ? (this.nodes[Math.floor(place * this.nodes.length)]?.storeId ?? 0) : 0);
-    const links = { ...this.#linksOf(runtime), hostId };
+    const links = { ...this.#linksOf(runtime), admit, hostId };
     const direct = new InProcessChannels(links);
     const channels = through?.(direct) ?? direct;
     return {

@@ -1,7 +1,5 @@
-import { createRouting } from '@flotilla/client/routing';
+import { createRouting, type RoutingOptions } from '@flotilla/client/routing';
 import type { kvrpcpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { TimestampSource } from '../timestamp-source.ts';
 import { defaultTransactionConfig, routingConfigOf } from './config.ts';
 import { LockResolver, type TransactionFate } from './lock-resolver.ts';
@@ -9,36 +7,28 @@ import { RegionRequests } from './region-requests.ts';
 
 /** Finds out for a store what has become of a transaction, as a client would, but with the store's identity and the cluster's time. */
 export class LockArbiter {
-  readonly #schedulerClient: SchedulerClient;
+  readonly #options: Omit<RoutingOptions, 'config'>;
   readonly #timestamps: TimestampSource;
-  readonly #runtime: Runtime;
   /** Made at the first question, which never comes in a cluster without users. */
   #routing: ReturnType<typeof createRouting> | undefined;
   #isClosed = false;
 
-  constructor(schedulerClient: SchedulerClient, timestamps: TimestampSource, runtime: Runtime) {
-    this.#schedulerClient = schedulerClient;
+  constructor(options: Omit<RoutingOptions, 'config'>, timestamps: TimestampSource) {
+    this.#options = options;
     this.#timestamps = timestamps;
-    this.#runtime = runtime;
   }
 
-  /** As `LockResolver.fateOf`. A lock without a ttl gets the default one. */
-  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint): Promise<TransactionFate> {
+  /** As `LockResolver.fateOf`, or for the reader `'finish'` as `LockResolver.finish`. A lock without a ttl gets the default one. */
+  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint | 'finish'): Promise<TransactionFate> {
     if (this.#isClosed) throw new Error('the store is closed');
-    const config = routingConfigOf(undefined);
-    this.#routing ??= createRouting({ runtime: this.#runtime, schedulerClient: this.#schedulerClient, config });
+    this.#routing ??= createRouting({ ...this.#options, config: routingConfigOf(undefined) });
     // A new resolver each time: one that remembers would apply the answer about a false primary key to the true transaction.
     const resolver = new LockResolver(
       new RegionRequests(this.#routing.caller, this.#routing.directory),
       this.#timestamps,
     );
-    // No snapshot lies in the future, so no reader may push a commit there.
-    const isPossible = reader <= (await this.#timestamps.next());
-    return resolver.fateOf(
-      { ...lock, lockTtl: lock.lockTtl || defaultTransactionConfig.lockTtlMs },
-      isPossible ? reader : 0n,
-      {},
-    );
+    if (reader === 'finish') return resolver.finish(lock.lockVersion, lock.primaryLock, {});
+    return resolver.fateOf({ ...lock, lockTtl: lock.lockTtl || defaultTransactionConfig.lockTtlMs }, reader, {});
   }
 
   close(): void {

@@ -37,9 +37,10 @@ export function commitEach(request: kvrpcpb.CommitRequest, scope: RequestScope):
   const committed = new Set<string>();
   for (let at = 0; at < keys.length; at += 1) {
     const records = scope.records(keys[at] as Uint8Array);
+    if (committed.has(records.name)) continue;
     const lock = records.lockOf(startVersions[at] as bigint);
     const version = commitVersions[at] as bigint;
-    if (lock === undefined || version <= lock.start || version < lock.min || committed.has(records.name)) continue;
+    if (lock === undefined || version <= lock.start || version < lock.min) continue;
     committed.add(records.name);
     commitLock(records, lock, version, scope);
   }

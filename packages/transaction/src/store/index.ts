@@ -1,4 +1,4 @@
-export { maxTimestamp } from '../timestamp.ts';
+export { laterOf, maxTimestamp } from '../timestamp.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';
@@ -25,3 +25,4 @@ export type {
 } from './region-storage.ts';
 export type { TransactionFigures } from './transaction-figures.ts';
 export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
+export type { KeyRights, VerifiedResolution } from './verified-resolution.ts';

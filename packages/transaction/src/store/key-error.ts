@@ -2,10 +2,26 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { snapshotTooOld } from '../timestamp.ts';
 import type { Lock } from './records/lock-record.ts';
 
+/** An answer reports up to this many keys that are in the way. The client deals with them, and then asks again. */
+export const maxKeyErrors = 256;
+
+/** No key is this long. Earlier versions stored locks with longer primary keys. */
+const maxToldPrimaryBytes = 16 * 1024;
+
+/** A lock as clients are told of it. The primary key is a copy, so that an answer does not keep the whole record in memory. */
+export function lockInfoOf(key: Uint8Array, { primary, start, ttl }: Lock): kvrpcpb.LockInfo {
+  const primaryLock = Buffer.from(primary.subarray(0, maxToldPrimaryBytes));
+  return kvrpcpb.LockInfo.create({ key, primaryLock, lockVersion: start, lockTtl: ttl });
+}
+
 /** The key is locked by another transaction. */
-export function lockedError(key: Uint8Array, { primary, start, ttl }: Lock): kvrpcpb.KeyError {
-  const locked = kvrpcpb.LockInfo.create({ key, primaryLock: primary, lockVersion: start, lockTtl: ttl });
-  return kvrpcpb.KeyError.create({ locked });
+export function lockedError(key: Uint8Array, lock: Lock): kvrpcpb.KeyError {
+  return kvrpcpb.KeyError.create({ locked: lockInfoOf(key, lock) });
+}
+
+/** The bytes of a pair in an answer, roughly. */
+export function bytesOfPair({ error, key, value }: Pick<kvrpcpb.KvPair, 'error' | 'key' | 'value'>): number {
+  return key.length + value.length + (error?.locked === undefined ? 0 : key.length + error.locked.primaryLock.length);
 }
 
 /** Another transaction was first; `conflictTs` is its commit, or one's own start when this transaction was rolled back. */

@@ -1,5 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import type { RequestScope } from './request-scope.ts';
+import { keyText } from '@flotilla/region';
+import { distinctKeys, type RequestScope } from './request-scope.ts';
 
 /** A sign of life of a transaction: its primary lock lives at least as long as the client advises. */
 export function heartBeat(request: kvrpcpb.TxnHeartBeatRequest, scope: RequestScope): kvrpcpb.TxnHeartBeatResponse {
@@ -22,8 +23,8 @@ export function checkSecondaryLocks(
   { keys, startVersion }: kvrpcpb.CheckSecondaryLocksRequest,
   scope: RequestScope,
 ): kvrpcpb.CheckSecondaryLocksResponse {
-  const locks: kvrpcpb.AsyncLockInfo[] = [];
-  for (const key of keys) {
+  const found = new Map<string, kvrpcpb.AsyncLockInfo>();
+  for (const key of distinctKeys(keys)) {
     const records = scope.records(key);
     const lock = records.lockOf(startVersion);
     if (lock === undefined || lock.kind === 'pessimistic') {
@@ -33,7 +34,8 @@ export function checkSecondaryLocks(
       return kvrpcpb.CheckSecondaryLocksResponse.create();
     }
     const useAsyncCommit = lock.secondaries !== undefined;
-    locks.push(kvrpcpb.AsyncLockInfo.create({ key, minCommitTs: lock.min, useAsyncCommit }));
+    found.set(records.name, kvrpcpb.AsyncLockInfo.create({ key, minCommitTs: lock.min, useAsyncCommit }));
   }
+  const locks = keys.flatMap((key) => found.get(keyText(key)) ?? []);
   return kvrpcpb.CheckSecondaryLocksResponse.create({ locks });
 }

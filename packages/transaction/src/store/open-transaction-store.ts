@@ -1,3 +1,4 @@
+import type { StoreChannels } from '@flotilla/client';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
@@ -15,14 +16,16 @@ export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOption
   /** Gives new leaders a timestamp and the safe point. The caller closes it. */
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
+  /** How the store reaches other stores to resolve a user's locks; over the network unless given. */
+  readonly channels?: StoreChannels | undefined;
 }
 
 /** The transactions of a store, one object for all who ask it. */
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
-  const { limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
+  const { channels, limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
   const transactions = new TransactionStore({
-    arbiter: new LockArbiter(schedulerClient, timestamps, runtime),
+    arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
     limits,
     maxWalkedVersions,
     runtime,

@@ -1,21 +1,40 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { laterOf } from '../timestamp.ts';
-import { abortError, collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
+import { abortError, collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
+
+/** The values of one answer, unless it has only one. */
+const maxValuesBytes = 8 * 1024 * 1024;
 
 /** Keeps other writers away from all keys of a request, or from none; readers do not notice. */
 export function pessimisticLock(
   request: kvrpcpb.PessimisticLockRequest,
   scope: RequestScope,
 ): kvrpcpb.PessimisticLockResponse {
-  const keys = distinctKeys(request.keys).map((key) => scope.records(key));
-  const errors = keys.flatMap((records) => lockRefusal(request, records, scope) ?? []);
-  if (errors.length > 0) return kvrpcpb.PessimisticLockResponse.create({ errors });
-  for (const records of keys) lock(request, records, scope);
-  if (!request.returnValues) return kvrpcpb.PessimisticLockResponse.create();
-  const values = request.keys.map((key) => valueAt(scope.records(key), request.forUpdateTs));
-  return kvrpcpb.PessimisticLockResponse.create({ values });
+  const { create } = kvrpcpb.PessimisticLockResponse;
+  const errors: kvrpcpb.KeyError[] = [];
+  const free: KeyRecords[] = [];
+  for (const key of distinctKeys(request.keys)) {
+    const records = scope.records(key);
+    const refusal = lockRefusal(request, records, scope);
+    if (refusal === undefined) free.push(records);
+    else if (errors.push(refusal) === maxKeyErrors) break;
+  }
+  if (errors.length > 0) return create({ errors });
+  const values: kvrpcpb.OptionalValue[] = [];
+  let bytes = 0;
+  for (const key of request.returnValues ? request.keys : []) {
+    const found = valueAt(scope.records(key), request.forUpdateTs);
+    bytes += found.value.length;
+    if (values.push(found) > 1 && bytes > maxValuesBytes) {
+      return create({
+        errors: [abortError(`the values have more than ${maxValuesBytes} bytes; lock fewer keys at a time`)],
+      });
+    }
+  }
+  for (const records of free) lock(request, records, scope);
+  return create({ values });
 }
 
 /** Gives up pessimistic locks, without a trace; those of a later request stay. */

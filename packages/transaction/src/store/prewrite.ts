@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { isShortlyBefore, laterOf } from '../timestamp.ts';
-import { collectedError, conflictError, lockedError, retryableError } from './key-error.ts';
+import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';
 import type { Lock, LockKind } from './records/lock-record.ts';
 import { lastOfEach, type RequestScope } from './request-scope.ts';
@@ -56,6 +56,7 @@ export function prewrite(
     if (finding.type === 'error') errors.push(finding.error);
     else if (finding.type === 'unchanged') unchanged.push(finding.unchanged);
     else steps.push(finding.step);
+    if (errors.length === maxKeyErrors) break;
   }
   if (errors.length > 0) return ordinary(kvrpcpb.PrewriteResponse.create({ errors }));
   const computed = maxReadTs === undefined ? 0n : commitAfter(request, maxReadTs, steps);

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
-import { conflictError, lockedError } from './key-error.ts';
+import { bytesOfPair, conflictError, lockedError } from './key-error.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { DeadRangeSurvey, DeadRanges } from './memory/dead-ranges.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
@@ -8,7 +8,7 @@ import type { WalkedKey } from './records/key-walk.ts';
 import { walkLiveKeys } from './records/live-walk.ts';
 import { valueIn } from './records/version-search.ts';
 import type { RecordSnapshot } from './region-storage.ts';
-import type { RequestScope } from './request-scope.ts';
+import { distinctKeys, type RequestScope } from './request-scope.ts';
 
 /** What a scan needs of its leader. */
 export interface ScanHelp {
@@ -39,7 +39,7 @@ export async function scanRegion(
     const pair = reading instanceof Promise ? await reading : reading;
     if (pair !== undefined && !help.isExpired(pair.key, pair.value)) {
       pairs.push(keysOnly ? { ...pair, value: noBytes } : pair);
-      bytes += pair.key.length + pair.value.length;
+      bytes += bytesOfPair(pair);
       if (pairs.length >= limit) break;
       if (bytes >= limits.bytesPerScan) return kvrpcpb.ScanResponse.create({ pairs, isCut: true });
     }
@@ -78,7 +78,7 @@ export function findChangedKey(
 ): kvrpcpb.KeyError | undefined {
   const { keys, passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
-  for (const key of keys) {
+  for (const key of distinctKeys(keys)) {
     const records = scope.records(key);
     const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
     const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);

@@ -1,13 +1,20 @@
 import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import { rollBack } from './commit.ts';
+import { abortError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';
 import type { Lock } from './records/lock-record.ts';
 import type { RequestScope } from './request-scope.ts';
 
 const { Action } = kvrpcpb;
 
-/** Reports a transaction's status by its primary key, and rolls back a transaction whose ttl has expired. */
+/**
+ * Reports a transaction's status by its primary key, and rolls back a transaction whose ttl has expired.
+ *
+ * A question about a key whose lock names another primary key is refused, because that transaction may be committed. The lock that led
+ * to the question names a false primary key and can never be committed, so clients rightly take the refusal for a rollback.
+ */
 export function checkTxnStatus(
   request: kvrpcpb.WholeCheckTxnStatusRequest,
   scope: RequestScope,
@@ -16,9 +23,11 @@ export function checkTxnStatus(
   const answer = kvrpcpb.CheckTxnStatusResponse.create;
   const records = scope.records(primaryKey);
   const lock = records.lockOf(lockTs);
-  if (lock !== undefined) return checkLock(request, records, lock, scope);
+  if (lock !== undefined && compareKeys(lock.primary, primaryKey) === 0)
+    return checkLock(request, records, lock, scope);
   const fate = records.fateOf(lockTs);
   if (fate.type === 'committed') return answer({ commitVersion: fate.commit });
+  if (lock !== undefined) return answer({ error: abortError('the key is not the primary key of its lock') });
   if (fate.type === 'rolledBack') return answer();
   if (failIfNotExist)
     return answer({ error: kvrpcpb.KeyError.create({ txnNotFound: { startTs: lockTs, primaryKey } }) });

@@ -9,7 +9,7 @@ import { commit, commitEach, resolveKey } from './commit.ts';
 import { EntryStore } from './entries/entry-store.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { GarbageCollector } from './garbage-collector.ts';
-import { lockedError } from './key-error.ts';
+import { lockInfoOf } from './key-error.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { DeletionSurveys } from './memory/deletion-surveys.ts';
@@ -19,9 +19,10 @@ import { lockToAwait, prewrite } from './prewrite.ts';
 import { scanLocks } from './records/region-locks.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
-import type { RequestScope } from './request-scope.ts';
+import { distinctKeys, type RequestScope } from './request-scope.ts';
 import { batchRollback } from './rollback.ts';
 import { findChange, findChangedKey } from './scan.ts';
+import { SchedulerTime } from './scheduler-time.ts';
 import { SnapshotReads } from './snapshot-reads.ts';
 import { checkTxnStatus } from './status.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
@@ -52,6 +53,8 @@ const maxPrewriteWaitMs = 100;
 export class TransactionStore {
   /** Resolves locks for callers who are not believed; `undefined` without an arbiter. */
   readonly verified: VerifiedResolution | undefined;
+  /** Tells whether the timestamps of a request are real; `undefined` for a store that is alone. */
+  readonly time: SchedulerTime | undefined;
   /** The calls that only collections have. */
   readonly entries: EntryStore;
   readonly #arbiter: TransactionStoreOptions['arbiter'];
@@ -67,6 +70,7 @@ export class TransactionStore {
     const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
     const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
     this.#arbiter = arbiter;
+    this.time = time && new SchedulerTime(time, runtime);
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
     this.#steps = new RegionSteps({ limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
@@ -172,7 +176,7 @@ export class TransactionStore {
   async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
     const request = complete(kvrpcpb.ResolveLockRequest, given);
     const answer = kvrpcpb.ResolveLockResponse.create;
-    let { keys } = request;
+    let keys = distinctKeys(request.keys);
     if (keys.length === 0) {
       const found = await this.locksOf(request);
       if (found.regionError !== undefined) return answer({ regionError: found.regionError });
@@ -202,9 +206,9 @@ export class TransactionStore {
       return this.#steps.withSnapshot(request, create, (snapshot) => scanLocks(snapshot, query));
     }
     const decide = (scope: RequestScope) => {
-      const locks = keys.flatMap((key) => {
+      const locks = distinctKeys(keys).flatMap((key) => {
         const lock = scope.records(key).lockOf(startVersion);
-        return (lock && lockedError(key, lock).locked) ?? [];
+        return lock === undefined ? [] : [lockInfoOf(key, lock)];
       });
       return create({ locks });
     };
@@ -294,7 +298,8 @@ export class TransactionStore {
   async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'refused') return kvrpcpb.TxnWaitResponse.create({ regionError: view.error });
-    const waiter = request.waiter?.startVersion ?? 0n;
+    const { waiter } = request;
+    if (waiter === undefined) return kvrpcpb.TxnWaitResponse.create();
     if (request.holder !== undefined) this.#waits.note(waiter, request.holder);
     if (request.isAlive) this.#waits.noteAlive(waiter);
     const [holder, isAlive] = [this.#waits.holderOf(waiter), this.#waits.isAlive(waiter)];

@@ -1,7 +1,8 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { keyText } from '@flotilla/region';
+import { compareKeys, keyText } from '@flotilla/region';
 import type { LockArbiter } from '../client/lock-arbiter.ts';
 import type { TransactionFate } from '../client/lock-resolver.ts';
+import { maxTimestamp } from '../timestamp.ts';
 import { abortError } from './key-error.ts';
 
 /** What verification needs of the store. */
@@ -9,6 +10,12 @@ export interface ResolvingStore {
   /** The locks that a transaction has on the keys; for no keys, all its locks in the region. */
   locksOf(request: kvrpcpb.ResolveLockRequest): Promise<Pick<kvrpcpb.ScanLocksResponse, 'locks' | 'regionError'>>;
   resolveLock(request: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse>;
+}
+
+/** What a caller may do with the keys of transactions. */
+export interface KeyRights {
+  mayRead(key: Uint8Array): boolean;
+  mayWrite(key: Uint8Array): boolean;
 }
 
 const reason = 'the fate of the transaction cannot be learned now';
@@ -26,8 +33,11 @@ export class VerifiedResolution {
   }
 
   /** Never names a transaction's other keys. */
-  async checkTxnStatus(request: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
-    const { callerStartTs = 0n, context, lockTs: startVersion, primaryKey } = request;
+  async checkTxnStatus(
+    request: kvrpcpb.CheckTxnStatusRequest,
+    rights: KeyRights,
+  ): Promise<kvrpcpb.CheckTxnStatusResponse> {
+    const { context, lockTs: startVersion, primaryKey } = request;
     const answer = kvrpcpb.CheckTxnStatusResponse.create;
     const { locks, regionError } = await this.#store.locksOf({
       context,
@@ -38,7 +48,7 @@ export class VerifiedResolution {
     if (regionError !== undefined) return answer({ regionError });
     // The key may have a secondary lock, whose ttl says nothing about the transaction. The lock names the true primary key.
     const lock = locks[0] ?? kvrpcpb.LockInfo.create({ primaryLock: primaryKey, lockVersion: startVersion });
-    const fate = await this.#fateOf(lock, callerStartTs);
+    const fate = await this.#fateOf(lock, readerFor(request, locks[0], rights));
     if (fate === undefined) return answer({ regionError: undecided });
     if (fate.type !== 'alive') return answer({ commitVersion: commitVersionOf(fate) });
     const { MinCommitTsPushed, NoAction } = kvrpcpb.Action;
@@ -63,9 +73,26 @@ export class VerifiedResolution {
   }
 
   /** `undefined` if the scheduler or the primary key's region does not answer. */
-  #fateOf(lock: kvrpcpb.LockInfo, reader: bigint): Promise<TransactionFate | undefined> {
+  #fateOf(lock: kvrpcpb.LockInfo, reader: bigint | 'finish'): Promise<TransactionFate | undefined> {
     return this.#arbiter.fateOf(lock, reader).catch(() => undefined);
   }
+}
+
+/** In whose name the store asks about a transaction, which decides what the question may change. `lock` is the one on the named key. */
+function readerFor(
+  { callerStartTs = 0n, currentTs, primaryKey }: kvrpcpb.CheckTxnStatusRequest,
+  lock: kvrpcpb.LockInfo | undefined,
+  rights: KeyRights,
+): bigint | 'finish' {
+  if (rights.mayWrite(primaryKey)) {
+    // A client ends its own transaction so, without regard to the ttl. The user could as well roll that key back.
+    const isPrimary = lock === undefined || compareKeys(lock.primaryLock, primaryKey) === 0;
+    return currentTs === maxTimestamp && isPrimary ? 'finish' : callerStartTs;
+  }
+  // A writer's question would leave a rollback record on a key without a lock. A reader's does not.
+  if (lock === undefined) return callerStartTs || maxTimestamp;
+  // A reader's question delays the commit.
+  return rights.mayRead(primaryKey) ? callerStartTs : 0n;
 }
 
 function commitVersionOf(fate: TransactionFate): bigint {

@@ -1,4 +1,4 @@
-import { kvrpcpb } from '@flotilla/protocol';
+import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { expiryOf } from '../../entry-value.ts';
 import { laterOf, maxTimestamp } from '../../timestamp.ts';
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
@@ -15,6 +15,8 @@ export interface EntryWrite {
   readonly start: bigint;
   readonly isRepeated: boolean;
   readonly rule: Rule;
+  /** Only an increment is told the entry's number, because only an increment needs the permission to read. */
+  readonly isIncrement?: boolean;
 }
 
 /** What the leader knows when it decides a step. */
@@ -25,13 +27,21 @@ export interface StepFacts {
   readonly mayBeAppliedUpTo: bigint;
 }
 
+/** The values that the failed conditions of one step are answered with. */
+const maxPresentBytes = 8 * 1024 * 1024;
+
 const { create } = kvrpcpb.WriteEntryResponse;
+const tooManyValues = errorpb.Error.create({
+  message: 'the conditions of many writes have failed on large values',
+  serverIsBusy: { reason: 'large answers' },
+});
 
 /** Decides the writes of one step in their order. A write sees the earlier ones of the same step. */
 export class EntryStep {
   readonly #scope: RequestScope;
   readonly #facts: StepFacts;
   readonly #written = new Map<string, { readonly records: KeyRecords; readonly entry: StoredEntry | undefined }>();
+  #presentBytes = 0;
 
   constructor(scope: RequestScope, facts: StepFacts) {
     this.#scope = scope;
@@ -52,6 +62,9 @@ export class EntryStep {
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
     const { answer, write: effect } = write.rule(read, this.#facts.nowMs);
     if (effect === undefined) {
+      if (answer?.present !== undefined && this.#presentBytes > maxPresentBytes)
+        return create({ regionError: tooManyValues });
+      this.#presentBytes += answer?.present?.value.length ?? 0;
       // The first copy of the request may still arrive, and must not be applied after this answer.
       if (write.isRepeated) records.undo(changes, write.start);
       else if (write.start === 0n && earlier === undefined) this.#dropStaleMark(records);
@@ -73,7 +86,7 @@ export class EntryStep {
   }
 
   /** The answer to a write that was decided before. */
-  #knownOutcomeOf({ isRepeated, key, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
+  #knownOutcomeOf({ isIncrement, isRepeated, key, start }: EntryWrite): kvrpcpb.WriteEntryResponse | undefined {
     if (start === 0n) return undefined;
     const { safePoint } = this.#scope;
     if (start <= safePoint) return create({ error: collectedError(start, safePoint) });
@@ -82,7 +95,7 @@ export class EntryStep {
     const fate = records.fateOf(start);
     if (fate.type === 'unknown') return undefined;
     if (fate.type === 'rolledBack') return create({ error: retryableError('the write was given up') });
-    const record = records.writeAt(fate.commit);
+    const record = isIncrement ? records.writeAt(fate.commit) : undefined;
     const number = record?.kind === 'put' ? numberIn(records.valueOf(record)) : 0;
     return create({ commitTs: fate.commit, number: Number.isNaN(number) ? 0 : number });
   }

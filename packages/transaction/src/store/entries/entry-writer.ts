@@ -57,7 +57,9 @@ export class EntryWriter {
     return new Promise((resolve, reject) => {
       // A touch writes a value of unknown size again.
       const bytes = op === kvrpcpb.EntryOp.TouchEntry ? maxGroupBytes : key.length + value.length;
-      const write = { key, name: keyText(key), start, isRepeated, rule: ruleOf(request), bytes, resolve, reject };
+      const isIncrement = op === kvrpcpb.EntryOp.IncrementEntry;
+      const rule = ruleOf(request);
+      const write = { key, name: keyText(key), start, isRepeated, isIncrement, rule, bytes, resolve, reject };
       // A repetition goes alone, so that it cannot share a step with its first copy.
       if (isRepeated) void this.#run({ ...groupOf(contextOf(request), addsData), writes: [write] }, true);
       else this.#gather(contextOf(request), addsData, write);

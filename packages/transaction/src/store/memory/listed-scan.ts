@@ -1,6 +1,7 @@
 // Answers a scan of a collection from `KeyLists`: each listed key is read as a get would read it, mostly from the leader's memory.
 import { kvrpcpb } from '@flotilla/protocol';
 import { isReservedRange, keyText } from '@flotilla/region';
+import { bytesOfPair } from '../key-error.ts';
 import { readKey } from '../read.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
@@ -48,7 +49,7 @@ export function scanListed(
     }
     resumeKey = key;
     passed += 1;
-    bytes += key.length + value.length;
+    bytes += bytesOfPair({ error, key, value });
     if (deleted > maxDeletedKeys && deleted > pairs.length) steps.caches.lists.forget(list);
     return (
       pairs.length < limit && passed < steps.limits.keysPerListedScan && reads < maxDatabaseReads && bytes < maxBytes

@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf } from '../../key-encoding.ts';
+import { lockInfoOf } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { isMarkKey } from './expiry-mark.ts';
 import { transactionalRange } from './key-walk.ts';
@@ -29,10 +30,10 @@ export async function scanLocks(snapshot: RecordSnapshot, query: LockQuery): Pro
     if (record === undefined) break;
     cursor.advance();
     if (isMarkKey(record.key)) continue;
-    const { primary: primaryLock, start: lockVersion, ttl: lockTtl } = decodeLock(record.value);
-    const isWanted = only === undefined ? lockVersion <= maxVersion : lockVersion === only;
+    const lock = decodeLock(record.value);
+    const isWanted = only === undefined ? lock.start <= maxVersion : lock.start === only;
     const key = isWanted ? userKeyOf(record.key) : undefined;
-    if (key !== undefined) locks.push(kvrpcpb.LockInfo.create({ key, primaryLock, lockVersion, lockTtl }));
+    if (key !== undefined) locks.push(lockInfoOf(key, lock));
   }
   return kvrpcpb.ScanLocksResponse.create({ locks });
 }

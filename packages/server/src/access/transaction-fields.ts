@@ -1,0 +1,246 @@
+// The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
+// only such keys there as the user may write.
+import { kvrpcpb } from '@flotilla/protocol';
+import { isEntryKey, isReservedRange } from '@flotilla/region';
+import { maxTimestamp } from '@flotilla/transaction/store';
+import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, valid } from './field-rules.ts';
+import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
+import { context, key, usesTransactions, value } from './store-fields.ts';
+
+/** Clients send 256 keys at a time. */
+const maxKeys = 4_096;
+/** The primary key's lock holds them all. By default clients send up to 256 keys and 4 KiB. */
+const maxSecondaries = 65_536;
+const maxSecondaryBytes = 1024 * 1024;
+/** A lock's ttl counts from its transaction's start, and the garbage collector ends a transaction that is older than an hour. */
+const maxLockTtlMs = 24 * 3_600_000;
+const maxPassedLocks = 16_384;
+/** Each may take a pass over the region. Clients send one at a time. */
+const maxRanges = 64;
+
+const area = 'transactions';
+const { EntryOp, Op } = kvrpcpb;
+
+/** A timestamp that is stored, or that later commits must lie beyond. `transaction-calls.ts` has the scheduler confirm it. */
+const timestamp: Rule<bigint> = {
+  ...valid(
+    (time: bigint) => time < maxTimestamp >> 1n,
+    () => 'must be a timestamp of the scheduler',
+  ),
+  timeOf: (time) => time,
+};
+
+/** The same, or 2^64 - 1 for "the latest", which leaves no trace. */
+const timestampOrLatest: Rule<bigint> = {
+  refusalOf: (time, ...rest) => (time === maxTimestamp ? undefined : timestamp.refusalOf?.(time, ...rest)),
+  timeOf: (time) => (time === maxTimestamp ? 0n : time),
+};
+
+const lockTtl = valid(
+  (ms: number) => ms <= maxLockTtlMs,
+  (ms) => `${ms} ms, the limit is ${maxLockTtlMs}`,
+);
+
+const passLocks = list<bigint, unknown>(maxPassedLocks, compared);
+
+const limit: Rule<number> = {
+  refusalOf: (count, { maxScanPairs }) =>
+    count > maxScanPairs ? `${count}, up to ${maxScanPairs} are allowed` : undefined,
+};
+
+const readKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => readsKeys(area, [one]) };
+const writtenKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => writesKeys(area, [one]) };
+const anyKeys = list<Uint8Array, unknown>(maxKeys, key);
+const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => writesKeys(area, keys) };
+
+/** A key that was copied from a lock. Earlier versions stored locks that name impossible keys, and the handler answers for those. */
+const keyFromLock = bound;
+
+/** Each lock of a request holds a copy of the primary key. */
+function primaryOf<Request>(locksOf: (request: Request) => number): Rule<Uint8Array, Request> {
+  return also<Uint8Array, Request>(writtenKey, ({ length }, { maxRequestBytes }, request) => {
+    const bytes = length * locksOf(request);
+    return bytes > maxRequestBytes
+      ? `its copies in the locks have ${bytes} bytes, the limit is ${maxRequestBytes}`
+      : undefined;
+  });
+}
+
+const rangeStart: Rule<Uint8Array, { readonly endKey?: Uint8Array | undefined }> = {
+  ...bound,
+  demandsOf: (start, { endKey = new Uint8Array(0) }) => readsRange(area, start, endKey),
+};
+
+/** A range of a collection that is read. */
+const entryRange = {
+  startKey: also<Uint8Array, kvrpcpb.ReadRange>(rangeStart, (start, _config, { endKey }) =>
+    isReservedRange(start, endKey) ? undefined : 'the range must lie within the keys of collections',
+  ),
+  endKey: bound,
+};
+
+const mutation = message<kvrpcpb.Mutation, unknown>({
+  key: writtenKey,
+  value,
+  op: valid(
+    (op: number) => op === Op.Put || op === Op.Del || op === Op.Lock,
+    (op) => `${op} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,
+  ),
+  pessimistic: flag,
+});
+
+const transactionName = message<kvrpcpb.TxnName, unknown>({ startVersion: compared, primaryLock: keyFromLock });
+
+const entryOps = new Set<number>(Object.values(EntryOp));
+
+/** The rule of each request. */
+export const transactionFields = {
+  get: message<kvrpcpb.GetRequest>({ context, key: readKey, version: timestampOrLatest, passLocks }),
+
+  scan: message<kvrpcpb.ScanRequest>({
+    ...{ context, startKey: rangeStart, endKey: bound, limit, version: timestampOrLatest, passLocks },
+    ...{ reverse: flag, mayStop: flag, keysOnly: flag },
+  }),
+
+  prewrite: message<kvrpcpb.PrewriteRequest>({
+    context,
+    mutations: list(maxKeys, mutation),
+    primaryLock: primaryOf(({ mutations }) => mutations.length),
+    secondaries: also(list(maxSecondaries, writtenKey), (keys) => {
+      const bytes = keys.reduce((sum, { length }) => sum + length, 0);
+      return bytes > maxSecondaryBytes ? `${bytes} bytes, the limit is ${maxSecondaryBytes}` : undefined;
+    }),
+    ...{ startVersion: timestamp, minCommitTs: timestamp, forUpdateTs: timestamp, maxCommitTs: compared },
+    ...{ lockTtl, useAsyncCommit: flag, tryOnePc: flag, waitMs: boundedByHandler },
+  }),
+
+  commit: message<kvrpcpb.CommitRequest>({
+    ...{ context, keys: writtenKeys, startVersion: compared, commitVersion: timestamp },
+    ...{ startVersions: list<bigint, unknown>(maxKeys, compared), commitVersions: list(maxKeys, timestamp) },
+  }),
+
+  batchRollback: message<kvrpcpb.BatchRollbackRequest>({
+    context,
+    keys: writtenKeys,
+    startVersion: timestamp,
+  }),
+
+  /** Any user of transactions may ask about any key, because the store believes none of it: see `VerifiedResolution`. */
+  checkTxnStatus: message<kvrpcpb.CheckTxnStatusRequest>({
+    context,
+    primaryKey: { ...keyFromLock, demandsOf: () => [usesTransactions] },
+    ...{ lockTs: timestamp, currentTs: timestampOrLatest, callerStartTs: timestampOrLatest },
+    ...{ failIfNotExist: flag, forceSyncCommit: flag },
+  }),
+
+  /** The outcome is believed only of a user who may write all the keys. */
+  resolveLock: message<kvrpcpb.ResolveLockRequest>({
+    context,
+    keys: anyKeys,
+    startVersion: { demandsOf: () => [usesTransactions] },
+    commitVersion: also<bigint, kvrpcpb.ResolveLockRequest>(timestamp, (time, _config, { startVersion }) =>
+      time === 0n || time > startVersion ? undefined : 'must be 0 or later than start_version',
+    ),
+  }),
+
+  heartBeat: message<kvrpcpb.TxnHeartBeatRequest>({
+    context,
+    primaryLock: writtenKey,
+    startVersion: compared,
+    adviseLockTtl: lockTtl,
+  }),
+
+  pessimisticLock: message<kvrpcpb.PessimisticLockRequest>({
+    ...{ context, keys: writtenKeys, startVersion: timestamp, forUpdateTs: timestamp, lockTtl },
+    primaryLock: primaryOf(({ keys }) => keys.length),
+    // The store stops reading the values when they are too large together.
+    returnValues: { demandsOf: (isSet, { keys }) => (isSet ? readsKeys(area, keys) : []) },
+  }),
+
+  pessimisticRollback: message<kvrpcpb.PessimisticRollbackRequest>({
+    context,
+    keys: writtenKeys,
+    startVersion: compared,
+    forUpdateTs: compared,
+  }),
+
+  checkSecondaryLocks: message<kvrpcpb.CheckSecondaryLocksRequest>({
+    context,
+    // The question rolls the transaction back on a key that is not locked.
+    keys: { ...list(maxSecondaries, keyFromLock), demandsOf: (keys) => writesKeys(area, keys) },
+    startVersion: timestamp,
+  }),
+
+  gc: message<kvrpcpb.GcRequest>({ context, safePoint: timestamp }),
+
+  scanLocks: message<kvrpcpb.ScanLocksRequest>({
+    context,
+    startKey: bound,
+    maxVersion: timestampOrLatest,
+    limit,
+  }),
+
+  validateReads: message<kvrpcpb.ValidateReadsRequest>({
+    ...{ context, startVersion: compared, version: timestamp, passLocks },
+    keys: { ...anyKeys, demandsOf: (keys) => readsKeys(area, keys) },
+    ranges: list<kvrpcpb.ReadRange, unknown>(maxRanges, {
+      ...message<kvrpcpb.ReadRange, unknown>({ startKey: bound, endKey: bound }),
+      demandsOf: ({ endKey, startKey }) => readsRange(area, startKey, endKey),
+    }),
+  }),
+
+  awaitUnlock: message<kvrpcpb.AwaitUnlockRequest>({
+    context,
+    // Readers and writers meet locks, so either permission does.
+    key: {
+      ...key,
+      demandsOf: (one, _request, allows) => (writesKeys(area, [one]).every(allows) ? [] : readsKeys(area, [one])),
+    },
+    lockVersion: compared,
+    waitMs: boundedByHandler,
+  }),
+
+  /** Any user of transactions may follow a chain of waits. Only one who may write a transaction's primary key may speak for it. */
+  txnWait: message<kvrpcpb.TxnWaitRequest>({
+    context,
+    waiter: {
+      ...transactionName,
+      demandsOf: ({ primaryLock }, { holder, isAlive }) =>
+        holder !== undefined || isAlive ? writesKeys(area, [primaryLock]) : [],
+    },
+    holder: transactionName,
+    // A field that is never left out carries the call's own permission.
+    isAlive: { demandsOf: () => [usesTransactions] },
+  }),
+
+  writeEntry: message<kvrpcpb.WriteEntryRequest>({
+    context,
+    key: also(writtenKey, (one) => (isEntryKey(one) ? undefined : 'belongs to no collection')),
+    startTs: also(timestamp, (time) => (time > 0n ? undefined : 'must be a timestamp of the scheduler')),
+    isRepeated: flag,
+    // An increment and a failed condition tell the value.
+    op: {
+      refusalOf: (op) => (entryOps.has(op) ? undefined : `${op} is unknown`),
+      demandsOf: (op, write) => (op === EntryOp.IncrementEntry ? readsKeys(area, [write.key]) : []),
+    },
+    hasCondition: { demandsOf: (isSet, write) => (isSet ? readsKeys(area, [write.key]) : []) },
+    ...{ value, ifCommitTs: compared, ifStartTs: compared },
+    increment: valid(Number.isFinite, () => 'must be a finite number'),
+  }),
+
+  visitEntries: message<kvrpcpb.VisitEntriesRequest>({
+    ...{ context, ...entryRange, version: timestamp, passLocks },
+    deletes: { demandsOf: (isSet, { endKey, startKey }) => (isSet ? writesRange(area, startKey, endKey) : []) },
+  }),
+
+  /** Other watchers share what the leader finds up to `upTo`, so that must not be "the latest". */
+  readChanges: message<kvrpcpb.ReadChangesRequest>({
+    ...{ context, ...entryRange, passLocks },
+    ...{ after: compared, firstAfter: compared, upTo: timestamp },
+  }),
+
+  awaitChange: message<kvrpcpb.AwaitChangeRequest>({
+    ...{ context, ...entryRange },
+    ...{ after: compared, waitMs: boundedByHandler },
+  }),
+};

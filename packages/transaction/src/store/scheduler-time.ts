@@ -1,0 +1,80 @@
+import type { Runtime } from '@flotilla/runtime';
+import { laterOf, physicalOf } from '../timestamp.ts';
+import type { ClusterTime } from './memory/region-knowledge.ts';
+
+/** The estimate goes this far beyond the last timestamp, since the scheduler's time may stand still. It is renewed half way. */
+const maxEstimatedMs = 1_000;
+/** Covers the way of the scheduler's answer to the store, and the rounding to milliseconds. */
+const slackMs = 5;
+/** The longest that a request waits for the scheduler. */
+const maxAskingMs = 500;
+
+/**
+ * What a store knows of how far the scheduler has come. A timestamp beyond that is made up: a read there would push later commits out
+ * of everybody's snapshots, and a write there would be taken for the cluster's time by a recovery.
+ *
+ * An honest timestamp is nearly always later than the last one that the store has had. Asking the scheduler for each would cost a round
+ * trip, so there is also an estimate by the store's own clock.
+ */
+export class SchedulerTime {
+  readonly #time: ClusterTime;
+  readonly #runtime: Runtime;
+  #reached = 0n;
+  #reachedMs = 0;
+  /** The monotonic time at which `#reached` came. */
+  #heardMs = Number.POSITIVE_INFINITY;
+  #questions = 0;
+  /** Whether the last question got no answer in time. Requests do not wait until there is one again. */
+  #isSilent = false;
+
+  constructor(time: ClusterTime, runtime: Runtime) {
+    this.#time = time;
+    this.#runtime = runtime;
+  }
+
+  /** Whether the scheduler has certainly reached a timestamp. */
+  hasReached(timestamp: bigint): boolean {
+    return timestamp <= this.#reached;
+  }
+
+  /** Whether the scheduler has reached a timestamp by the estimate. That is wrong by up to 5 ms, or a second while its time stands still. */
+  hasProbablyReached(timestamp: bigint): boolean {
+    const leadMs = physicalOf(timestamp) - this.#reachedMs;
+    const passedMs = this.#runtime.clock.monotonicMs() - this.#heardMs;
+    if (leadMs > Math.min(passedMs, maxEstimatedMs) + slackMs) return false;
+    if (leadMs > maxEstimatedMs / 2 && this.#questions === 0) void this.#fetch();
+    return true;
+  }
+
+  /** Asks the scheduler whether it has reached a timestamp. Questions of one turn share a request. */
+  ask(timestamp: bigint): Promise<'reached' | 'ahead' | 'unknown'> {
+    if (this.#isSilent) {
+      if (this.#questions === 0) void this.#fetch();
+      return Promise.resolve('unknown');
+    }
+    return new Promise((resolve) => {
+      const timer = this.#runtime.timers.after(maxAskingMs, () => {
+        this.#isSilent = true;
+        resolve('unknown');
+      });
+      void this.#fetch().then((isAnswered) => {
+        timer.cancel();
+        if (this.hasReached(timestamp)) resolve('reached');
+        else resolve(isAnswered ? 'ahead' : 'unknown');
+      });
+    });
+  }
+
+  /** Returns whether the scheduler has answered. */
+  async #fetch(): Promise<boolean> {
+    this.#questions += 1;
+    const timestamp = await this.#time.timestamp().catch(() => undefined);
+    this.#questions -= 1;
+    this.#isSilent = timestamp === undefined;
+    if (timestamp === undefined) return false;
+    this.#reached = laterOf(this.#reached, timestamp);
+    this.#reachedMs = physicalOf(this.#reached);
+    this.#heardMs = this.#runtime.clock.monotonicMs();
+    return true;
+  }
+}
