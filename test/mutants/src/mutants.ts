@@ -5,6 +5,7 @@ import { collectionMutants } from './mutants/collection-mutants.ts';
 import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
+import { hostileMutants } from './mutants/hostile-mutants.ts';
 import { levelMutants } from './mutants/level-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
@@ -30,6 +31,7 @@ export const mutants: readonly Mutant[] = [
   ...schedulingMutants,
   ...transactionMutants,
   ...collectionMutants,
+  ...hostileMutants,
   ...shortcutMutants,
   ...memberMutants,
   ...clientMutants,

@@ -52,6 +52,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   transactions: ['transfers', 'splits', 'merges', 'members', 'crashes', 'clockJumps', 'clockDrift', 'clientLoss'],
   /** Collections with counters, expiry and watches. The profile also splits, merges and moves their regions by itself. */
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
+  /** The same beside a user of another collection, who sends arbitrary values. */
+  hostile: ['transfers'],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
   /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */

@@ -2,6 +2,7 @@ import { drawBalancingPlan } from './balancing/balancing-plan.ts';
 import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
+import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
@@ -31,6 +32,9 @@ const healingProfile = 'healing';
 /** The profile whose seeds play the clients of a collection. */
 const collectionsProfile = 'collections';
 
+/** The profile whose seeds play a user who sends arbitrary values. */
+const hostileProfile = 'hostile';
+
 /** The profile whose seeds play an operator's actions. */
 const lifeProfile = 'life';
 
@@ -46,6 +50,7 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
+  if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
@@ -58,6 +63,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
+  if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

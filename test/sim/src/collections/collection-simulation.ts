@@ -6,6 +6,7 @@ import {
   isPassed,
   type TestCluster,
   type TestNode,
+  type TransactionClientPlan,
 } from '@flotilla/test-harness';
 import type { KeyCollection, WholeTransactionClient } from '@flotilla/transaction';
 import type { FaultContext } from '../fault-context.ts';
@@ -19,15 +20,15 @@ import { CollectionRegions } from './collection-regions.ts';
 import { CollectionWorkload } from './collection-workload.ts';
 import { judgeCollection } from './judge-collection.ts';
 
-const name = 'items';
+/** The collection of this profile's clients. */
+export const itemsName = 'items';
 const limitMs = 60_000;
 
 /**
  * The plan of a seed of the profile `collections`: short and dense, with no other clients. It keeps the default pace, because the timers
  * of watches and of expiry cannot be slowed.
  */
-export function drawCollectionsPlan(seed: number): SimulationPlan {
-  const plan = drawPlan(seed, 'collections', [], 1);
+export function drawCollectionsPlan(seed: number, plan = drawPlan(seed, 'collections', [], 1)): SimulationPlan {
   const random = createSeededRandom(seed).fork('collections');
   return {
     ...plan,
@@ -58,10 +59,19 @@ export async function simulateCollections(seed: number, keepsHistory = false): P
   };
 }
 
+/** How another profile uses {@link CollectionUsers}. */
+export interface CollectionUsersOptions {
+  /** How a client's requests are guarded and carried. */
+  readonly planOf?: (cluster: TestCluster, number: number) => TransactionClientPlan;
+  /** How long the clients go on after the last fault, until their regions have been split, merged and moved. */
+  readonly maxReshapingMs?: number;
+}
+
 /** Three clients that write, of which one keeps dying, and two watchers. */
-class CollectionUsers implements SimulationExtension {
+export class CollectionUsers implements SimulationExtension {
   history!: HistoryRecorder;
   counts: Record<string, number> = {};
+  readonly #options: CollectionUsersOptions;
   readonly #answers = new TxnAnswers();
   readonly #ending = new AbortController();
   readonly #oddities: string[] = [];
@@ -75,10 +85,14 @@ class CollectionUsers implements SimulationExtension {
   #partitions = 0;
   #isCut = false;
 
+  constructor(options: CollectionUsersOptions = {}) {
+    this.#options = options;
+  }
+
   async prepare(context: FaultContext): Promise<void> {
     const { cluster, plan } = context;
     this.history = new HistoryRecorder(cluster.clock.clock);
-    this.#regions = new CollectionRegions(context, name);
+    this.#regions = new CollectionRegions(context, itemsName);
     this.#workload = new CollectionWorkload({
       history: this.history,
       runtime: cluster.clock,
@@ -86,7 +100,12 @@ class CollectionUsers implements SimulationExtension {
       onOddity: (text) => this.#oddities.push(text),
     });
     const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
-    this.#clients = [1, 2].map((number) => cluster.createTransactionClient(`collection user ${number}`, options));
+    this.#clients = [1, 2].map((number) =>
+      cluster.createTransactionClient(`collection user ${number}`, {
+        ...options,
+        ...this.#options.planOf?.(cluster, number),
+      }),
+    );
     this.#beginLife(cluster);
     const watch = (number: number) =>
       this.#workload.watch(
@@ -105,8 +124,8 @@ class CollectionUsers implements SimulationExtension {
   async settle(context: FaultContext): Promise<void> {
     const { cluster } = context;
     // Faults have thwarted every order of a kind in some seeds. The clients go on until one has succeeded.
-    const endMs = cluster.world.nowMs + 10_000;
-    const isReshaped = (): boolean => this.#regions.hasSeenAll || cluster.world.nowMs > endMs;
+    const endMs = cluster.world.nowMs + (this.#options.maxReshapingMs ?? 10_000);
+    const isReshaped = (): boolean => this.#regions.hasSeenAll || cluster.world.nowMs >= endMs;
     await cluster.run(this.#work(context, 'after faults', isReshaped), limitMs);
     const first = this.#clients[0] as WholeTransactionClient<Uint8Array>;
     // Faults thwart many of the mortal user's garbage collections. This one makes sure that the running watches see one.
@@ -194,5 +213,5 @@ class CollectionUsers implements SimulationExtension {
 }
 
 function itemsOf(client: WholeTransactionClient<Uint8Array>): KeyCollection<string> {
-  return client.collection(name, { values: 'text' });
+  return client.collection(itemsName, { values: 'text' });
 }

@@ -1,0 +1,77 @@
+import type { Mutant } from '../mutant.ts';
+
+const profile = 'hostile';
+const fields = 'server/access/transaction-fields';
+
+/** The place of the rule that a lock's primary key has. */
+const primaryRule = { module: fields, find: 'return also(writtenKey, ({ length }' };
+
+/** Bugs by which a store believes what a user sends. */
+export const hostileMutants: readonly Mutant[] = [
+  {
+    id: 'secondary-taken-for-primary',
+    description:
+      "a user names another transaction's secondary key as a primary, and the question about it rolls that key back",
+    profile,
+    edits: [
+      { ...primaryRule, replace: 'return also(key, ({ length }' },
+      { module: 'transaction/store/status', find: ' && compareKeys(lock.primary, primaryKey) === 0', replace: '' },
+    ],
+  },
+  {
+    id: 'future-read-believed',
+    description: 'a get at a timestamp that the scheduler has not reached moves later commits beyond new snapshots',
+    profile,
+    edits: [
+      {
+        module: fields,
+        find: 'key: readKey, version: timestampOrLatest',
+        replace: 'key: readKey, version: compared',
+      },
+    ],
+  },
+  {
+    id: 'future-write-stored',
+    description:
+      'a write is stored at a timestamp that the scheduler has not reached, which a recovery would go on from',
+    profile,
+    edits: [{ module: fields, find: 'startTs: also(timestamp,', replace: 'startTs: also(compared,' }],
+  },
+  {
+    id: 'oracle-runs-ahead',
+    description: "many requests for timestamps move the cluster's time",
+    profile,
+    edits: [
+      { module: 'scheduler/timestamp-oracle', find: ' && nowMs - this.#movedMs >= fullWaitMs', replace: '' },
+      { module: 'scheduler/timestamp-oracle', find: 'if (waitMs > 0)', replace: 'if (false)' },
+    ],
+  },
+  {
+    id: 'long-primary-stops-collection',
+    description: 'a lock with a primary key of 9,000 bytes is stored, and ends every pass of the garbage collection',
+    profile,
+    edits: [
+      { ...primaryRule, replace: 'return also({ demandsOf: writtenKey.demandsOf }, ({ length }' },
+      { module: fields, find: 'const keyFromLock = bound', replace: 'const keyFromLock = key' },
+      { module: 'transaction/client/version-collector', find: 'if (isBadLock(error))', replace: 'if (false)' },
+    ],
+  },
+  {
+    id: 'long-lock-fails-listing',
+    description: 'the listing of collections waits for a lock that lives for hours',
+    profile,
+    edits: [
+      {
+        module: 'transaction/collection/entry-ranges',
+        find: 'keysOnly: true, maxLockWaitMs',
+        replace: 'keysOnly: true',
+      },
+    ],
+  },
+  {
+    id: 'values-without-budget',
+    description: 'a lock that names one large key many times is answered with as many copies of its value',
+    profile,
+    edits: [{ module: 'transaction/store/pessimistic', find: 'bytes > maxValuesBytes', replace: 'false' }],
+  },
+];

@@ -1,0 +1,35 @@
+import { dataRange, userKey } from '@flotilla/engine';
+import { isSnapshotHold, transactionalKeyLength } from '@flotilla/region';
+import type { TestCluster } from '@flotilla/test-harness';
+import { versionOf } from '@flotilla/transaction';
+
+/** What the regions hold, read from one replica of each. */
+export interface StoredRecords {
+  /** By key, the timestamps of its commits and rollbacks. */
+  readonly versions: ReadonlyMap<string, readonly bigint[]>;
+  readonly holds: number;
+}
+
+const timestampBytes = 8;
+
+/** Reads the records from the engines of the regions' leaders. */
+export async function readStoredRecords(cluster: TestCluster): Promise<StoredRecords> {
+  const versions = new Map<string, bigint[]>();
+  let holds = 0;
+  for (const { region } of cluster.scheduler.regions()) {
+    await cluster.until(`region ${region.id} has a leader`, () => cluster.leader(region.id) !== undefined);
+    const engine = cluster.leader(region.id)?.kvEngine;
+    const read = async (family: 'default' | 'write') => {
+      const pairs = engine && (await cluster.run(engine.scan(dataRange(family, region.startKey, region.endKey))));
+      return (pairs ?? []).map(({ key, value }) => ({ key: userKey(family, key), value }));
+    };
+    holds += (await read('default')).filter(isSnapshotHold).length;
+    for (const { key } of await read('write')) {
+      const length = transactionalKeyLength(key);
+      if (length <= 0 || key.length !== length + timestampBytes) continue;
+      const name = Buffer.from(key.subarray(0, length)).toString('latin1');
+      versions.set(name, [...(versions.get(name) ?? []), versionOf(key)]);
+    }
+  }
+  return { versions, holds };
+}
