@@ -66,7 +66,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   // The first run may wait for the cluster's first leader. The second stops the clock, since frames are used for two seconds only.
   await run(program);
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
-  expect(packages).toEqual(['flotilla', 'rxjs', 'sorted-btree']);
+  expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
   expect(bytes).toBeLessThanOrEqual(2_100_000);
 });
