@@ -47,6 +47,8 @@ function addsTurnover(seed: number, profile: string): boolean {
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
   if (profile === lifeProfile) return `an operator's actions, beginning with "${firstActionOf(seed)}"`;
+  if (profile === schedulingProfile) return 'the scheduler over models of stores';
+  if (profile === membersProfile) return 'the members of a replicated scheduler';
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
