@@ -11,6 +11,7 @@ import {
 } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
+import { waitUntil } from '@flotilla/test-harness';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
@@ -99,6 +100,7 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
     const peers = await replicas();
     const { leader, region } = (await scheduler.getRegion(Buffer.from('rk')))!;
     for (const sender of [leader, stranger]) {
+      const before = await refusedHeartbeats();
       scheduler.regionHeartbeat(
         schedulerpb.RegionHeartbeatRequest.create({
           header: { clusterId: scheduler.clusterId },
@@ -107,7 +109,7 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
           term: 2 ** 40,
         }),
       );
-      await runtime.timers.sleep(200);
+      await waitUntil('the refusal of the heartbeat', async () => (await refusedHeartbeats()) > before);
     }
     await expectUnharmed(peers);
   });
@@ -132,6 +134,11 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
     }
     await expectUnharmed(peers);
   });
+
+  async function refusedHeartbeats(): Promise<number> {
+    const response = await fetch(`http://${cluster.processes.scheduler.http}/status`);
+    return ((await response.json()) as { readonly heartbeatsRefused: number }).heartbeatsRefused;
+  }
 
   async function storeOf(node: number): Promise<number | undefined> {
     const { listen } = cluster.processes.planOf(node);

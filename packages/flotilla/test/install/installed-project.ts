@@ -117,7 +117,12 @@ export class InstalledProject {
 
   /** Starts a command through npm, as `npm start` and a user's own scripts do. */
   startScript(name: string): ChildProcess {
-    const child = spawn('npm', ['run', name], { cwd: this.directory, env: environment(), stdio: 'ignore' });
+    const child = spawn('npm', ['run', name], {
+      cwd: this.directory,
+      env: environment(),
+      stdio: ['ignore', 'pipe', 'ignore'],
+    });
+    child.stdout.resume();
     this.#children.push(child);
     return child;
   }

@@ -1,6 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { eventually, until } from '../../../test-harness/test/until.ts';
 import { freePorts, type InstalledProject } from './installed-project.ts';
 
 const program = `
@@ -43,40 +43,23 @@ export async function doMainJob(project: InstalledProject): Promise<void> {
   expect(await project.run('program.mjs', address)).toEqual({ code: 0, output: 'a program true\n' });
   await project.bundle('program.mjs');
   expect(await project.run('out/program.js', address)).toEqual({ code: 0, output: 'a program true\n' });
-  await endsBySignal(first, http);
+  await endsBySignal(first);
 
   const second = project.startScript('node');
   await untilReady(http);
   expect(await flotilla('get', 'hello')).toEqual({ code: 0, output: 'world' });
-  await endsBySignal(second, http);
+  await endsBySignal(second);
 
   expect(await project.run('program.mjs', 'open')).toEqual({ code: 0, output: 'a program true\n' });
   expect(await project.run('program.cjs')).toEqual({ code: 0, output: 'b function\n' });
 }
 
 async function untilReady(port: number | undefined): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  while (!(await answers(port, '/readyz'))) {
-    if (Date.now() > deadline) throw new Error('the node did not become ready');
-    await sleep(200);
-  }
+  await eventually(async () => expect((await fetch(`http://127.0.0.1:${port}/readyz`)).ok).toBe(true));
 }
 
-async function answers(port: number | undefined, path: string): Promise<boolean> {
-  try {
-    return (await fetch(`http://127.0.0.1:${port}${path}`)).ok;
-  } catch {
-    return false;
-  }
-}
-
-/** SIGTERM to npm ends the node, which lets go of its directory and ports. */
-async function endsBySignal(npm: ChildProcess, port: number | undefined): Promise<void> {
+/** SIGTERM to npm ends the node. The node shares npm's output, which closes once both have ended. */
+async function endsBySignal(npm: ChildProcess): Promise<void> {
   npm.kill('SIGTERM');
-  const deadline = Date.now() + 30_000;
-  while (await answers(port, '/livez')) {
-    if (Date.now() > deadline) throw new Error('the node goes on although npm was ended');
-    await sleep(200);
-  }
-  await sleep(500);
+  await until(() => npm.stdout?.closed);
 }

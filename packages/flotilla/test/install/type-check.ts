@@ -56,13 +56,15 @@ export async function checkTypes(project: InstalledProject): Promise<string | un
   await project.write('types/routes.mts', routes);
   await project.write('types/common.cts', commonModule);
   const own = fileURLToPath(new URL('../../../../node_modules/typescript/bin/tsc', import.meta.url));
-  const compilers = [own, join(project.directory, 'node_modules', 'typescript', 'bin', 'tsc')];
+  const older = join(project.directory, 'node_modules', 'typescript', 'bin', 'tsc');
   for (const { include, ...target } of targets) {
     const options = { lib: ['es2023', 'esnext.disposable'], types: ['node'], strict: true, noEmit: true };
     const compilerOptions = { ...target, ...options, target: 'es2022', skipLibCheck: false };
     const path = `types/${target.moduleResolution}.json`;
     await project.write(path, JSON.stringify({ compilerOptions, include }));
-    const ends = await Promise.all(compilers.map((compiler) => project.runFile(compiler, '-p', path)));
+    // 5.9 is slow, and the declarations are the same for every target, so it looks into them once.
+    const skipped = target.module === 'nodenext' ? '--skipDefaultLibCheck' : '--skipLibCheck';
+    const ends = await Promise.all([project.runFile(own, '-p', path), project.runFile(older, '-p', path, skipped)]);
     for (const end of ends) expect({ ...target, ...end }).toEqual({ ...target, code: 0, output: '' });
   }
   return undefined;
