@@ -12,6 +12,7 @@ import {
   RejectedError,
   UnavailableError,
 } from './client-error.ts';
+import type { CommandStream } from './command-stream.ts';
 import type { RawClientConfig } from './config.ts';
 import { type FirstAttempt, FirstAttempts, type ResultOf } from './first-attempts.ts';
 import type { LocalStore } from './local-store.ts';
@@ -37,7 +38,7 @@ export interface RegionCallerOptions {
   /** A store of this process, for first attempts. */
   readonly localStore?: LocalStore | undefined;
   /** Connections for first attempts at other stores. Defaults to those of `channels`. */
-  readonly commandsTo?: StoreChannels['commandsTo'] | undefined;
+  readonly commandsTo?: ((storeId: number) => CommandStream | undefined) | undefined;
 }
 
 /** How one round of a call ended: with an answer, for good, or to be repeated. */
