@@ -67,7 +67,7 @@ function fullBudget() {
       destroy: () => closed.push(remotePort),
     });
     sockets.push(socket as unknown as Socket);
-    return budget.admit(socket as unknown as Socket, { clock, logger });
+    return budget.admit(socket as unknown as Socket, logger, clock);
   };
   const placeOf = (remotePort: number) => budget.sparePlaceOf({ remoteAddress: 'leaky', remotePort } as Socket);
   while (sockets.length < 128) arrive();

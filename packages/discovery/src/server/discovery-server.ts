@@ -81,7 +81,7 @@ export class DiscoveryServer {
             },
           });
     this.#server = createServer({ noDelay: true }, (socket) => {
-      if (!descriptorBudget().admit(socket, options.runtime)) return;
+      if (!descriptorBudget().admit(socket, options.runtime.logger, options.runtime.clock)) return;
       if (this.#secure === undefined) this.#accept(socket);
       else this.#secure.accept(socket);
     });

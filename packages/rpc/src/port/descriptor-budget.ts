@@ -5,7 +5,7 @@
 // about the cluster, but not for data, and the oldest such connection is closed for the next. A node of the cluster keeps its place.
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import type { Runtime } from '@flotilla/runtime';
+import { type Clock, type Logger, systemClock } from '@flotilla/runtime';
 
 /** Half of the limit is kept for files, threads and outgoing connections, within these bounds. An idle node has about 70. */
 const reserved = { least: 112, most: 2_048 };
@@ -48,7 +48,7 @@ export class DescriptorBudget {
   }
 
   /** Counts a connection that was just accepted. Returns false, and closes the connection, if it gets no place. */
-  admit(socket: Socket, { clock, logger }: Pick<Runtime, 'clock' | 'logger'>): boolean {
+  admit(socket: Socket, logger: Logger, clock: Clock = systemClock): boolean {
     socket.once('close', () => this.#kept.delete(socket) || this.#spare.delete(socket));
     if (this.#kept.size < this.#mostClients / 2) this.#hasWarned = false;
     if (this.#kept.size < this.#mostClients) this.#kept.add(socket);

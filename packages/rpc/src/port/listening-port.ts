@@ -130,7 +130,8 @@ class Reception {
   }
 
   accept(socket: Socket): void {
-    if (descriptorBudget().admit(socket, this.#options.runtime)) this.#greet(socket, this.#outside);
+    const { clock, logger } = this.#options.runtime;
+    if (descriptorBudget().admit(socket, logger, clock)) this.#greet(socket, this.#outside);
   }
 
   /** Ends the connections that no protocol has taken over. */

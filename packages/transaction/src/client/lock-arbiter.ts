@@ -18,8 +18,8 @@ export class LockArbiter {
     this.#timestamps = timestamps;
   }
 
-  /** As `LockResolver.fateOf`, or for the reader `'finish'` as `LockResolver.finish`. A lock without a ttl gets the default one. */
-  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint | 'finish'): Promise<TransactionFate> {
+  /** As `LockResolver.fateOf`, or with `finishes` as `LockResolver.finish`. A lock without a ttl gets the default one. */
+  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, finishes = false): Promise<TransactionFate> {
     if (this.#isClosed) throw new Error('the store is closed');
     this.#routing ??= createRouting({ ...this.#options, config: routingConfigOf(undefined) });
     // A new resolver each time: one that remembers would apply the answer about a false primary key to the true transaction.
@@ -27,7 +27,7 @@ export class LockArbiter {
       new RegionRequests(this.#routing.caller, this.#routing.directory),
       this.#timestamps,
     );
-    if (reader === 'finish') return resolver.finish(lock.lockVersion, lock.primaryLock, {});
+    if (finishes) return resolver.finish(lock.lockVersion, lock.primaryLock, {});
     return resolver.fateOf({ ...lock, lockTtl: lock.lockTtl || defaultTransactionConfig.lockTtlMs }, reader, {});
   }
 

@@ -18,6 +18,7 @@ export interface KeyRights {
   mayWrite(key: Uint8Array): boolean;
 }
 
+const rightsOfReader: KeyRights = { mayRead: () => true, mayWrite: () => false };
 const reason = 'the fate of the transaction cannot be learned now';
 /** Makes the client ask again. */
 const undecided = errorpb.Error.create({ message: reason, serverIsBusy: { reason } });
@@ -35,7 +36,7 @@ export class VerifiedResolution {
   /** Never names a transaction's other keys. */
   async checkTxnStatus(
     request: kvrpcpb.CheckTxnStatusRequest,
-    rights: KeyRights,
+    rights: KeyRights = rightsOfReader,
   ): Promise<kvrpcpb.CheckTxnStatusResponse> {
     const { context, lockTs: startVersion, primaryKey } = request;
     const answer = kvrpcpb.CheckTxnStatusResponse.create;
@@ -74,7 +75,8 @@ export class VerifiedResolution {
 
   /** `undefined` if the scheduler or the primary key's region does not answer. */
   #fateOf(lock: kvrpcpb.LockInfo, reader: bigint | 'finish'): Promise<TransactionFate | undefined> {
-    return this.#arbiter.fateOf(lock, reader).catch(() => undefined);
+    const fate = reader === 'finish' ? this.#arbiter.fateOf(lock, 0n, true) : this.#arbiter.fateOf(lock, reader);
+    return fate.catch(() => undefined);
   }
 }
 
