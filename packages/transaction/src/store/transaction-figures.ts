@@ -43,6 +43,8 @@ export function createShortcutHits() {
     historyIndex: 0,
     /** Those of these answers that `EarliestChanges` shortened. */
     earliestChanges: 0,
+    /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
+    cleanRegions: 0,
   };
 }
 

@@ -254,6 +254,7 @@ export class TransactionStore {
     this.#steps.horizon.raise(request.maxVersion);
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
+      this.#steps.hits.cleanRegions += 1;
       return kvrpcpb.ScanLocksResponse.create({ isClean: true });
     }
     return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) =>

@@ -114,4 +114,16 @@ export const shortcutMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    id: 'written-region-stays-clean',
+    description: 'garbage collection passes over a region that was written since the last pass',
+    profile: 'hostile',
+    edits: [
+      {
+        module: 'transaction/store/memory/region-knowledge',
+        find: 'if (known !== undefined)\n            known.isClean = false;',
+        replace: '',
+      },
+    ],
+  },
 ];

@@ -121,10 +121,16 @@ class Neighbours implements SimulationExtension {
 
   /** A user may hold old versions back for an hour. After that, one pass leaves no lock, no hold and one version of each key. */
   async #checkCollection(cluster: TestCluster): Promise<void> {
-    const collect = () => this.#demand(cluster, 'garbage collection', this.#root.collect(0));
-    await collect();
+    await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
     this.#schedulerRuntime.clock.jumpWall(maxHeldMs + 10_000);
-    const { safePoint, skippedRegions } = await collect();
+    await this.#collectAll(cluster);
+    // The regions are clean now. The next pass leaves them out, except the one that is written.
+    for (const value of [1, 2]) await this.#demand(cluster, 'put', this.#root.collection('last').put('key', value));
+    await this.#collectAll(cluster);
+  }
+
+  async #collectAll(cluster: TestCluster): Promise<void> {
+    const { safePoint, skippedRegions } = await this.#demand(cluster, 'garbage collection', this.#root.collect(0));
     const { holds, versions } = await readStoredRecords(cluster);
     const kept = [...versions.values()].filter((all) => all.filter((at) => at <= safePoint).length > 1).length;
     if (skippedRegions + holds + kept === 0) return;
