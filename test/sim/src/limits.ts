@@ -42,6 +42,7 @@ const transaction: Record<keyof TransactionLimits, Choices> = {
   deletionsPerSurvey: { off: Number.POSITIVE_INFINITY, tiny: [1, 2] },
   walkedVersions: { tiny: [1, 3] },
   firstPageRecords: { tiny: [1, 3], loadsDisk: true },
+  pageBytes: { tiny: [100, 400], loadsDisk: true },
   keysPerScan: { tiny: [1, 4], loadsDisk: true },
   bytesPerScan: { tiny: [1, 400], loadsDisk: true },
   commitsPerBlock: { tiny: [1, 2, 6] },

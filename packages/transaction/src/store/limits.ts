@@ -30,6 +30,8 @@ export const defaultTransactionLimits = {
   walkedVersions: 128,
   /** The most records in the first page that a scan reads from the database. */
   firstPageRecords: 1_024,
+  /** A page of records ends once it is as large as this. */
+  pageBytes: 256 * 1024,
   /** A scan that may stop does so after passing this many keys, whether they are there or deleted. */
   keysPerScan: 4_096,
   /** A scan ends early, and says so, once its pairs are as large as this. */

@@ -32,8 +32,8 @@ export async function scanRegion(
   if (limit === 0) return kvrpcpb.ScanResponse.create();
   let [bytes, passed] = [0, 0];
   const { dead, limits, names, survey } = help;
-  const pagePairs = Math.min(limits.firstPageRecords, limit * 3 + 8);
-  const walk = { startKey, endKey, isReverse, pagePairs, version, deadAt: version, dead, survey, names };
+  const page = { pagePairs: Math.min(limits.firstPageRecords, limit * 3 + 8), pageBytes: limits.pageBytes };
+  const walk = { startKey, endKey, isReverse, ...page, version, deadAt: version, dead, survey, names };
   for await (const found of walkLiveKeys(snapshot, walk)) {
     const reading = readWalked(snapshot, found, request);
     const pair = reading instanceof Promise ? await reading : reading;

@@ -126,4 +126,10 @@ export const shortcutMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    id: 'full-page-taken-for-last',
+    description: 'a scan ends at a page of records that the engine has cut by its bytes',
+    profile: 'collections',
+    edits: [{ module: 'transaction/store/records/record-cursor', find: 'pageBytes / 2', replace: 'pageBytes' }],
+  },
 ];

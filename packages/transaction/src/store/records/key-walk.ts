@@ -25,6 +25,7 @@ export interface WalkOptions {
   readonly end: Uint8Array;
   readonly isReverse: boolean;
   readonly pagePairs: number;
+  readonly pageBytes?: number | undefined;
   readonly version: bigint;
   /** Called for every write record. Without it, the walk skips the long histories of busy keys. */
   readonly onVersion?: (version: Version) => void;

@@ -11,6 +11,7 @@ export interface LiveWalk extends kvrpcpb.ReadRange {
   readonly version: bigint;
   readonly isReverse: boolean;
   readonly pagePairs: number;
+  readonly pageBytes?: number;
   readonly dead: DeadRanges | undefined;
   /** The dead ranges that are skipped are dead from this timestamp on. */
   readonly deadAt: bigint;
@@ -24,7 +25,7 @@ export interface LiveWalk extends kvrpcpb.ReadRange {
  * the keys of collections too, unless the range lies within them.
  */
 export async function* walkLiveKeys(snapshot: RecordSnapshot, walk: LiveWalk): AsyncGenerator<WalkedKey> {
-  const { dead, deadAt, endKey, isReverse, pagePairs, startKey, survey, version } = walk;
+  const { dead, deadAt, endKey, isReverse, pageBytes, pagePairs, startKey, survey, version } = walk;
   const hidesReserved = !isReservedRange(startKey, endKey);
   const run = new DeadRun(keyText(isReverse ? endKey : startKey), isReverse, survey);
   const skip = (edge: string): Uint8Array | undefined => {
@@ -47,7 +48,7 @@ export async function* walkLiveKeys(snapshot: RecordSnapshot, walk: LiveWalk): A
     : rangeWithin(snapshot, skip(keyText(startKey)) ?? startKey, endKey);
   let last: Uint8Array | undefined;
   try {
-    for await (const found of walkKeys(snapshot, { ...range, isReverse, pagePairs, version, jump })) {
+    for await (const found of walkKeys(snapshot, { ...range, isReverse, pageBytes, pagePairs, version, jump })) {
       const { key, lock, newestCommit = version + 1n, picked } = found;
       last = key;
       if (lock === undefined && picked?.write.kind !== 'put' && newestCommit <= version) run.add(key, newestCommit);

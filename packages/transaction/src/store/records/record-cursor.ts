@@ -1,8 +1,7 @@
 import type { ColumnFamily, KeyValue } from '@flotilla/engine';
 import { compareKeys, successorOf } from '@flotilla/region';
+import { defaultTransactionLimits } from '../limits.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-
-const pageBytes = 256 * 1024;
 
 /** Where a cursor goes. */
 export interface CursorRange {
@@ -12,6 +11,7 @@ export interface CursorRange {
   readonly isReverse: boolean;
   /** Pairs of the first page; later ones are larger. */
   readonly pagePairs: number;
+  readonly pageBytes?: number | undefined;
 }
 
 /** Reads one family of a snapshot record by record, page by page behind it. */
@@ -19,6 +19,7 @@ export class RecordCursor {
   readonly #snapshot: RecordSnapshot;
   readonly #family: ColumnFamily;
   readonly #isReverse: boolean;
+  readonly #pageBytes: number;
   #start: Uint8Array;
   #end: Uint8Array;
   #pagePairs: number;
@@ -30,6 +31,7 @@ export class RecordCursor {
     this.#snapshot = snapshot;
     this.#family = family;
     this.#isReverse = range.isReverse;
+    this.#pageBytes = range.pageBytes ?? defaultTransactionLimits.pageBytes;
     this.#start = range.start;
     this.#end = range.end;
     this.#pagePairs = range.pagePairs;
@@ -61,7 +63,7 @@ export class RecordCursor {
     const last = this.#page.at(-1)?.key;
     if (last !== undefined && this.#isReverse) this.#end = last;
     else if (last !== undefined) this.#start = successorOf(last);
-    const limit = this.#pagePairs;
+    const [limit, pageBytes] = [this.#pagePairs, this.#pageBytes];
     this.#pagePairs = Math.min(limit * 2, 1024);
     const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
     const isEmpty = compareKeys(this.#start, this.#end) >= 0;
