@@ -111,6 +111,11 @@ export function coordinationErrorOf(error: BackendError, action: string): Coordi
   }
 }
 
+/** Converts a backend's error into a `CoordinationError`; other errors are returned unchanged. */
+export function callerError(error: unknown, action: string): unknown {
+  return error instanceof BackendError ? coordinationErrorOf(error, action) : error;
+}
+
 /**
  * Runs a call of a backend; a `BackendError` becomes a `CoordinationError`, and every other error is left as it is.
  *
@@ -120,6 +125,6 @@ export async function withCoordinationErrors<T>(action: string, call: () => Prom
   try {
     return await call();
   } catch (error) {
-    throw error instanceof BackendError ? coordinationErrorOf(error, action) : error;
+    throw callerError(error, action);
   }
 }

@@ -1,7 +1,7 @@
 import { backoffMs, type Runtime } from '@flotilla/runtime';
-import { BackendError } from './backend/backend-error.ts';
+import { isPassing } from './backend/backend-error.ts';
 import type { CallOptions } from './backend/coordination-backend.ts';
-import { coordinationErrorOf } from './coordination-error.ts';
+import { callerError } from './coordination-error.ts';
 
 const pauseBounds = { backoffInitialMs: 50, backoffMaxMs: 1_000 };
 
@@ -24,16 +24,10 @@ export async function callPersistently<T>(
       return await call({ signal });
     } catch (error) {
       signal.throwIfAborted();
-      if (!(error instanceof BackendError)) throw error;
-      if (!isPassing(error)) throw coordinationErrorOf(error, action);
+      if (!isPassing(error)) throw callerError(error, action);
     }
     await runtime.timers.sleep(backoffMs(attempt, pauseBounds, runtime.random), signal);
   }
-}
-
-/** Whether a failure is temporary, and the attempt is not known to have had an effect. */
-function isPassing({ code }: BackendError): boolean {
-  return code === 'unavailable' || code === 'timeout' || code === 'outcomeUnknown';
 }
 
 /** Pauses after the `conflicts`-th lost race for a key. The whole pause is random, so that the rivals spread out. */

@@ -57,6 +57,7 @@ export {
   registerSchedulerMetrics,
   type SchedulerMetrics,
 } from './metrics/scheduler-metrics.ts';
+export { type Samples, ScrapedMetrics } from './metrics/scraped-metrics.ts';
 export { histogramValuesOf } from './metrics/store-histogram.ts';
 export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metrics.ts';
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';

@@ -50,3 +50,13 @@ export class BackendError extends FlotillaError {
     this.revision = options.revision;
   }
 }
+
+/** Whether `error` is a backend's, with one of the codes. */
+export function isBackendError(error: unknown, ...codes: readonly BackendErrorCode[]): boolean {
+  return error instanceof BackendError && codes.includes(error.code);
+}
+
+/** Whether a failure is temporary, and the attempt is not known to have had an effect. */
+export function isPassing(error: unknown): boolean {
+  return isBackendError(error, 'unavailable', 'timeout', 'outcomeUnknown');
+}

@@ -1,6 +1,6 @@
 import { type Clock, optionCheck } from '@flotilla/runtime';
 import type { ZodType } from 'zod';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
 import type { RangeRequest } from '../backend/transaction.ts';
@@ -331,7 +331,7 @@ function callOptionsIn({ signal, timeoutMs }: ConfigCallOptions): CallOptions {
 
 /** Explains a backend's refusal of writes by the size of their values; `undefined` when no value is too large. */
 function sizeComplaint(writes: readonly ConfigWrite[], cause: unknown): ValidationError | undefined {
-  if (!(cause instanceof BackendError && cause.code === 'invalidArgument')) return undefined;
+  if (!isBackendError(cause, 'invalidArgument')) return undefined;
   const sizes = writes.map(({ key, value = '' }) => ({ key, bytes: Buffer.byteLength(value) }));
   const total = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
   if (total <= safeValueBytes) return undefined;

@@ -1,11 +1,8 @@
-import { createMachineClient, type LocalStore } from '@flotilla/client';
+import type { LocalStore } from '@flotilla/client';
 import type { Routes } from '@flotilla/client/routing';
 import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { ClientChannel } from '../embedded/client-channel.ts';
-import { clientConfig, clusterLocation } from '../embedded/embedded-coordination.ts';
-import { MachineBackend } from '../embedded/machine-backend.ts';
-import { machineRange } from '../machine/record-key.ts';
+import { backendOver, clusterLocation } from '../embedded/embedded-coordination.ts';
 import { resolveCoordinationConfig } from './config.ts';
 import { Coordinator } from './coordinator.ts';
 
@@ -28,20 +25,11 @@ export interface CoordinatedCluster {
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
   const { runtime, schedulerClient, schedulers, localStore, routes } = cluster;
-  const client = createMachineClient({
-    key: machineRange.start,
-    schedulerClient,
-    runtime,
-    config: clientConfig,
-    localStore,
-    routes,
-    arePayloadsHandedOver: true,
-  });
-  const backend = new MachineBackend(new ClientChannel(client, async () => {}), {
+  const reach = { schedulerClient, runtime, localStore, routes };
+  const backend = backendOver(reach, {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
     location: () =>
       schedulers === undefined ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime),
-    runtime,
   });
   return new Coordinator({ config: resolveCoordinationConfig(), runtime, options: {}, backend, isOwn: true });
 }

@@ -1,5 +1,5 @@
 import { type Clock, withOwnBytes } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
   CallOptions,
@@ -147,7 +147,7 @@ export class ObservedBackend implements CoordinationBackend {
 }
 
 function mayRetry(error: unknown): boolean {
-  return error instanceof BackendError && error.code === 'unavailable';
+  return isBackendError(error, 'unavailable');
 }
 
 /** A watch that is counted while it is open. */

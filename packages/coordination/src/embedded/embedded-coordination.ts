@@ -1,4 +1,4 @@
-import { createMachineClient, type RawClientConfig } from '@flotilla/client';
+import { createMachineClient, type MachineClientOptions, type RawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient, type SchedulerClient } from '@flotilla/scheduler-client';
 import { BackendError } from '../backend/backend-error.ts';
@@ -6,7 +6,7 @@ import type { BackendLocation, CoordinationBackend } from '../backend/coordinati
 import { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from '../machine/machine-config.ts';
 import { machineRange } from '../machine/record-key.ts';
 import { ClientChannel } from './client-channel.ts';
-import { MachineBackend } from './machine-backend.ts';
+import { MachineBackend, type MachineBackendOptions } from './machine-backend.ts';
 
 /** Where an embedded node keeps its data: in memory, or in a directory that no other process uses meanwhile. */
 export type EmbeddedPlace = { readonly memory: true } | { readonly dataDirectory: string };
@@ -37,7 +37,7 @@ export interface ClusterCoordinationOptions {
 }
 
 /** Retry pauses are short, because a store is near; the silence timeout is longer than two missed keep-alives. */
-export const clientConfig: Partial<RawClientConfig> = {
+const clientConfig: Partial<RawClientConfig> = {
   retryMaxMs: 250,
   attemptTimeoutMs: 2_000,
   streamSilenceMs: 2 * defaultCoordinationMachineConfig.progressIntervalMs + 2_000,
@@ -59,17 +59,13 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
   ]);
   const node = await openLocalNode({ runtime, dataDirectory, machines: [createCoordinationMachine(machine)] });
   const { localStore, schedulerClient } = node;
-  const client = createMachineClient({
-    key: machineRange.start,
-    schedulerClient,
-    runtime,
-    config: clientConfig,
-    localStore,
-    arePayloadsHandedOver: true,
-  });
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
-  const channel = new ClientChannel(client, () => node.close());
-  return answering(new MachineBackend(channel, { name, location: { type: 'here' }, runtime, timeoutMs }));
+  const backend = backendOver(
+    { schedulerClient, runtime, localStore },
+    { name, location: { type: 'here' }, timeoutMs },
+    () => node.close(),
+  );
+  return answering(backend);
 }
 
 /**
@@ -92,13 +88,23 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
     const code = signal?.aborted === true ? 'cancelled' : 'unavailable';
     throw new BackendError(code, `no scheduler could be reached at ${schedulers.join(', ')}`, { cause });
   }
-  const reach = { schedulerClient, runtime, config: clientConfig, prefersFrames: isShortLived };
-  const client = createMachineClient({ key: machineRange.start, ...reach, arePayloadsHandedOver: true });
-  const channel = new ClientChannel(client, () => schedulerClient.close());
+  const reach = { schedulerClient, runtime, prefersFrames: isShortLived };
   const name = `embedded at ${schedulers.join(', ')}`;
   const location = (): BackendLocation =>
     isShortLived ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime, timeoutMs);
-  return answering(new MachineBackend(channel, { name, location, runtime, timeoutMs }), signal);
+  const backend = backendOver(reach, { name, location, timeoutMs }, () => schedulerClient.close());
+  return answering(backend, signal);
+}
+
+/** A backend over the coordination machine of a cluster. `onClose` closes what the backend owns besides its client. */
+export function backendOver(
+  reach: Omit<MachineClientOptions, 'key'>,
+  options: Omit<MachineBackendOptions, 'runtime'>,
+  onClose = async (): Promise<void> => {},
+): CoordinationBackend {
+  const key = machineRange.start;
+  const client = createMachineClient({ ...reach, key, config: clientConfig, arePayloadsHandedOver: true });
+  return new MachineBackend(new ClientChannel(client, onClose), { ...options, runtime: reach.runtime });
 }
 
 /** Where another thread of this process reaches the same cluster. */

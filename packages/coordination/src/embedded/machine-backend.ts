@@ -1,6 +1,6 @@
 import { coordinationpb } from '@flotilla/protocol';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
   CallOptions,
@@ -112,7 +112,7 @@ export class MachineBackend implements CoordinationBackend {
         return { leaseId: ID, ttlMs: Number(TTL) * 1_000, revision: header?.revision ?? 0n };
       } catch (error) {
         // Two have come to the same id in the same millisecond.
-        if (leaseId === undefined && error instanceof BackendError && error.code === 'leaseExists') continue;
+        if (leaseId === undefined && isBackendError(error, 'leaseExists')) continue;
         throw error;
       }
     }

@@ -1,6 +1,6 @@
 import { coordinationpb } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
-import { BackendError, type BackendErrorCode } from '../backend/backend-error.ts';
+import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import { encodeRequest } from '../backend/wire-message.ts';
 import { readAnswer } from './machine-answer.ts';
@@ -96,8 +96,8 @@ export class MachineCaller {
       try {
         return readAnswer(await this.#channel.call(payload, { kind, signal, timeoutMs }));
       } catch (error) {
-        if (signal.aborted && isCode(error, 'cancelled')) throw signal.reason;
-        if (kind === 'write' || !isCode(error, 'unavailable')) throw error;
+        if (signal.aborted && isBackendError(error, 'cancelled')) throw signal.reason;
+        if (kind === 'write' || !isBackendError(error, 'unavailable')) throw error;
         if (clock.monotonicMs() + retryMs >= deadlineMs) throw error;
       }
       await timers.sleep(retryMs, signal);
@@ -111,10 +111,6 @@ function closed(): BackendError {
 
 function cancelled(cause: unknown): BackendError {
   return new BackendError('cancelled', 'the call was given up', { cause });
-}
-
-function isCode(error: unknown, code: BackendErrorCode): boolean {
-  return error instanceof BackendError && error.code === code;
 }
 
 function partOf<Name extends keyof Answer>(answer: Answer, name: Name): NonNullable<Answer[Name]> {

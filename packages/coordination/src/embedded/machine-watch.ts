@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import { backoffMs, type Runtime, type TimerHandle, whenAborted, withOwnBytes } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isPassing } from '../backend/backend-error.ts';
 import type { Watch, WatchEvent, WatchRequest, WatchUpdate } from '../backend/watch.ts';
 import { fromWireEvent, toWireWatch } from '../backend/wire-message.ts';
 import { ClosableIterator } from '../closable-iterator.ts';
@@ -115,7 +115,7 @@ export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch
       try {
         return (await this.#options.caller.revision({ signal: this.#end.signal })) + 1n;
       } catch (error) {
-        if (!canPass(error)) throw error;
+        if (!isPassing(error)) throw error;
         await this.#pause();
       }
     }
@@ -148,7 +148,7 @@ export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch
     this.#listen();
     pieces.next().then(
       ({ done: isOver, value }) => taken(isOver === true ? { type: 'lost' } : { type: 'piece', bytes: value }),
-      (error: unknown) => taken(canPass(error) ? { type: 'lost' } : { type: 'lost', error }),
+      (error: unknown) => taken(isPassing(error) ? { type: 'lost' } : { type: 'lost', error }),
     );
   }
 
@@ -265,9 +265,4 @@ export class MachineWatch extends ClosableIterator<WatchUpdate> implements Watch
     this.#wake();
     this.#options.ended();
   }
-}
-
-/** Whether a failure is temporary. */
-function canPass(error: unknown): boolean {
-  return error instanceof BackendError && ['unavailable', 'timeout', 'outcomeUnknown'].includes(error.code);
 }

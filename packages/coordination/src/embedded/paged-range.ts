@@ -1,6 +1,6 @@
 import { coordinationpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { RangeRequest, RangeResult } from '../backend/transaction.ts';
@@ -25,7 +25,7 @@ export async function readInPages(
     try {
       return await readOnce(caller, request, options);
     } catch (error) {
-      const isOvertaken = error instanceof BackendError && error.code === 'compacted' && request.revision === undefined;
+      const isOvertaken = isBackendError(error, 'compacted') && request.revision === undefined;
       if (!isOvertaken || attempt === mostAttempts) throw error;
     }
   }

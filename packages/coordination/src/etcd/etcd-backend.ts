@@ -1,6 +1,6 @@
 import { etcdserverpb, type MethodDefinition } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type {
   BackendLocation,
   CallOptions,
@@ -150,7 +150,7 @@ class EtcdBackend implements CoordinationBackend {
       await this.range({ key: anyKey, countOnly: true }, options);
     } catch (error) {
       // A quorum has agreed that this user may not read it.
-      if (!(error instanceof BackendError && error.code === 'permissionDenied')) throw error;
+      if (!isBackendError(error, 'permissionDenied')) throw error;
     }
   }
 

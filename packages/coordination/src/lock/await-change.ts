@@ -1,8 +1,7 @@
-import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange } from '../backend/key-value.ts';
 import type { WatchEvent, WatchRequest } from '../backend/watch.ts';
-import { ClosedError, coordinationErrorOf } from '../coordination-error.ts';
+import { ClosedError, callerError } from '../coordination-error.ts';
 
 /** A change to wait for. */
 export interface AwaitedChange {
@@ -47,7 +46,7 @@ export async function* eventsOf(
     }
   } catch (error) {
     signal.throwIfAborted();
-    throw error instanceof BackendError ? coordinationErrorOf(error, action) : error;
+    throw callerError(error, action);
   } finally {
     await watch.close();
   }

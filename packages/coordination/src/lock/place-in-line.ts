@@ -1,5 +1,5 @@
 import { assert, type Runtime } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, OperationResult, RangeRequest, TransactionResult } from '../backend/transaction.ts';
@@ -219,7 +219,7 @@ async function standInLine<T>(
     return await callPersistently(runtime, signal, 'standing in line', call);
   } catch (error) {
     const { cause } = error as { readonly cause?: unknown };
-    if (!(cause instanceof BackendError && cause.code === 'leaseNotFound')) throw error;
+    if (!isBackendError(cause, 'leaseNotFound')) throw error;
     throw new SessionLostError('the lease ended before the session had a place in line', { cause });
   }
 }

@@ -1,10 +1,10 @@
 import { copyBytes, type Runtime, withOwnBytes } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, RangeResult, TransactionRequest } from '../backend/transaction.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
-import { ConflictError, coordinationErrorOf, withCoordinationErrors } from '../coordination-error.ts';
+import { ConflictError, callerError, withCoordinationErrors } from '../coordination-error.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 
 /** The keys, as the body of a software transaction reads and writes them. Reads see the transaction's own writes. */
@@ -83,8 +83,8 @@ class Attempt implements TransactionBody {
       this.#revision.catch(() => {});
       return (await first).kvs[0];
     } catch (error) {
-      if (error instanceof BackendError && error.code === 'compacted') throw new SnapshotLost();
-      throw error instanceof BackendError ? coordinationErrorOf(error, 'reading in a transaction') : error;
+      if (isBackendError(error, 'compacted')) throw new SnapshotLost();
+      throw callerError(error, 'reading in a transaction');
     }
   }
 

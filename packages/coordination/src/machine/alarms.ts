@@ -2,6 +2,7 @@ import { type coordinationpb, etcdserverpb } from '@flotilla/protocol';
 import type { MachineBatch } from '@flotilla/raftstore';
 import { MachineError } from './machine-error.ts';
 import type { MvccStore } from './mvcc-store.ts';
+import { mayPut } from './request-check.ts';
 
 const { AlarmType, AlarmRequestAlarmAction: Action } = etcdserverpb;
 type Alarms = readonly etcdserverpb.AlarmMember[];
@@ -11,16 +12,10 @@ export function checkAlarms(alarms: Alarms, command: coordinationpb.Command): vo
   if (alarms.length === 0) return;
   const { put, deleteRange, txn, compact, leaseGrant, leaseRevoke } = command;
   const isRaised = (alarm: etcdserverpb.AlarmType): boolean => alarms.some((one) => one.alarm === alarm);
-  const grows = put !== undefined || leaseGrant !== undefined || (txn !== undefined && puts(txn));
+  const grows = put !== undefined || leaseGrant !== undefined || (txn !== undefined && mayPut(txn));
   if (grows && isRaised(AlarmType.NOSPACE)) throw new MachineError('NoSpace');
   const isCall = [put, deleteRange, txn, compact, leaseGrant, leaseRevoke].some((one) => one !== undefined);
   if (isCall && isRaised(AlarmType.CORRUPT)) throw new MachineError('Corrupt');
-}
-
-function puts({ success, failure }: etcdserverpb.TxnRequest): boolean {
-  return [...success, ...failure].some(
-    ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn !== undefined && puts(requestTxn)),
-  );
 }
 
 /** Raises or lowers alarms, and returns those that this concerned. */

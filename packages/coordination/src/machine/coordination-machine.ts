@@ -22,6 +22,7 @@ import { MvccStore } from './mvcc-store.ts';
 import { runQuery } from './query-run.ts';
 import { machineRange } from './record-key.ts';
 import { checkDepth, maxRequestBytes } from './request-check.ts';
+import { SinglePiece } from './single-piece.ts';
 import { runAtOnce, StepMeter, type Steps, Turns } from './steps.ts';
 import { Upkeep } from './upkeep.ts';
 import { WatchHub } from './watch-hub.ts';
@@ -194,9 +195,9 @@ class CoordinationMachine implements RegionMachine {
       if (query.largeAnswer === coordinationpb.LargeAnswer.InPieces)
         return new LargeAnswer(this.#store, query, this.#turns, this.#largeAnswers);
       const answer = runQuery({ store: this.#store, lessor: undefined, watches: this.#watches }, query);
-      return new SingleAnswer(answer);
+      return new SinglePiece(coordinationpb.Answer.encode(answer));
     } catch (error) {
-      return new SingleAnswer(refusalOf(error));
+      return new SinglePiece(coordinationpb.Answer.encode(refusalOf(error)));
     }
   }
 
@@ -223,25 +224,6 @@ function decodeSubscription(payload: Uint8Array): coordinationpb.Subscription {
   } catch (error) {
     if (error instanceof WireError) return coordinationpb.Subscription.create();
     throw error;
-  }
-}
-
-/** A subscription that has one piece. */
-class SingleAnswer implements MachineSubscription {
-  #answer: Uint8Array | undefined;
-
-  constructor(answer: coordinationpb.Answer) {
-    this.#answer = coordinationpb.Answer.encode(answer);
-  }
-
-  async next(): Promise<Uint8Array | undefined> {
-    const answer = this.#answer;
-    this.#answer = undefined;
-    return answer;
-  }
-
-  close(): void {
-    this.#answer = undefined;
   }
 }
 

@@ -1,5 +1,5 @@
-import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
-import { checkDepth } from './request-check.ts';
+import { coordinationpb } from '@flotilla/protocol';
+import { checkDepth, mayPut } from './request-check.ts';
 
 /**
  * Whether a command is taken while disks are full: one that deletes keys, ends leases or drops history, and the small ones that may have
@@ -15,10 +15,4 @@ export function freesSpace(payload: Uint8Array): boolean {
   } catch {
     return false;
   }
-}
-
-function mayPut({ failure, success }: etcdserverpb.TxnRequest): boolean {
-  return [...success, ...failure].some(
-    ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn !== undefined && mayPut(requestTxn)),
-  );
 }

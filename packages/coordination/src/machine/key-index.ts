@@ -1,3 +1,4 @@
+import type { mvccpb } from '@flotilla/protocol';
 import { asBuffer } from '@flotilla/protocol';
 import { createKeyTextMap, type KeyTextMap } from '@flotilla/region';
 import { assert, firstWhere } from '@flotilla/runtime';
@@ -48,6 +49,17 @@ export interface Version extends RecordPlace {
   readonly bytes: number;
   /** The record, for as long as the change is recent or not in the database yet. */
   record: Uint8Array | undefined;
+}
+
+/** The index entry of a stored change, whose record decodes to `kv`. */
+export function versionOf(
+  { revision, sub }: RecordPlace,
+  kv: mvccpb.KeyValue,
+  bytes: number,
+  record: Version['record'],
+): Version {
+  const { createRevision, version, lease } = kv;
+  return { revision, sub, createRevision: Number(createRevision), version: Number(version), lease, bytes, record };
 }
 
 /** One key and its changes, of which the oldest ones may be purged. */

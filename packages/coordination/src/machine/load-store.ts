@@ -4,7 +4,7 @@ import { assert } from '@flotilla/runtime';
 import { Accounts, textOfName } from './accounts.ts';
 import type { ImageReach } from './image-keeper.ts';
 import { readImage, revisionOfImage } from './index-image.ts';
-import { KeyHistory, KeyIndex, type KeyText, textOf, type Version } from './key-index.ts';
+import { KeyHistory, KeyIndex, type KeyText, textOf, type Version, versionOf } from './key-index.ts';
 import { LeaseTable } from './lease-table.ts';
 import { initialRevision, MvccStore } from './mvcc-store.ts';
 import { PurgeQueue } from './purge-queue.ts';
@@ -85,15 +85,7 @@ class LoadedRecords {
 
   #addRecord(place: RecordPlace, record: Uint8Array): void {
     const kv = mvccpb.KeyValue.decode(record);
-    this.#addVersion(textOf(kv.key), {
-      revision: place.revision,
-      sub: place.sub,
-      createRevision: Number(kv.createRevision),
-      version: Number(kv.version),
-      lease: kv.lease,
-      bytes: record.length,
-      record: undefined,
-    });
+    this.#addVersion(textOf(kv.key), versionOf(place, kv, record.length, undefined));
   }
 
   /** In the order of the history, as the records are. */

@@ -1,4 +1,5 @@
 import { coordinationpb, type etcdserverpb } from '@flotilla/protocol';
+import { keyOf } from './key-index.ts';
 import { listedPerStep } from './lease-pieces.ts';
 import type { Lessor } from './lessor.ts';
 import { MachineError } from './machine-error.ts';
@@ -103,12 +104,7 @@ function timeToLive(
     return create({ leaseTimeToLive: { header, ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [] } });
   }
   const remainingMs = Math.floor(lessor.remainingMs(lease));
-  const keys = request.keys
-    ? store
-        .keysOfLease(lease.id)
-        .sort()
-        .map((key) => Buffer.from(key, 'latin1'))
-    : [];
+  const keys = request.keys ? store.keysOfLease(lease.id).sort().map(keyOf) : [];
   const TTL = BigInt(Math.floor(remainingMs / 1_000));
   const leaseTimeToLive = { header, ID: request.ID, TTL, grantedTTL: BigInt(lease.ttlSeconds), keys };
   return create({ leaseTimeToLive, remainingMs });

@@ -90,6 +90,13 @@ function checkWrites(operations: readonly etcdserverpb.RequestOp[]): Writes {
   return { puts, deletes };
 }
 
+/** Whether any branch of the transaction puts a key. */
+export function mayPut({ failure, success }: etcdserverpb.TxnRequest): boolean {
+  return [...success, ...failure].some(
+    ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn !== undefined && mayPut(requestTxn)),
+  );
+}
+
 /** Whether nothing in the transaction can write. */
 export function isReadOnly(request: etcdserverpb.TxnRequest): boolean {
   return [...request.success, ...request.failure].every(

@@ -1,7 +1,7 @@
 import { etcdserverpb, mvccpb, Writer } from '@flotilla/protocol';
 import type { MachineReader } from '@flotilla/raftstore';
 import { assert } from '@flotilla/runtime';
-import { isInTextRange, type TextRange, textOf, textRangeOf, type Version } from './key-index.ts';
+import { isInTextRange, type TextRange, textOf, textRangeOf, type Version, versionOf } from './key-index.ts';
 import type { MvccStore } from './mvcc-store.ts';
 import { headerOf } from './range-read.ts';
 import type { HistoryEvent } from './recent-history.ts';
@@ -190,14 +190,7 @@ export class WatchGroup {
     const key = textOf(kv.key);
     if (!isInTextRange(key, this.range)) return undefined;
     const history = this.#source.store().index.get(key);
-    const version = {
-      ...place,
-      createRevision: Number(kv.createRevision),
-      version: Number(kv.version),
-      lease: kv.lease,
-      bytes: record.length,
-      record,
-    };
+    const version = versionOf(place, kv, record.length, record);
     const event = { key, version, previous: history?.before(place) };
     return this.wants(event) ? event : undefined;
   }

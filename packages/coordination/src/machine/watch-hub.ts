@@ -3,7 +3,7 @@ import type { MachineReader, MachineSubscription } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import type { MvccStore } from './mvcc-store.ts';
 import type { HistoryEvent } from './recent-history.ts';
-import { RefusedWatch } from './refused-watch.ts';
+import { SinglePiece } from './single-piece.ts';
 import { type StepMeter, type Steps, type Turns, weights } from './steps.ts';
 import { groupNameOf, WatchGroup } from './watch-group.ts';
 import { WatchRangeIndex } from './watch-range-index.ts';
@@ -44,8 +44,8 @@ export class WatchHub {
   /** Opens a watch. For a malformed request, the first piece reports the error and ends the watch. */
   subscribe(payload: Uint8Array): MachineSubscription {
     const request = decodeRequest(payload);
-    if (request === undefined) return new RefusedWatch('the payload is not a request for a watch');
-    if (request.key.length === 0) return new RefusedWatch('a key is empty');
+    if (request === undefined) return refusedWatch('the payload is not a request for a watch');
+    if (request.key.length === 0) return refusedWatch('a key is empty');
     const name = groupNameOf(request);
     const group = this.#groups.get(name) ?? this.#addGroup(request);
     const subscription = new WatchSubscription(request, group, {
@@ -142,4 +142,9 @@ function decodeRequest(payload: Uint8Array): etcdserverpb.WatchCreateRequest | u
     if (error instanceof WireError) return undefined;
     throw error;
   }
+}
+
+function refusedWatch(cancelReason: string): MachineSubscription {
+  const { WatchResponse } = etcdserverpb;
+  return new SinglePiece(WatchResponse.encode(WatchResponse.create({ canceled: true, cancelReason })));
 }

@@ -1,5 +1,5 @@
 import { optionCheck, type Runtime } from '@flotilla/runtime';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import { ClosedError, withCoordinationErrors } from '../coordination-error.ts';
@@ -219,7 +219,7 @@ class BackendServiceRegistry implements ServiceRegistry {
         const { grantedTtlMs, remainingMs } = await this.#backend.leaseStatus(stored.leaseId, { signal });
         return new Date(this.#runtime.clock.wallMs() - (grantedTtlMs - remainingMs));
       } catch (error) {
-        if (error instanceof BackendError && error.code === 'leaseNotFound') return undefined;
+        if (isBackendError(error, 'leaseNotFound')) return undefined;
         throw error;
       }
     });

@@ -1,6 +1,6 @@
 import { backoffMs, Deadline, optionCheck, type Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import { withCoordinationErrors } from '../coordination-error.ts';
@@ -254,7 +254,7 @@ export class KeptRegistration implements Registration {
       } catch (error) {
         if (signal.aborted) break;
         if (isClosed(error)) return 'backendClosed';
-        if (isUsable && error instanceof BackendError && error.code === 'leaseNotFound') {
+        if (isUsable && isBackendError(error, 'leaseNotFound')) {
           // Revoked by somebody; its session will notice at the next renewal.
           goneLease = before.leaseId;
           continue;

@@ -1,4 +1,4 @@
-import { BackendError } from '../backend/backend-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Compare, Operation } from '../backend/transaction.ts';
 import { ConflictError } from '../coordination-error.ts';
@@ -139,8 +139,7 @@ export class RecordStore {
       const { succeeded, revision } = await this.#backend.transact({ compare, success: [change] }, { signal });
       return succeeded ? revision : undefined;
     } catch (error) {
-      if (error instanceof BackendError && error.code === 'outcomeUnknown' && signal?.aborted !== true)
-        return undefined;
+      if (isBackendError(error, 'outcomeUnknown') && signal?.aborted !== true) return undefined;
       throw error;
     }
   }

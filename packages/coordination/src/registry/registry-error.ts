@@ -1,5 +1,5 @@
-import { BackendError } from '../backend/backend-error.ts';
-import { ClosedError, ConflictError, coordinationErrorOf } from '../coordination-error.ts';
+import { isBackendError } from '../backend/backend-error.ts';
+import { ClosedError, ConflictError } from '../coordination-error.ts';
 
 /** No such instance is registered; nothing has changed. */
 export class NotRegisteredError extends ConflictError {
@@ -31,16 +31,10 @@ export class RegisteredElsewhereError extends ConflictError {
 
 /** Whether trying again cannot help until somebody changes something: a refused password, a closed backend. */
 export function isLasting(error: unknown): boolean {
-  if (!(error instanceof BackendError)) return false;
-  return ['unauthenticated', 'permissionDenied', 'invalidArgument', 'closed'].includes(error.code);
+  return isBackendError(error, 'unauthenticated', 'permissionDenied', 'invalidArgument', 'closed');
 }
 
 /** Whether the backend was closed, by a backend's own error or by one for callers. */
 export function isClosed(error: unknown): boolean {
-  return error instanceof ClosedError || (error instanceof BackendError && error.code === 'closed');
-}
-
-/** Converts a backend's error into a `CoordinationError`; other errors are returned unchanged. */
-export function callerError(error: unknown, action: string): unknown {
-  return error instanceof BackendError ? coordinationErrorOf(error, action) : error;
+  return error instanceof ClosedError || isBackendError(error, 'closed');
 }

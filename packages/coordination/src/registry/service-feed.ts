@@ -4,12 +4,12 @@ import { BackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { Watch, WatchUpdate } from '../backend/watch.ts';
 import { throwIfCancelled, unlessCancelled } from '../cancellation.ts';
-import { ClosedError } from '../coordination-error.ts';
+import { ClosedError, callerError } from '../coordination-error.ts';
 import type { ServiceRegistryConfig } from './config.ts';
 import { Freshness } from './freshness.ts';
 import type { InstanceFeed } from './instance-feed.ts';
 import { readPagedRange } from './paged-range.ts';
-import { callerError, isClosed, isLasting } from './registry-error.ts';
+import { isClosed, isLasting } from './registry-error.ts';
 import {
   type HealthStatus,
   matchesQuery,

@@ -1,7 +1,7 @@
 import { whenAborted } from '@flotilla/runtime';
 import { ClosableIterator } from '../closable-iterator.ts';
+import { callerError } from '../coordination-error.ts';
 import type { InstanceFeed } from './instance-feed.ts';
-import { callerError } from './registry-error.ts';
 import type { ServiceList, ServiceQuery } from './service-info.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { CertificatePlace, LogLevel } from '@flotilla/runtime';
 import type { GrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
-import type { BootstrapOutcome, RegionWithLeader } from '../scheduler-client.ts';
+import type { SchedulerClient } from '../scheduler-client.ts';
 import type { SchedulerErrorCode } from '../scheduler-error.ts';
 
 /** The startup data of the thread. */
@@ -40,23 +40,9 @@ export type SchedulerCall =
   | { readonly type: 'storeHeartbeat'; readonly stats: schedulerpb.StoreStats };
 
 /** The result type of each call. */
-export interface SchedulerAnswers extends Readonly<Record<SchedulerCall['type'], unknown>> {
-  readonly bootstrap: BootstrapOutcome;
-  readonly isBootstrapped: boolean;
-  readonly allocId: number;
-  readonly allocateTimestamps: schedulerpb.Timestamp;
-  readonly getGcSafePoint: number;
-  readonly updateGcSafePoint: number;
-  readonly putStore: undefined;
-  readonly getStore: metapb.Store | undefined;
-  readonly getAllStores: readonly metapb.Store[];
-  readonly getRegion: RegionWithLeader | undefined;
-  readonly getRegionById: RegionWithLeader | undefined;
-  readonly scanRegions: readonly RegionWithLeader[];
-  readonly askSplit: schedulerpb.AskSplitResponse;
-  readonly reportSplit: undefined;
-  readonly storeHeartbeat: undefined;
-}
+export type SchedulerAnswers = {
+  readonly [Type in SchedulerCall['type']]: Awaited<ReturnType<Required<SchedulerClient>[Type]>>;
+};
 
 /** A `SchedulerError` as it crosses. */
 export interface PlainSchedulerError {

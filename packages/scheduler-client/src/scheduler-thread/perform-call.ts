@@ -23,8 +23,7 @@ export async function performCall(
     case 'updateGcSafePoint':
       return timestampCallsOf(client).updateGcSafePoint(call.safePoint, signal);
     case 'putStore':
-      await client.putStore(call.store, signal);
-      return undefined;
+      return client.putStore(call.store, signal);
     case 'getStore':
       return client.getStore(call.storeId, signal);
     case 'getAllStores':
@@ -38,11 +37,9 @@ export async function performCall(
     case 'askSplit':
       return client.askSplit(call.region, call.count, signal);
     case 'reportSplit':
-      await client.reportSplit(call.regions, signal);
-      return undefined;
+      return client.reportSplit(call.regions, signal);
     case 'storeHeartbeat':
-      await client.storeHeartbeat(call.stats, signal);
-      return undefined;
+      return client.storeHeartbeat(call.stats, signal);
     default:
       return unreachable(call, 'call to the scheduler');
   }

@@ -1,10 +1,9 @@
 import type { CallObserver } from '@flotilla/rpc/server';
-import { Counter, type Metric, type MetricValueWithName, type Registry } from 'prom-client';
+import type { MetricValueWithName, Registry } from 'prom-client';
+import { ScrapedMetrics } from './scraped-metrics.ts';
 
 /** Upper bounds of the histogram's buckets, inclusive. */
 const boundsMs = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000] as const;
-const secondsName = 'flotilla_grpc_call_seconds';
-const secondsHelp = 'How long single-request gRPC calls took, by method.';
 
 /** The calls of one method. */
 class MethodFigures {
@@ -33,28 +32,13 @@ class MethodFigures {
  */
 export function registerCallMetrics(registry: Registry): CallObserver {
   const methods = new Map<string, MethodFigures>();
-  const calls: Counter = new Counter({
-    name: 'flotilla_grpc_calls_total',
-    help: 'gRPC calls that ended, by method and status code.',
-    labelNames: ['method', 'code'],
-    registers: [registry],
-    collect: () => {
-      calls.reset();
-      for (const figures of methods.values()) {
-        for (const [code, count] of figures.calls) calls.inc({ method: figures.method, code }, count);
-      }
-    },
-  });
-  const seconds = {
-    name: secondsName,
-    help: secondsHelp,
-    async get() {
-      const values = [...methods.values()].flatMap(valuesOf);
-      return { name: secondsName, help: secondsHelp, type: 'histogram', aggregator: 'sum', values };
-    },
-    reset() {},
-  };
-  registry.registerMetric(seconds as unknown as Metric);
+  const metrics = new ScrapedMetrics(registry, 'flotilla_grpc_');
+  const counts = () =>
+    [...methods.values()].flatMap(({ calls, method }) => [...calls].map(([code, n]) => [{ method, code }, n] as const));
+  metrics.counter('calls_total', 'gRPC calls that ended, by method and status code.', counts, ['method', 'code']);
+  metrics.histogram('call_seconds', 'How long single-request gRPC calls took, by method.', (name) =>
+    [...methods.values()].flatMap((figures) => valuesOf(name, figures)),
+  );
   return (path, statusCode, durationMs) => {
     let figures = methods.get(path);
     if (figures === undefined) {
@@ -65,17 +49,17 @@ export function registerCallMetrics(registry: Registry): CallObserver {
   };
 }
 
-function valuesOf({ buckets, method, totalMs }: MethodFigures): MetricValueWithName<string>[] {
+function valuesOf(name: string, { buckets, method, totalMs }: MethodFigures): MetricValueWithName<string>[] {
   const values: MetricValueWithName<string>[] = [];
   let cumulative = 0;
   for (const [index, boundMs] of boundsMs.entries()) {
     cumulative += buckets[index] as number;
     const labels = { le: boundMs / 1_000, method };
-    values.push({ metricName: `${secondsName}_bucket`, labels, value: cumulative });
+    values.push({ metricName: `${name}_bucket`, labels, value: cumulative });
   }
   const count = cumulative + (buckets.at(-1) as number);
-  values.push({ metricName: `${secondsName}_bucket`, labels: { le: '+Inf', method }, value: count });
-  values.push({ metricName: `${secondsName}_sum`, labels: { method }, value: totalMs / 1_000 });
-  values.push({ metricName: `${secondsName}_count`, labels: { method }, value: count });
+  values.push({ metricName: `${name}_bucket`, labels: { le: '+Inf', method }, value: count });
+  values.push({ metricName: `${name}_sum`, labels: { method }, value: totalMs / 1_000 });
+  values.push({ metricName: `${name}_count`, labels: { method }, value: count });
   return values;
 }

@@ -1,7 +1,8 @@
 import type { CallObserver } from '@flotilla/rpc/server';
 import type { SchedulerStatus } from '@flotilla/scheduler';
-import { Counter, Gauge, Registry } from 'prom-client';
+import { Registry } from 'prom-client';
 import { registerCallMetrics } from './call-metrics.ts';
+import { ScrapedMetrics } from './scraped-metrics.ts';
 
 /** The metrics of a scheduler. */
 export interface SchedulerMetrics {
@@ -28,25 +29,16 @@ export function createSchedulerMetrics(core: { status(): MeasuredStatus }): Sche
  * no samples: a 0 would read as a failed scheduler.
  */
 export function registerSchedulerMetrics(registry: Registry, statusOf: () => MeasuredStatus | undefined): void {
-  const series = (Kind: typeof Gauge | typeof Counter) => {
-    return (name: string, help: string, read: (status: MeasuredStatus) => number): void => {
-      const collect = (): void => {
-        const status = statusOf();
-        metric.remove();
-        if (status !== undefined) metric.inc(read(status));
-      };
-      const metric: Gauge | Counter = new Kind({
-        name: `flotilla_scheduler_${name}`,
-        help,
-        registers: [registry],
-        collect,
-      });
-    };
+  const metrics = new ScrapedMetrics(registry, 'flotilla_scheduler_');
+  const samplesOf = (read: (status: MeasuredStatus) => number) => () => {
+    const status = statusOf();
+    return status === undefined ? [] : read(status);
   };
-  const gauge = series(Gauge);
+  const gauge = (name: string, help: string, read: (status: MeasuredStatus) => number): void =>
+    metrics.gauge(name, help, samplesOf(read));
   const counter: typeof gauge = (name, help, read) => {
-    series(Counter)(`${name}_total`, help, read);
-    series(Counter)(name, `The former name of flotilla_scheduler_${name}_total.`, read);
+    metrics.counter(`${name}_total`, help, samplesOf(read));
+    metrics.counter(name, `The former name of flotilla_scheduler_${name}_total.`, samplesOf(read));
   };
   gauge('healthy', '1 while the storage works, 0 once it has failed.', (status) => Number(status.isHealthy));
   gauge('leading', '1 on the member that leads. The other members report 0 in all series but healthy.', (status) => {

@@ -1,4 +1,5 @@
 import type { LatencySummary, StoreMetricsSnapshot } from '@flotilla/raftstore';
+import { snakeCase } from './scraped-metrics.ts';
 
 type FieldOf<Kind> = {
   [Field in keyof StoreMetricsSnapshot]-?: NonNullable<StoreMetricsSnapshot[Field]> extends Kind ? Field : never;
@@ -105,8 +106,7 @@ export const storeLatencies: readonly StoreFigure<FieldOf<LatencySummary>>[] = f
 
 function figures<Field extends string>(helps: Readonly<Record<Field, string>>): readonly StoreFigure<Field>[] {
   return (Object.entries(helps) as [Field, string][]).map(([field, help]) => {
-    // `raftMailboxLength` reads `raft_mailbox_length`, and a latency is told in seconds by its unit, not by its name.
-    const name = field.replace(/Latency$/, '').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-    return { field, name, help };
+    // A latency is told in seconds by its unit, not by its name.
+    return { field, name: snakeCase(field.replace(/Latency$/, '')), help };
   });
 }

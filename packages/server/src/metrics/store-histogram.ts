@@ -1,28 +1,8 @@
 import { type LatencySummary, latencyBoundsMs } from '@flotilla/raftstore';
-import type { Metric, MetricValueWithName, Registry } from 'prom-client';
+import type { MetricValueWithName } from 'prom-client';
 
 /** Every second bound of the store's histograms is exported: powers of two, which is fine enough for a dashboard. */
 const toldBounds = latencyBoundsMs.flatMap((ms, index) => (index % 2 === 0 ? [{ index, seconds: ms / 1_000 }] : []));
-
-/**
- * Adds a histogram that the store keeps itself to `registry`, as `NAME_bucket`, `NAME_sum` and `NAME_count`. The
- * library's own histogram would have to be given every single sample.
- */
-export function registerStoreHistogram(
-  registry: Registry,
-  { name, help }: { readonly name: string; readonly help: string },
-  read: () => LatencySummary,
-): void {
-  const metric = {
-    name,
-    help,
-    async get() {
-      return { name, help, type: 'histogram', aggregator: 'sum', values: histogramValuesOf(name, read()) };
-    },
-    reset() {},
-  };
-  registry.registerMetric(metric as unknown as Metric);
-}
 
 /** A histogram of the store as the samples that Prometheus reads, in seconds. */
 export function histogramValuesOf(name: string, summary: LatencySummary): MetricValueWithName<string>[] {

@@ -1,8 +1,9 @@
 import { flotillapb } from '@flotilla/protocol';
 import type { RaftStoreHandle, StoreMetricsSnapshot } from '@flotilla/raftstore';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { ScrapedMetrics } from './scraped-metrics.ts';
 import { storeCounters, storeGauges, storeLatencies } from './store-figures.ts';
-import { registerStoreHistogram } from './store-histogram.ts';
+import { histogramValuesOf } from './store-histogram.ts';
 
 /** The part of a store that metrics are read from. */
 export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
@@ -12,23 +13,18 @@ export interface MeasuredStore extends Pick<RaftStoreHandle, 'status'> {
 
 /** Adds a store's figures to `registry`; they are read from the store at each scrape. */
 export function registerStoreMetrics(registry: Registry, store: MeasuredStore): void {
-  registerRegionGauges(registry, store);
+  const scraped = new ScrapedMetrics(registry, 'flotilla_store_');
+  registerRegionGauges(scraped, store);
   const { metrics } = store;
   if (metrics === undefined) return;
   const read = (): StoreMetricsSnapshot => metrics.call(store);
-  registerStoreFigures(registry, read);
-  registerWorkerFigures(registry, read);
+  registerStoreFigures(scraped, read);
+  registerWorkerFigures(scraped, read);
 }
 
-function registerRegionGauges(registry: Registry, store: MeasuredStore): void {
-  const gauge = (name: string, help: string, read: (regions: readonly flotillapb.RegionStatus[]) => number): void => {
-    const metric: Gauge = new Gauge({
-      name: `flotilla_store_${name}`,
-      help,
-      registers: [registry],
-      collect: () => metric.set(read(store.status())),
-    });
-  };
+function registerRegionGauges(metrics: ScrapedMetrics, store: MeasuredStore): void {
+  const gauge = (name: string, help: string, read: (regions: readonly flotillapb.RegionStatus[]) => number): void =>
+    metrics.gauge(name, help, () => read(store.status()));
   gauge('regions', 'Peers of regions on this store.', (regions) => regions.length);
   gauge('leaders', 'Regions that this store leads.', (regions) => regions.filter(isLeader).length);
   gauge('leaderless_regions', 'Regions whose leader this store does not know.', (regions) => {
@@ -45,67 +41,30 @@ function registerRegionGauges(registry: Registry, store: MeasuredStore): void {
   });
 }
 
-function registerStoreFigures(registry: Registry, read: () => StoreMetricsSnapshot): void {
-  const registers = [registry];
-  for (const { field, name, help } of storeCounters) {
-    const metric: Counter = new Counter({
-      name: `flotilla_store_${name}_total`,
-      help,
-      registers,
-      collect: () => {
-        metric.reset();
-        metric.inc(read()[field] ?? 0);
-      },
-    });
-  }
-  for (const { field, name, help } of storeGauges) {
-    const metric: Gauge = new Gauge({
-      name: `flotilla_store_${name}`,
-      help,
-      registers,
-      collect: () => metric.set(read()[field] ?? 0),
-    });
-  }
+function registerStoreFigures(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
+  for (const { field, name, help } of storeCounters) metrics.counter(`${name}_total`, help, () => read()[field] ?? 0);
+  for (const { field, name, help } of storeGauges) metrics.gauge(name, help, () => read()[field] ?? 0);
   for (const { field, name, help } of storeLatencies) {
-    registerStoreHistogram(registry, { name: `flotilla_store_${name}_seconds`, help }, () => read()[field]);
+    metrics.histogram(`${name}_seconds`, help, (wholeName) => histogramValuesOf(wholeName, read()[field]));
   }
 }
 
-function registerWorkerFigures(registry: Registry, read: () => StoreMetricsSnapshot): void {
-  const registers = [registry];
-  const tasks: Counter = new Counter({
-    name: 'flotilla_store_tasks_total',
-    help: 'Tasks of each worker: done, failed for good, or attempted again.',
-    labelNames: ['worker', 'outcome'],
-    registers,
-    collect: () => {
-      tasks.reset();
-      for (const [worker, { done, failed, retried }] of Object.entries(read().workers)) {
-        tasks.inc({ worker, outcome: 'done' }, done);
-        tasks.inc({ worker, outcome: 'failed' }, failed);
-        tasks.inc({ worker, outcome: 'retried' }, retried);
-      }
-    },
-  });
-  const replaced: Counter = new Counter({
-    name: 'flotilla_store_workers_replaced_total',
-    help: 'Times that a worker failed and was replaced.',
-    labelNames: ['worker'],
-    registers,
-    collect: () => {
-      replaced.reset();
-      for (const [worker, stats] of Object.entries(read().workers)) replaced.inc({ worker }, stats.replaced);
-    },
-  });
-  const pending: Gauge = new Gauge({
-    name: 'flotilla_store_tasks_pending',
-    help: 'Tasks of each worker that wait or run.',
-    labelNames: ['worker'],
-    registers,
-    collect: () => {
-      for (const [worker, stats] of Object.entries(read().workers)) pending.set({ worker }, stats.pending);
-    },
-  });
+function registerWorkerFigures(metrics: ScrapedMetrics, read: () => StoreMetricsSnapshot): void {
+  const workers = () => Object.entries(read().workers);
+  const byWorker = (field: 'replaced' | 'pending') => () =>
+    workers().map(([worker, stats]) => [{ worker }, stats[field]] as const);
+  const outcomes = ['done', 'failed', 'retried'] as const;
+  metrics.counter(
+    'tasks_total',
+    'Tasks of each worker: done, failed for good, or attempted again.',
+    () =>
+      workers().flatMap(([worker, stats]) => outcomes.map((outcome) => [{ worker, outcome }, stats[outcome]] as const)),
+    ['worker', 'outcome'],
+  );
+  metrics.counter('workers_replaced_total', 'Times that a worker failed and was replaced.', byWorker('replaced'), [
+    'worker',
+  ]);
+  metrics.gauge('tasks_pending', 'Tasks of each worker that wait or run.', byWorker('pending'), ['worker']);
 }
 
 function isLeader({ role }: flotillapb.RegionStatus): boolean {

@@ -1,5 +1,6 @@
 import type { TransactionFigures, TransactionStore } from '@flotilla/transaction/store';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { ScrapedMetrics, snakeCase } from './scraped-metrics.ts';
 
 const counters = {
   prewrites: 'Requests that locked the keys of a transaction.',
@@ -18,43 +19,22 @@ const gauges = {
 
 /** Adds the figures of a store's transactions to `registry`; they are read at each scrape. */
 export function registerTransactionMetrics(registry: Registry, transactions: Pick<TransactionStore, 'figures'>): void {
-  const registers = [registry];
+  const metrics = new ScrapedMetrics(registry, 'flotilla_transactions_');
   for (const [field, help] of entriesOf(counters)) {
-    const metric: Counter = new Counter({
-      name: `flotilla_transactions_${snakeCase(field)}_total`,
-      help,
-      registers,
-      collect: () => {
-        metric.reset();
-        metric.inc(transactions.figures()[field]);
-      },
-    });
+    metrics.counter(`${snakeCase(field)}_total`, help, () => transactions.figures()[field]);
   }
-  const hits: Counter = new Counter({
-    name: 'flotilla_transactions_shortcut_hits_total',
-    help: 'Times that a leader took each of its shortcuts for reads, scans and watches.',
-    labelNames: ['shortcut'],
-    registers,
-    collect: () => {
-      hits.reset();
-      for (const [shortcut, count] of Object.entries(transactions.figures().shortcutHits ?? {}))
-        hits.inc({ shortcut: snakeCase(shortcut) }, count);
-    },
-  });
+  const hits = () => Object.entries(transactions.figures().shortcutHits ?? {});
+  metrics.counter(
+    'shortcut_hits_total',
+    'Times that a leader took each of its shortcuts for reads, scans and watches.',
+    () => hits().map(([shortcut, count]) => [{ shortcut: snakeCase(shortcut) }, count]),
+    ['shortcut'],
+  );
   for (const [field, help] of entriesOf(gauges)) {
-    const metric: Gauge = new Gauge({
-      name: `flotilla_transactions_${snakeCase(field)}`,
-      help,
-      registers,
-      collect: () => metric.set(transactions.figures()[field]),
-    });
+    metrics.gauge(snakeCase(field), help, () => transactions.figures()[field]);
   }
 }
 
 function entriesOf<Field extends string>(helps: Readonly<Record<Field, string>>): [Field, string][] {
   return Object.entries(helps) as [Field, string][];
-}
-
-function snakeCase(field: string): string {
-  return field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

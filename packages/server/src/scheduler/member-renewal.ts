@@ -1,7 +1,8 @@
 import type { Runtime } from '@flotilla/runtime';
 import { damageWithoutKeys, deleteMemberDatabase, withMemberDatabaseLocked } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, OperatorClient, SchedulerError } from '@flotilla/scheduler-client';
-import { Counter, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { ScrapedMetrics } from '../metrics/scraped-metrics.ts';
 import type { RememberedMembers } from './remembered-members.ts';
 
 /** A member whose database is damaged, and the way to its cluster. */
@@ -60,15 +61,11 @@ export async function resumeMemberRenewal(path: string, members: RememberedMembe
 
 /** Adds the number of renewals to the metrics of a scheduler's process. */
 export function registerRenewalCount(registry: Registry, members: RememberedMembers): void {
-  const renewals: Counter = new Counter({
-    name: 'flotilla_scheduler_renewals_total',
-    help: "Times that this process gave up a damaged database and joined as a new member, in the data directory's life.",
-    registers: [registry],
-    collect: () => {
-      renewals.reset();
-      renewals.inc(members.record.renewal?.count ?? 0);
-    },
-  });
+  new ScrapedMetrics(registry).counter(
+    'flotilla_scheduler_renewals_total',
+    "Times that this process gave up a damaged database and joined as a new member, in the data directory's life.",
+    () => members.record.renewal?.count ?? 0,
+  );
 }
 
 /** Resolves with `undefined` once the scheduler no longer has the member, and otherwise with what is in the way. */

@@ -1,5 +1,5 @@
-import { flotillapb, type MethodDefinition, type metapb } from '@flotilla/protocol';
-import { type CallContext, type GrpcService, undecoded } from '@flotilla/rpc/server';
+import { flotillapb, type metapb } from '@flotilla/protocol';
+import type { CallContext, GrpcService } from '@flotilla/rpc/server';
 import {
   barTo,
   type ClusterView,
@@ -13,7 +13,7 @@ import {
 } from '@flotilla/scheduler';
 import { describeOperator, describeStep, type OperatorRecord, SchedulerError } from '@flotilla/scheduler-client';
 import { listRegions } from './region-listing.ts';
-import { required, schedulerCalls } from './scheduler-call.ts';
+import { required, schedulerCalls, undecodedService } from './scheduler-call.ts';
 
 /** Options of `createOperatorService`. */
 export interface OperatorServiceOptions {
@@ -30,9 +30,8 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
   const { Operators } = flotillapb;
   const infoOf = (record: OperatorRecord | undefined) =>
     record === undefined ? undefined : operatorInfo(record, context.nowMs());
-  const methods = Object.entries(Operators) as [string, MethodDefinition<unknown, unknown>][];
   return {
-    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
+    definition: undecodedService(Operators),
     implementation: {
       orderOperator: unary(Operators.orderOperator, flotillapb.OrderOperatorResponse, async ({ regionId, order }) => {
         return { operator: infoOf(await core.orderOperator(regionId, readOrder(required(order, 'order')))) };

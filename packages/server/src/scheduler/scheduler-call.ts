@@ -1,6 +1,6 @@
 import { type Codec, type MethodDefinition, schedulerpb } from '@flotilla/protocol';
 import { RequestError } from '@flotilla/rpc';
-import { type CallContext, serveUnary } from '@flotilla/rpc/server';
+import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
 import type { SchedulerCore } from '@flotilla/scheduler';
 import { leaderHint, NotLeadingError, SchedulerError, type SchedulerErrorCode } from '@flotilla/scheduler-client';
 import type { handleUnaryCall } from '@grpc/grpc-js';
@@ -43,6 +43,12 @@ export function schedulerCalls(
         return codec.create({ header: failureHeader(core.clusterId, error) } as Parameters<typeof codec.create>[0]);
       }
     });
+}
+
+/** The definition of a service whose handlers decode their requests themselves. */
+export function undecodedService(methods: object): GrpcService['definition'] {
+  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
+  return Object.fromEntries(entries.map(([name, method]) => [name, undecoded(method)]));
 }
 
 /**

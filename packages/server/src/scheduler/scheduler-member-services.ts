@@ -10,7 +10,6 @@ import {
   serveClientStream,
   serveUnary,
   unaryHandlerOf,
-  undecoded,
 } from '@flotilla/rpc/server';
 import { isDialable } from '@flotilla/runtime';
 import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
@@ -24,7 +23,7 @@ import {
 } from '@grpc/grpc-js';
 import type { Observable } from 'rxjs';
 import { createOperatorService } from './operator-service.ts';
-import { schedulerCalls } from './scheduler-call.ts';
+import { schedulerCalls, undecodedService } from './scheduler-call.ts';
 import { createSchedulerService } from './scheduler-service.ts';
 import { createSchedulingService } from './scheduling-service.ts';
 
@@ -141,15 +140,10 @@ function servedByLeader(
     return [name, handler];
   });
   return {
-    definition: definitionOf(methods),
+    definition: undecodedService(methods),
     implementation: { ...Object.fromEntries(served), ...own },
     drain: () => current?.drain?.(),
   };
-}
-
-function definitionOf(methods: object): GrpcService['definition'] {
-  const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
-  return Object.fromEntries(entries.map(([name, method]) => [name, undecoded(method)]));
 }
 
 function leadingAddress(known: KnownMembers | undefined): string | undefined {
@@ -214,7 +208,7 @@ function createMembersService(
     return found;
   };
   return {
-    definition: definitionOf(Members),
+    definition: undecodedService(Members),
     implementation: {
       listMembers: unary(Members.listMembers, flotillapb.ListMembersResponse, async () => {
         return { members: leading().describeMembers() };

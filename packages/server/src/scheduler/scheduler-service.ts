@@ -1,9 +1,9 @@
-import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
-import { type CallContext, type GrpcService, serveUnary, undecoded } from '@flotilla/rpc/server';
+import { metapb, schedulerpb } from '@flotilla/protocol';
+import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
 import { describeOperator, SchedulerError } from '@flotilla/scheduler-client';
 import { senderOf } from '../access/sender.ts';
-import { required, type ServeSchedulerCall, schedulerCalls } from './scheduler-call.ts';
+import { required, type ServeSchedulerCall, schedulerCalls, undecodedService } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
 
 /** Options of `createSchedulerService`. */
@@ -29,9 +29,8 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
   const unary = schedulerCalls(core, context, (path, clusterId) => {
     if (path === schedulerpb.Scheduler.storeHeartbeat.path) options.onStranger?.(clusterId);
   });
-  const methods = Object.entries(schedulerpb.Scheduler) as [string, MethodDefinition<unknown, unknown>][];
   return {
-    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
+    definition: undecodedService(schedulerpb.Scheduler),
     implementation: {
       getMembers: serveUnary(schedulerpb.Scheduler.getMembers, context, async () => {
         const { name, clientUrls } = options.member;

@@ -1,5 +1,5 @@
-import { flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type CallContext, type GrpcService, undecoded } from '@flotilla/rpc/server';
+import { flotillapb } from '@flotilla/protocol';
+import type { CallContext, GrpcService } from '@flotilla/rpc/server';
 import {
   describePlan,
   describeRecord,
@@ -13,7 +13,7 @@ import {
   settingTable,
 } from '@flotilla/scheduler';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { schedulerCalls } from './scheduler-call.ts';
+import { schedulerCalls, undecodedService } from './scheduler-call.ts';
 
 /** Options of the scheduling service. */
 export interface SchedulingServiceOptions {
@@ -25,9 +25,8 @@ export interface SchedulingServiceOptions {
 export function createSchedulingService({ core, context }: SchedulingServiceOptions): GrpcService {
   const unary = schedulerCalls(core, context);
   const { Scheduling } = flotillapb;
-  const methods = Object.entries(Scheduling) as [string, MethodDefinition<unknown, unknown>][];
   return {
-    definition: Object.fromEntries(methods.map(([name, method]) => [name, undecoded(method)])),
+    definition: undecodedService(Scheduling),
     implementation: {
       inherit: unary(Scheduling.inherit, flotillapb.InheritResponse, async ({ formerClusterIds, timestampMs }) => {
         // A timestamp has 46 bits for its milliseconds.
