@@ -1,7 +1,7 @@
 import { createMachineClient, type MachineClientOptions, type RawClientConfig } from '@flotilla/client';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient, type SchedulerClient } from '@flotilla/scheduler-client';
-import { BackendError } from '../backend/backend-error.ts';
+import { BackendError, isPassing } from '../backend/backend-error.ts';
 import type { BackendLocation, CoordinationBackend } from '../backend/coordination-backend.ts';
 import { type CoordinationMachineConfig, defaultCoordinationMachineConfig } from '../machine/machine-config.ts';
 import { machineRange } from '../machine/record-key.ts';
@@ -43,9 +43,12 @@ const clientConfig: Partial<RawClientConfig> = {
   streamSilenceMs: 2 * defaultCoordinationMachineConfig.progressIntervalMs + 2_000,
 };
 
+/** How long an opening waits for an answer after the load. The entries that the log had kept are applied in this time. */
+const afterLoadMs = 30_000;
+
 /**
  * Opens a cluster of one inside this process and resolves once it answers: the real store, scheduler and machine, without a
- * socket. Closing the backend closes them.
+ * socket. It waits for as long as the data take to load. Closing the backend closes them.
  *
  * @throws {EngineError} when the directory is in use, cannot be written to or is damaged; {BackendError} as a call does.
  */
@@ -57,7 +60,11 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
     import('../local-node.ts'),
     import('../machine/coordination-machine.ts'),
   ]);
-  const node = await openLocalNode({ runtime, dataDirectory, machines: [createCoordinationMachine(machine)] });
+  let loading: Promise<unknown> | undefined;
+  const kind = createCoordinationMachine(machine, (load) => {
+    loading = load;
+  });
+  const node = await openLocalNode({ runtime, dataDirectory, machines: [kind] });
   const { localStore, schedulerClient } = node;
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
   const backend = backendOver(
@@ -65,7 +72,12 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
     { name, location: { type: 'here' }, timeoutMs },
     () => node.close(),
   );
-  return answering(backend);
+  const ping = backend.ping().catch(async (error: unknown) => {
+    if (!isPassing(error)) throw error;
+    await loading?.catch(() => Promise.reject(error));
+    await backend.ping({ timeoutMs: afterLoadMs });
+  });
+  return answering(backend, ping);
 }
 
 /**
@@ -93,7 +105,7 @@ export async function connectEmbedded(options: ClusterCoordinationOptions): Prom
   const location = (): BackendLocation =>
     isShortLived ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime, timeoutMs);
   const backend = backendOver(reach, { name, location, timeoutMs }, () => schedulerClient.close());
-  return answering(backend, signal);
+  return answering(backend, backend.ping({ signal }));
 }
 
 /** A backend over the coordination machine of a cluster. `onClose` closes what the backend owns besides its client. */
@@ -117,9 +129,9 @@ export function clusterLocation(
 }
 
 /** Resolves with the backend once it has answered; closes the backend if it does not. */
-async function answering(backend: CoordinationBackend, signal?: AbortSignal): Promise<CoordinationBackend> {
+async function answering(backend: CoordinationBackend, ping: Promise<void>): Promise<CoordinationBackend> {
   try {
-    await backend.ping({ signal });
+    await ping;
     return backend;
   } catch (error) {
     await backend.close();

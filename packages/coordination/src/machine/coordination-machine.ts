@@ -27,23 +27,31 @@ import { runAtOnce, StepMeter, type Steps, Turns } from './steps.ts';
 import { Upkeep } from './upkeep.ts';
 import { WatchHub } from './watch-hub.ts';
 
+type LoadListener = (loading: Promise<unknown>) => void;
+
 /**
  * The state machine of coordination: etcd's model of keys with revisions, leases and watches, on a region of its own. Its calls
  * are `coordinationpb.Command` and `Query`, answered by `Answer`; a refusal is an answer too.
+ *
+ * @param onLoad Is given each load of a replica's state as it begins.
  */
-export function createCoordinationMachine(config: Partial<CoordinationMachineConfig> = {}): RegionMachineKind {
+export function createCoordinationMachine(
+  config: Partial<CoordinationMachineConfig> = {},
+  onLoad?: LoadListener,
+): RegionMachineKind {
   const complete = completeMachineConfig(config);
   return {
     name: 'coordination',
     range: machineRange,
     freesSpace,
-    create: (host) => new CoordinationMachine(host, complete),
+    create: (host) => new CoordinationMachine(host, complete, onLoad),
   };
 }
 
 class CoordinationMachine implements RegionMachine {
   readonly #host: RegionMachineHost;
   readonly #config: Required<CoordinationMachineConfig>;
+  readonly #onLoad: LoadListener | undefined;
   readonly #lessor: Lessor;
   readonly #watches: WatchHub;
   readonly #upkeep: Upkeep;
@@ -61,7 +69,8 @@ class CoordinationMachine implements RegionMachine {
   /** The ticks that have come between the steps of the call that is being applied; `undefined` between calls. */
   #ticksInCall: number | undefined;
 
-  constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>) {
+  constructor(host: RegionMachineHost, config: Required<CoordinationMachineConfig>, onLoad?: LoadListener) {
+    this.#onLoad = onLoad;
     this.#host = host;
     this.#config = config;
     this.#store = new MvccStore({ reader: host.reader, recentBytes: config.recentBytes });
@@ -93,7 +102,9 @@ class CoordinationMachine implements RegionMachine {
     this.#watches.beginReset();
     const { imageAfterBytes, recentBytes } = this.#config;
     const { cache } = this.#host;
-    const { store, reach } = await loadStore(this.#host, this.#turns, recentBytes);
+    const loading = loadStore(this.#host, this.#turns, recentBytes);
+    this.#onLoad?.(loading);
+    const { store, reach } = await loading;
     const whenWritten = (): Promise<void> => this.#whenWritten();
     this.#images = cache && new ImageKeeper({ store, cache, turns: this.#turns, imageAfterBytes, whenWritten }, reach);
     store.leases.observer = this.#lessor;

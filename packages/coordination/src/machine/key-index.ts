@@ -1,5 +1,4 @@
-import type { mvccpb } from '@flotilla/protocol';
-import { asBuffer } from '@flotilla/protocol';
+import { asBuffer, type mvccpb } from '@flotilla/protocol';
 import { createKeyTextMap, type KeyTextMap } from '@flotilla/region';
 import { assert, firstWhere } from '@flotilla/runtime';
 import type { RecordPlace } from './record-key.ts';
