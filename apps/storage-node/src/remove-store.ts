@@ -9,10 +9,6 @@ export async function removeStore(
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<void> {
-  const operators = await OperatorClient.connect({ endpoints, runtime, signal });
-  try {
-    await operators.changeStoreState(storeId, flotillapb.StoreStateChange.RemoveStore, signal);
-  } finally {
-    await operators.close();
-  }
+  await using operators = await OperatorClient.connect({ endpoints, runtime, signal });
+  await operators.changeStoreState(storeId, flotillapb.StoreStateChange.RemoveStore, signal);
 }

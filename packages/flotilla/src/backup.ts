@@ -41,10 +41,9 @@ export async function backUp(database: BackedUpDatabase, file: string, options: 
   const { endpoints } = schedulerClient;
   const { onProgress, signal: caller, timeoutMs = 30_000 } = options;
   const signal = AbortSignal.any([closed, ...(caller === undefined ? [] : [caller])]);
-  let operators: OperatorClient | undefined;
   try {
     signal.throwIfAborted();
-    operators = endpoints && (await OperatorClient.connect({ endpoints, runtime, signal }));
+    await using operators = endpoints && (await OperatorClient.connect({ endpoints, runtime, signal }));
     return await backUpCluster(
       { schedulerClient, operators, runtime, takeCut: () => client.takeCut({ signal, timeoutMs }) },
       { isStream: await isStream(file), fill: (work) => writeWholeFile(file, work) },
@@ -54,7 +53,5 @@ export async function backUp(database: BackedUpDatabase, file: string, options: 
     if (closed.aborted) throw new ClosedError('the database is closed; no backup was written', { cause });
     if (signal.aborted) throw new CancelledError('the caller gave up; no backup was written', { cause: signal.reason });
     throw cause;
-  } finally {
-    await operators?.close();
   }
 }

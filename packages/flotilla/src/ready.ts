@@ -97,11 +97,7 @@ async function lackOfMembers(
   { runtime, schedulerClient }: ClusterAccess,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const operator = await OperatorClient.connect({ endpoints: schedulerClient.endpoints ?? [], runtime, signal });
-  try {
-    const voters = (await operator.listMembers(signal)).filter(({ isAlive, isVoter }) => isAlive && isVoter).length;
-    return voters < safeVoters ? `the scheduler has ${voters} of ${safeVoters} voting members` : undefined;
-  } finally {
-    await operator.close();
-  }
+  await using operator = await OperatorClient.connect({ endpoints: schedulerClient.endpoints ?? [], runtime, signal });
+  const voters = (await operator.listMembers(signal)).filter(({ isAlive, isVoter }) => isAlive && isVoter).length;
+  return voters < safeVoters ? `the scheduler has ${voters} of ${safeVoters} voting members` : undefined;
 }

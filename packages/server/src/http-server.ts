@@ -4,8 +4,9 @@ import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { Visitors } from './access/visitors.ts';
+import { ScrapedMetrics } from './metrics/scraped-metrics.ts';
 
 /** Whether a store can serve, and if not, why. */
 export interface Readiness {
@@ -127,19 +128,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 }
 
 function registerExpiry(registry: Registry, certificates: Certificates): void {
-  for (const [name, unit, perDay] of [
-    ['remaining_seconds', 'Seconds', 86_400],
-    ['days_left', 'Days', 1],
-  ] as const) {
-    new Gauge({
-      name: `flotilla_certificate_${name}`,
-      help: `${unit} until the certificates of this process expire.`,
-      registers: [registry],
-      collect() {
-        this.set(certificates.daysLeft * perDay);
-      },
-    });
-  }
+  const metrics = new ScrapedMetrics(registry, 'flotilla_certificate_');
+  const until = 'until the certificates of this process expire.';
+  metrics.gauge('remaining_seconds', `Seconds ${until}`, () => certificates.daysLeft * 86_400);
+  metrics.gauge('days_left', `Days ${until}`, () => certificates.daysLeft);
 }
 
 /** A JSON replacer that writes bytes, which are always keys, in hexadecimal; a key that `isShown` rejects becomes a placeholder. */

@@ -27,17 +27,14 @@ const answerTimeoutMs = 2_000;
  */
 export async function askConsent(request: ConsentRequest): Promise<Verdict> {
   const { endpoints, runtime, signal } = request;
-  let operators: OperatorClient | undefined;
   try {
-    operators = await OperatorClient.connect({ endpoints, runtime, signal });
+    await using operators = await OperatorClient.connect({ endpoints, runtime, signal });
     return await ask(operators, request);
   } catch (error) {
     signal.throwIfAborted();
     if (isSchedulerError(error, 'notBootstrapped')) return { type: 'never', reason: 'the scheduler knows no store' };
     if (!(error instanceof SchedulerError)) throw error;
     return { type: 'notYet', reason: `the scheduler does not answer (${error.message})` };
-  } finally {
-    await operators?.close();
   }
 }
 

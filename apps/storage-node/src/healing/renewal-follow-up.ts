@@ -59,12 +59,8 @@ export class RenewalFollowUp {
     const renewal = this.#renewal;
     if (renewal?.step !== 'replacing') return;
     const { formerStoreIds } = renewal;
-    const operators = await OperatorClient.connect({ endpoints: endpoints(), runtime: this.#runtime, signal });
-    try {
-      if (!(await replaceStores(operators, formerStoreIds, storeId, signal))) return;
-    } finally {
-      await operators.close();
-    }
+    await using operators = await OperatorClient.connect({ endpoints: endpoints(), runtime: this.#runtime, signal });
+    if (!(await replaceStores(operators, formerStoreIds, storeId, signal))) return;
     const finished = { ...renewal, step: 'finished' } as const;
     await updateMarker(this.#directory.path, { renewal: finished });
     this.#renewal = finished;

@@ -1,4 +1,4 @@
-import { flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
+import { type Codec, flotillapb, type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { RegionMirror } from '../region-mirror.ts';
 import { SchedulerError } from '../scheduler-error.ts';
@@ -36,7 +36,7 @@ export type MemberFields = Partial<Omit<flotillapb.AddMemberRequest, 'header'>> 
   Pick<flotillapb.AddMemberRequest, 'address' | 'name'>;
 
 /** The administrator's gRPC client of a scheduler. Every call rejects with a `SchedulerError` of a stable `code`. */
-export class OperatorClient {
+export class OperatorClient implements AsyncDisposable {
   readonly clusterId: number;
   readonly #connection: SchedulerConnection;
 
@@ -80,34 +80,29 @@ export class OperatorClient {
 
   /** An operator that is under way or ended lately; undefined when the scheduler does not know it. */
   async find(operatorId: number, signal?: AbortSignal): Promise<flotillapb.OperatorInfo | undefined> {
-    const request = flotillapb.FindOperatorRequest.create({ header: this.#header, operatorId });
-    return (await this.#ask(flotillapb.Operators.findOperator, request, signal)).operator;
+    return (await this.#ask(flotillapb.Operators.findOperator, { operatorId }, signal)).operator;
   }
 
   /** Cancels an operator without undoing its finished steps. Returns `undefined` for an unknown operator. */
   async cancel(operatorId: number, signal?: AbortSignal): Promise<flotillapb.OperatorInfo | undefined> {
-    const request = flotillapb.CancelOperatorRequest.create({ header: this.#header, operatorId });
-    return (await this.#ask(flotillapb.Operators.cancelOperator, request, signal)).operator;
+    return (await this.#ask(flotillapb.Operators.cancelOperator, { operatorId }, signal)).operator;
   }
 
   /** Operators that have not ended, then those that ended last. */
   async listOperators(signal?: AbortSignal): Promise<readonly flotillapb.OperatorInfo[]> {
-    const request = flotillapb.ListOperatorsRequest.create({ header: this.#header });
-    return (await this.#ask(flotillapb.Operators.listOperators, request, signal)).operators;
+    return (await this.#ask(flotillapb.Operators.listOperators, {}, signal)).operators;
   }
 
   /** @throws {SchedulerError} with code `regionNotFound`. */
   async getRegion(regionId: number, signal?: AbortSignal): Promise<flotillapb.RegionInfo> {
-    const request = flotillapb.ListRegionsRequest.create({ header: this.#header, regionId });
-    const [region] = (await this.#ask(flotillapb.Operators.listRegions, request, signal)).regions;
+    const [region] = (await this.#ask(flotillapb.Operators.listRegions, { regionId }, signal)).regions;
     if (region === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} is unknown`);
     return region;
   }
 
   /** The region that holds a key; undefined while none is known. */
   async getRegionAt(key: Uint8Array, signal?: AbortSignal): Promise<flotillapb.RegionInfo | undefined> {
-    const request = flotillapb.ListRegionsRequest.create({ header: this.#header, startKey: key, limit: 1 });
-    const [found] = (await this.#ask(flotillapb.Operators.listRegions, request, signal)).regions;
+    const [found] = (await this.#ask(flotillapb.Operators.listRegions, { startKey: key, limit: 1 }, signal)).regions;
     const isAhead = found?.region === undefined || Buffer.compare(found.region.startKey, key) > 0;
     return isAhead ? undefined : found;
   }
@@ -117,22 +112,17 @@ export class OperatorClient {
    * changed are fetched, and the others are returned as the same objects.
    */
   async listRegions(signal?: AbortSignal, mirror = new RegionMirror()): Promise<readonly flotillapb.RegionInfo[]> {
-    return mirror.refresh((fields) => {
-      const request = flotillapb.ListRegionsRequest.create({ header: this.#header, ...fields });
-      return this.#ask(flotillapb.Operators.listRegions, request, signal);
-    });
+    return mirror.refresh((fields) => this.#ask(flotillapb.Operators.listRegions, fields, signal));
   }
 
   /** Every store by rising id. */
   async listStores(signal?: AbortSignal): Promise<readonly flotillapb.WholeStoreInfo[]> {
-    const request = flotillapb.ListStoresRequest.create({ header: this.#header });
-    return (await this.#ask(flotillapb.Operators.listStores, request, signal)).stores;
+    return (await this.#ask(flotillapb.Operators.listStores, {}, signal)).stores;
   }
 
   /** The schedulers that there are, by name. */
   async listSchedulers(signal?: AbortSignal): Promise<readonly flotillapb.SchedulerInfo[]> {
-    const request = flotillapb.ListSchedulersRequest.create({ header: this.#header });
-    return (await this.#ask(flotillapb.Scheduling.listSchedulers, request, signal)).schedulers;
+    return (await this.#ask(flotillapb.Scheduling.listSchedulers, {}, signal)).schedulers;
   }
 
   /**
@@ -148,14 +138,12 @@ export class OperatorClient {
 
   /** Why a region is where it is, or what a scheduler does and why. */
   async explain(about: ExplainedThing, signal?: AbortSignal): Promise<flotillapb.ExplainResponse> {
-    const request = flotillapb.ExplainRequest.create({ header: this.#header, ...about });
-    return this.#ask(flotillapb.Scheduling.explain, request, signal);
+    return this.#ask(flotillapb.Scheduling.explain, about, signal);
   }
 
   /** Every setting of placement, with its default and what it is for. */
   async listSettings(signal?: AbortSignal): Promise<readonly flotillapb.SettingInfo[]> {
-    const request = flotillapb.ListSettingsRequest.create({ header: this.#header });
-    return (await this.#ask(flotillapb.Scheduling.listSettings, request, signal)).settings;
+    return (await this.#ask(flotillapb.Scheduling.listSettings, {}, signal)).settings;
   }
 
   /**
@@ -168,19 +156,17 @@ export class OperatorClient {
     isDryRun: boolean,
     signal?: AbortSignal,
   ): Promise<flotillapb.ChangeSettingsResponse> {
-    const request = flotillapb.ChangeSettingsRequest.create({ header: this.#header, settings, isDryRun });
-    return this.#ask(flotillapb.Scheduling.changeSettings, request, signal);
+    return this.#ask(flotillapb.Scheduling.changeSettings, { settings, isDryRun }, signal);
   }
 
   /** Makes the cluster the successor of former ones: its timestamps are later than `timestampMs`, and their clients go on with it. */
   async inherit(timestampMs: number, formerClusterIds: readonly number[], signal?: AbortSignal): Promise<void> {
-    await this.#ask(flotillapb.Scheduling.inherit, { header: this.#header, timestampMs, formerClusterIds }, signal);
+    await this.#ask(flotillapb.Scheduling.inherit, { timestampMs, formerClusterIds }, signal);
   }
 
   /** Changes a store's labels, weights or namespace. */
   async changeStore(fields: StoreChangeFields, signal?: AbortSignal): Promise<void> {
-    const request = flotillapb.ChangeStoreRequest.create({ header: this.#header, ...fields });
-    await this.#ask(flotillapb.Scheduling.changeStore, request, signal);
+    await this.#ask(flotillapb.Scheduling.changeStore, fields, signal);
   }
 
   /**
@@ -193,21 +179,19 @@ export class OperatorClient {
     change: flotillapb.StoreStateChange,
     signal?: AbortSignal,
   ): Promise<metapb.Store> {
-    const request = flotillapb.ChangeStoreStateRequest.create({ header: this.#header, storeId, change });
-    const { store } = await this.#ask(flotillapb.Operators.changeStoreState, request, signal);
+    const { store } = await this.#ask(flotillapb.Operators.changeStoreState, { storeId, change }, signal);
     if (store === undefined) throw new SchedulerError('unknown', 'ChangeStoreState: the answer names no store');
     return store;
   }
 
   /** The members that replicate the scheduler, and which of them leads, as any of them knows it. */
   async getMembers(signal?: AbortSignal): Promise<schedulerpb.GetMembersResponse> {
-    return this.#ask(schedulerpb.Scheduler.getMembers, schedulerpb.GetMembersRequest.create(), signal);
+    return this.#ask(schedulerpb.Scheduler.getMembers, { header: undefined }, signal);
   }
 
   /** The members that replicate the scheduler, as the leading one sees them. */
   async listMembers(signal?: AbortSignal): Promise<readonly flotillapb.MemberInfo[]> {
-    const request = flotillapb.ListMembersRequest.create({ header: this.#header });
-    return (await this.#ask(flotillapb.Members.listMembers, request, signal)).members;
+    return (await this.#ask(flotillapb.Members.listMembers, {}, signal)).members;
   }
 
   /**
@@ -217,8 +201,7 @@ export class OperatorClient {
    * @throws {SchedulerError} with code `impossible` when another member is alive at the address.
    */
   async addMember(fields: MemberFields, signal?: AbortSignal): Promise<flotillapb.AddMemberResponse> {
-    const request = flotillapb.AddMemberRequest.create({ header: this.#header, ...fields });
-    const answer = await this.#ask(flotillapb.Members.addMember, request, signal);
+    const answer = await this.#ask(flotillapb.Members.addMember, fields, signal);
     this.#connection.learn({ members: answer.members, leader: undefined });
     return answer;
   }
@@ -229,23 +212,28 @@ export class OperatorClient {
    * @throws {SchedulerError} with code `impossible` and what is in the way.
    */
   async removeMember(memberId: number, signal?: AbortSignal): Promise<void> {
-    const request = flotillapb.RemoveMemberRequest.create({ header: this.#header, memberId });
-    await this.#ask(flotillapb.Members.removeMember, request, signal);
+    await this.#ask(flotillapb.Members.removeMember, { memberId }, signal);
   }
 
   async close(): Promise<void> {
     this.#connection.close();
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   get #header(): schedulerpb.RequestHeader {
     return schedulerpb.RequestHeader.create({ clusterId: this.clusterId });
   }
 
+  /** Makes a call that may be repeated. The request has the cluster's header, and defaults for the fields that are left out. */
   #ask<Request, Response extends { readonly header: schedulerpb.ResponseHeader | undefined }>(
-    method: MethodDefinition<Request, Response>,
-    request: Request,
+    method: MethodDefinition<Request, Response> & { readonly request: Pick<Codec<NoInfer<Request>>, 'create'> },
+    fields: NoInfer<Partial<Request>>,
     signal: AbortSignal | undefined,
   ): Promise<Response> {
+    const request = method.request.create({ header: this.#header, ...fields });
     return this.#connection.callRepeatedly(method, request, { signal, clusterId: this.clusterId });
   }
 }

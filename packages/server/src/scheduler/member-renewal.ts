@@ -71,23 +71,24 @@ export function registerRenewalCount(registry: Registry, members: RememberedMemb
 /** Resolves with `undefined` once the scheduler no longer has the member, and otherwise with what is in the way. */
 async function removeFormerMember(options: MemberRenewalOptions): Promise<string | undefined> {
   const { address, clusterId, endpoints, members, runtime, signal } = options;
-  const client = await OperatorClient.connect({ endpoints, runtime, signal, config: { connectTimeoutMs: 3_000 } });
-  try {
-    if (clusterId !== undefined && client.clusterId !== clusterId) {
-      const message = `the data belong to cluster ${clusterId}, but the scheduler is that of cluster ${client.clusterId}`;
-      throw new SchedulerError('clusterIdMismatch', message);
-    }
-    for (const { member, isAlive } of await client.listMembers(signal)) {
-      if (member === undefined) continue;
-      if (member.memberId !== members.record.memberId && memberAddress(member) !== address) continue;
-      // If the member stays alive, these data are a copy, and another process runs the member.
-      if (isAlive) return `the scheduler has heard from member ${member.memberId} within the last seconds`;
-      await client.removeMember(member.memberId, signal);
-    }
-    return undefined;
-  } finally {
-    await client.close();
+  await using client = await OperatorClient.connect({
+    endpoints,
+    runtime,
+    signal,
+    config: { connectTimeoutMs: 3_000 },
+  });
+  if (clusterId !== undefined && client.clusterId !== clusterId) {
+    const message = `the data belong to cluster ${clusterId}, but the scheduler is that of cluster ${client.clusterId}`;
+    throw new SchedulerError('clusterIdMismatch', message);
   }
+  for (const { member, isAlive } of await client.listMembers(signal)) {
+    if (member === undefined) continue;
+    if (member.memberId !== members.record.memberId && memberAddress(member) !== address) continue;
+    // If the member stays alive, these data are a copy, and another process runs the member.
+    if (isAlive) return `the scheduler has heard from member ${member.memberId} within the last seconds`;
+    await client.removeMember(member.memberId, signal);
+  }
+  return undefined;
 }
 
 async function discard(path: string, members: RememberedMembers): Promise<void> {

@@ -33,19 +33,19 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
   return {
     definition: undecodedService(Operators),
     implementation: {
-      orderOperator: unary(Operators.orderOperator, flotillapb.OrderOperatorResponse, async ({ regionId, order }) => {
+      orderOperator: unary(Operators.orderOperator, async ({ regionId, order }) => {
         return { operator: infoOf(await core.orderOperator(regionId, readOrder(required(order, 'order')))) };
       }),
-      findOperator: unary(Operators.findOperator, flotillapb.FindOperatorResponse, async ({ operatorId }) => {
+      findOperator: unary(Operators.findOperator, async ({ operatorId }) => {
         return { operator: infoOf(core.getOperatorById(operatorId)) };
       }),
-      cancelOperator: unary(Operators.cancelOperator, flotillapb.CancelOperatorResponse, async ({ operatorId }) => {
+      cancelOperator: unary(Operators.cancelOperator, async ({ operatorId }) => {
         return { operator: infoOf(core.cancelOperator(operatorId)) };
       }),
-      listOperators: unary(Operators.listOperators, flotillapb.ListOperatorsResponse, async () => {
+      listOperators: unary(Operators.listOperators, async () => {
         return { operators: core.listOperators().map((record) => operatorInfo(record, context.nowMs())) };
       }),
-      listRegions: unary(Operators.listRegions, flotillapb.ListRegionsResponse, async (request) => {
+      listRegions: unary(Operators.listRegions, async (request) => {
         const { regions, cursor, hasMore } = listRegions(core, request, context.nowMs());
         return {
           cursor,
@@ -53,14 +53,10 @@ export function createOperatorService({ core, context }: OperatorServiceOptions)
           regions: regions.map((view) => regionInfo(view, infoOf(core.getOperator(view.region.id)))),
         };
       }),
-      changeStoreState: unary(
-        Operators.changeStoreState,
-        flotillapb.ChangeStoreStateResponse,
-        async ({ change, storeId }) => {
-          return { store: await changeStoreState(core, idOf(storeId, 'store_id'), change) };
-        },
-      ),
-      listStores: unary(Operators.listStores, flotillapb.ListStoresResponse, async () => {
+      changeStoreState: unary(Operators.changeStoreState, async ({ change, storeId }) => {
+        return { store: await changeStoreState(core, idOf(storeId, 'store_id'), change) };
+      }),
+      listStores: unary(Operators.listStores, async () => {
         const view = core.placement.view();
         return { stores: core.getAllStores().map((store) => storeInfo(store, view, core.control)) };
       }),

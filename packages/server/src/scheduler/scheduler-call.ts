@@ -17,8 +17,7 @@ export interface SchedulerAnswer {
 
 /** Makes the handler of one single-request method from what it does with the request. */
 export type ServeSchedulerCall = <Request extends SchedulerRequest, Response extends SchedulerAnswer>(
-  method: MethodDefinition<Request, Response>,
-  codec: Codec<Response>,
+  method: MethodDefinition<Request, Response> & { readonly response: Codec<Response> },
   handle: (request: Request) => Promise<Partial<Response>>,
 ) => handleUnaryCall<Buffer, Response>;
 
@@ -31,8 +30,9 @@ export function schedulerCalls(
   context: CallContext,
   onOtherCluster?: (path: string, clusterId: number) => void,
 ): ServeSchedulerCall {
-  return (method, codec, handle) =>
+  return (method, handle) =>
     serveUnary(method, context, async (request) => {
+      const codec = method.response;
       try {
         const meant = request.header?.clusterId ?? 0;
         if (meant !== core.clusterId) onOtherCluster?.(method.path, meant);

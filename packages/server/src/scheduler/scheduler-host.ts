@@ -96,13 +96,9 @@ export class SchedulerHost {
     let firstRefusalMs: number | undefined;
     for (;;) {
       try {
-        const client = await OperatorClient.connect({ endpoints, runtime, signal });
-        try {
-          const { memberId, members } = await client.addMember(request, signal);
-          return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
-        } finally {
-          await client.close();
-        }
+        await using client = await OperatorClient.connect({ endpoints, runtime, signal });
+        const { memberId, members } = await client.addMember(request, signal);
+        return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
       } catch (error) {
         if (isSchedulerError(error, 'impossible')) {
           firstRefusalMs ??= runtime.clock.monotonicMs();
@@ -190,10 +186,6 @@ async function announceThrough(
   const others = member.members.filter(({ memberId }) => memberId !== own.memberId);
   const endpoints = memberAddresses(others);
   if (endpoints.length === 0) return;
-  const client = await OperatorClient.connect({ endpoints, runtime, signal, config: briefly });
-  try {
-    await client.addMember(own, signal);
-  } finally {
-    await client.close();
-  }
+  await using client = await OperatorClient.connect({ endpoints, runtime, signal, config: briefly });
+  await client.addMember(own, signal);
 }

@@ -210,25 +210,21 @@ function createMembersService(
   return {
     definition: undecodedService(Members),
     implementation: {
-      listMembers: unary(Members.listMembers, flotillapb.ListMembersResponse, async () => {
+      listMembers: unary(Members.listMembers, async () => {
         return { members: leading().describeMembers() };
       }),
-      addMember: unary(
-        Members.addMember,
-        flotillapb.AddMemberResponse,
-        async ({ address, ifNeeded, memberId, name }) => {
-          if (!isDialable(address)) {
-            throw new SchedulerError('invalidArgument', `address: ${JSON.stringify(address)} is not host:port`);
-          }
-          if (memberId > 0) {
-            await leading().moveMember(memberId, name, address);
-            return { memberId, members: leading().members };
-          }
-          const invitation = await leading().addMember(name, address, ifNeeded);
-          return invitation === undefined ? {} : { memberId: invitation.memberId, members: invitation.members };
-        },
-      ),
-      removeMember: unary(Members.removeMember, flotillapb.RemoveMemberResponse, async ({ memberId }) => {
+      addMember: unary(Members.addMember, async ({ address, ifNeeded, memberId, name }) => {
+        if (!isDialable(address)) {
+          throw new SchedulerError('invalidArgument', `address: ${JSON.stringify(address)} is not host:port`);
+        }
+        if (memberId > 0) {
+          await leading().moveMember(memberId, name, address);
+          return { memberId, members: leading().members };
+        }
+        const invitation = await leading().addMember(name, address, ifNeeded);
+        return invitation === undefined ? {} : { memberId: invitation.memberId, members: invitation.members };
+      }),
+      removeMember: unary(Members.removeMember, async ({ memberId }) => {
         await leading().removeMember(memberId);
         return {};
       }),

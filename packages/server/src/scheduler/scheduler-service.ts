@@ -61,24 +61,24 @@ export function createSchedulerService(options: SchedulerServiceOptions): GrpcSe
 function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {
-    bootstrap: unary(Scheduler.bootstrap, schedulerpb.BootstrapResponse, async ({ store, region }) => {
+    bootstrap: unary(Scheduler.bootstrap, async ({ store, region }) => {
       const outcome = await core.bootstrap(required(store, 'store'), region);
       if (outcome === 'bootstrapped') return {};
       throw new SchedulerError('alreadyBootstrapped', 'the cluster is bootstrapped already');
     }),
-    isBootstrapped: unary(Scheduler.isBootstrapped, schedulerpb.IsBootstrappedResponse, async () => {
+    isBootstrapped: unary(Scheduler.isBootstrapped, async () => {
       return { bootstrapped: core.isBootstrapped };
     }),
-    allocID: unary(Scheduler.allocID, schedulerpb.AllocIDResponse, async () => ({ id: await core.ids.allocate() })),
-    getStore: unary(Scheduler.getStore, schedulerpb.GetStoreResponse, async ({ storeId }) => {
+    allocID: unary(Scheduler.allocID, async () => ({ id: await core.ids.allocate() })),
+    getStore: unary(Scheduler.getStore, async ({ storeId }) => {
       const view = core.getStore(storeId);
       return { store: view?.store, stats: view?.stats };
     }),
-    putStore: unary(Scheduler.putStore, schedulerpb.PutStoreResponse, async ({ store }) => {
+    putStore: unary(Scheduler.putStore, async ({ store }) => {
       await core.putStore(required(store, 'store'));
       return {};
     }),
-    getAllStores: unary(Scheduler.getAllStores, schedulerpb.GetAllStoresResponse, async (request) => {
+    getAllStores: unary(Scheduler.getAllStores, async (request) => {
       const stores = core.getAllStores().map((view) => view.store);
       return {
         stores: request.excludeTombstoneStores
@@ -86,7 +86,7 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
           : stores,
       };
     }),
-    storeHeartbeat: unary(Scheduler.storeHeartbeat, schedulerpb.StoreHeartbeatResponse, async ({ stats }) => {
+    storeHeartbeat: unary(Scheduler.storeHeartbeat, async ({ stats }) => {
       core.storeHeartbeat(required(stats, 'stats'));
       return {};
     }),
@@ -97,33 +97,33 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
 function regionCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {
-    getRegion: unary(Scheduler.getRegion, schedulerpb.GetRegionResponse, async ({ regionKey }) => {
+    getRegion: unary(Scheduler.getRegion, async ({ regionKey }) => {
       return toAnswer(core.getRegion(regionKey));
     }),
-    getPrevRegion: unary(Scheduler.getPrevRegion, schedulerpb.GetRegionResponse, async ({ regionKey }) => {
+    getPrevRegion: unary(Scheduler.getPrevRegion, async ({ regionKey }) => {
       return toAnswer(core.getPreviousRegion(regionKey));
     }),
-    getRegionByID: unary(Scheduler.getRegionByID, schedulerpb.GetRegionResponse, async ({ regionId }) => {
+    getRegionByID: unary(Scheduler.getRegionByID, async ({ regionId }) => {
       return toAnswer(core.getRegionById(regionId));
     }),
-    scanRegions: unary(Scheduler.scanRegions, schedulerpb.ScanRegionsResponse, async ({ startKey, endKey, limit }) => {
+    scanRegions: unary(Scheduler.scanRegions, async ({ startKey, endKey, limit }) => {
       const most = limit > 0 ? Math.min(limit, maxScannedRegions) : maxScannedRegions;
       const views = core.scanRegions(startKey, endKey, most);
       const noPeer = { id: 0, storeId: 0, role: 0 } as const;
       return { regions: views.map((view) => view.region), leaders: views.map((view) => view.leader ?? noPeer) };
     }),
-    askSplit: unary(Scheduler.askSplit, schedulerpb.AskSplitResponse, ({ region, splitCount }) => {
+    askSplit: unary(Scheduler.askSplit, ({ region, splitCount }) => {
       return core.askSplit(required(region, 'region'), splitCount === 0 ? 1 : splitCount);
     }),
-    reportSplit: unary(Scheduler.reportSplit, schedulerpb.ReportSplitResponse, async ({ left, right, regions }) => {
+    reportSplit: unary(Scheduler.reportSplit, async ({ left, right, regions }) => {
       core.reportSplit(regions.length > 0 ? regions : [required(left, 'left'), required(right, 'right')]);
       return {};
     }),
-    scatterRegion: unary(Scheduler.scatterRegion, schedulerpb.ScatterRegionResponse, async ({ regionId }) => {
+    scatterRegion: unary(Scheduler.scatterRegion, async ({ regionId }) => {
       await core.scatterRegion(regionId);
       return {};
     }),
-    getOperator: unary(Scheduler.getOperator, schedulerpb.GetOperatorResponse, async ({ regionId }) => {
+    getOperator: unary(Scheduler.getOperator, async ({ regionId }) => {
       const record = core.getOperator(regionId);
       if (record === undefined) throw new SchedulerError('regionNotFound', `region ${regionId} has had no operator`);
       const desc = Buffer.from(describeOperator(record.operator));
@@ -136,17 +136,17 @@ function regionCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
 function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
   const { Scheduler } = schedulerpb;
   return {
-    getClusterConfig: unary(Scheduler.getClusterConfig, schedulerpb.GetClusterConfigResponse, async () => {
+    getClusterConfig: unary(Scheduler.getClusterConfig, async () => {
       return { cluster: core.getClusterConfig() };
     }),
-    putClusterConfig: unary(Scheduler.putClusterConfig, schedulerpb.PutClusterConfigResponse, async ({ cluster }) => {
+    putClusterConfig: unary(Scheduler.putClusterConfig, async ({ cluster }) => {
       await core.putClusterConfig(required(cluster, 'cluster'));
       return {};
     }),
-    getGCSafePoint: unary(Scheduler.getGCSafePoint, schedulerpb.GetGCSafePointResponse, async () => {
+    getGCSafePoint: unary(Scheduler.getGCSafePoint, async () => {
       return { safePoint: core.getGcSafePoint() };
     }),
-    updateGCSafePoint: unary(Scheduler.updateGCSafePoint, schedulerpb.UpdateGCSafePointResponse, async (request) => {
+    updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async (request) => {
       return { newSafePoint: await core.updateGcSafePoint(request.safePoint) };
     }),
   };

@@ -72,7 +72,7 @@ export function createPeerService(
           if (receiver === undefined) {
             if (message === undefined) throw new RequestError('invalidArgument', 'message: the first chunk lacks it');
             refuseForOthers(store.storeId, message);
-            receiver = await startReceiving(store, message);
+            receiver = await store.receiveSnapshot(message).catch(refuseSnapshot);
           } else if (message !== undefined) {
             throw new RequestError('invalidArgument', 'message: only the first chunk may bring one');
           }
@@ -82,7 +82,7 @@ export function createPeerService(
         if (receiver === undefined)
           throw new RequestError('invalidArgument', 'the stream ended before its first chunk');
         if (!isComplete) throw new RequestError('invalidArgument', 'the stream ended before its last chunk');
-        await finishReceiving(receiver);
+        await receiver.finish().catch(refuseSnapshot);
         return {};
       } catch (error) {
         await receiver?.abort();
@@ -116,30 +116,14 @@ function closing(): RequestError {
   return new RequestError('unavailable', 'the store is shutting down');
 }
 
-async function startReceiving(store: RaftStoreHandle, message: raft_serverpb.RaftMessage): Promise<SnapshotReceiver> {
-  try {
-    return await store.receiveSnapshot(message);
-  } catch (error) {
-    throw snapshotRefusal(error);
-  }
-}
-
-async function finishReceiving(receiver: SnapshotReceiver): Promise<void> {
-  try {
-    await receiver.finish();
-  } catch (error) {
-    throw snapshotRefusal(error);
-  }
-}
-
-/** The status for a snapshot that the store does not take, by the error's stable code. */
-function snapshotRefusal(error: unknown): unknown {
+/** Throws the status for a snapshot that the store does not take, by the error's stable code. */
+function refuseSnapshot(error: unknown): never {
   const code = (error as { readonly code?: unknown } | null)?.code;
   const message = error instanceof Error ? error.message : String(error);
   if (code === 'tooManySnapshots' || code === 'diskFull')
-    return new RequestError('resourceExhausted', message, { cause: error });
-  if (code === 'malformedSnapshot') return new RequestError('invalidArgument', message, { cause: error });
-  return error;
+    throw new RequestError('resourceExhausted', message, { cause: error });
+  if (code === 'malformedSnapshot') throw new RequestError('invalidArgument', message, { cause: error });
+  throw error;
 }
 
 /** The requests, stopped when the sender is silent for too long; the time that the receiver takes does not count. */
