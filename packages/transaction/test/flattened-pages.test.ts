@@ -20,7 +20,8 @@ test('an item that fails ends the pages, and the items before it are given', asy
   const items = new FlattenedPages(
     (async function* () {
       try {
-        yield* [failing(), [2]];
+        yield failing();
+        yield [2];
       } finally {
         isCleanedUp = true;
       }
