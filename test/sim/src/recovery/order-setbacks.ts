@@ -30,7 +30,8 @@ export const removalWithoutMajority: Setback = {
     cluster.crash(down);
     await cluster.sleep(2_000);
     const removal = await stage.order('m', { type: 'removePeer', peer: { storeId: follower.storeId } });
-    await expectRefusal(stage, removal, 'too few voters', 45_000);
+    // Refusals have to last for 20 s. The order, the first refusal and the last one may each wait 10 s for a heartbeat.
+    await expectRefusal(stage, removal, 'too few voters', 20_000 + 3 * 10_000);
     await cluster.restart(down);
   },
 };
