@@ -9,7 +9,8 @@ import { onceAborted, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
 import { followLocalCall, type LocalStore } from './local-store.ts';
-import { type CachedRegion, firstChoice, type RegionCache } from './region-cache.ts';
+import { type CachedRegion, firstChoice } from './region-cache.ts';
+import type { RegionDirectory } from './region-directory.ts';
 import type { RegionAnswer, RegionCallOptions, RegionRequest, RegionResponse } from './region-request.ts';
 import type { CommandOutcome, OpenCommands } from './store-channels.ts';
 import { WaitingCalls, type WaitingPlace } from './waiting-calls.ts';
@@ -34,7 +35,7 @@ export type ResultOf<Request, Response, Result> = (
 export interface FirstAttemptsOptions {
   readonly localStore: LocalStore | undefined;
   readonly commandsTo: (storeId: number) => OpenCommands | undefined;
-  readonly cache: RegionCache;
+  readonly directory: Pick<RegionDirectory, 'cache'>;
   readonly config: Pick<RawClientConfig, 'attemptTimeoutMs' | 'readPreference' | 'requestTimeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
   /** Goes on with a call on the general path. */
@@ -77,7 +78,7 @@ export class FirstAttempts {
     request: RegionRequest<Request, Response>,
     options: RegionCallOptions,
   ): Promise<Result> | undefined {
-    const { cache, commandsTo, config, localStore, runtime } = this.#parts;
+    const { commandsTo, config, directory, localStore, runtime } = this.#parts;
     const { isWrite, method, readPreference = config.readPreference } = request;
     const startMs = runtime.clock.monotonicMs();
     const { signal, sinceMs = startMs, timeoutMs = config.requestTimeoutMs } = options;
@@ -85,7 +86,7 @@ export class FirstAttempts {
     if (signal !== undefined && (!(signal instanceof AbortSignal) || signal.aborted)) return undefined;
     const hasTime = typeof timeoutMs === 'number' && timeoutMs - (startMs - sinceMs) >= this.#stayMs;
     if (!hasTime || (readPreference === 'any' && !isWrite)) return undefined;
-    const located = cache.find(request.key);
+    const located = directory.cache.find(request.key);
     const peer = located && firstChoice(located);
     if (located === undefined || peer === undefined) return undefined;
     const local = peer.storeId === localStore?.storeId ? localStore : undefined;

@@ -74,7 +74,7 @@ export class RegionCaller {
     this.#replicas = new ReplicaChoice(options.runtime.clock);
     const { channels, config, directory, localStore, runtime } = options;
     this.#first = new FirstAttempts({
-      cache: directory.cache,
+      directory,
       commandsTo: options.commandsTo ?? ((storeId) => channels.commandsTo?.(storeId)),
       config,
       localStore,

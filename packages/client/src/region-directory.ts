@@ -9,7 +9,7 @@ const reloadIntervalMs = 250;
 
 /** Finds the region of a key: in the cache, else at the scheduler. A cached region that stops working is reloaded in the background. */
 export class RegionDirectory {
-  readonly cache: RegionCache;
+  readonly #cache: RegionCache;
   readonly #scheduler: SchedulerClient;
   readonly #config: RawClientConfig;
   readonly #logger: Runtime['logger'];
@@ -23,13 +23,25 @@ export class RegionDirectory {
     this.#clusterId = scheduler.clusterId;
     this.#config = config;
     this.#logger = runtime.logger;
-    this.cache = new RegionCache(config.maxCachedRegions, (region) => reloader.request(region));
+    this.#cache = new RegionCache(config.maxCachedRegions, (region) => reloader.request(region));
     const reloader: RegionReloader = new RegionReloader({
-      cache: this.cache,
+      cache: this.#cache,
       scan: (key) => this.#scan(key),
       intervalMs: Math.min(reloadIntervalMs, config.retryMaxMs),
       runtime,
     });
+  }
+
+  /**
+   * The known regions of the cluster that the client now belongs to. A cluster that was restored or recovered gives out the same ids
+   * and versions again, for other ranges, so the regions of the former cluster are forgotten here.
+   */
+  get cache(): RegionCache {
+    if (this.#scheduler.clusterId !== this.#clusterId) {
+      this.#clusterId = this.#scheduler.clusterId;
+      this.#cache.clear();
+    }
+    return this.#cache;
   }
 
   /**
@@ -42,7 +54,6 @@ export class RegionDirectory {
    */
   async locate(key: Uint8Array, signal: AbortSignal): Promise<CachedRegion | undefined> {
     while (true) {
-      this.#forgetFormerCluster();
       const cached = this.cache.find(key);
       if (cached !== undefined) return cached;
       if (this.#lookup === undefined) {
@@ -66,13 +77,6 @@ export class RegionDirectory {
     this.cache.clear();
   }
 
-  /** The regions of a cluster that was restored or recovered begin again with low versions, which the cache would take for stale. */
-  #forgetFormerCluster(): void {
-    if (this.#scheduler.clusterId === this.#clusterId) return;
-    this.#clusterId = this.#scheduler.clusterId;
-    this.cache.clear();
-  }
-
   async #lookUp(key: Uint8Array): Promise<void> {
     for (const { region, leader } of await this.#scan(key)) this.cache.insert(region, leader);
   }
@@ -80,7 +84,6 @@ export class RegionDirectory {
   async #scan(key: Uint8Array): Promise<readonly RegionWithLeader[]> {
     const { regionsPerLookup } = this.#config;
     const found = await this.#scheduler.scanRegions(key, new Uint8Array(), regionsPerLookup, this.#closing.signal);
-    this.#forgetFormerCluster();
     this.#logger.debug('asked the scheduler for regions', { found: found.length });
     return found;
   }

@@ -17,7 +17,11 @@ const refusal = (error: Partial<errorpb.Error>) => answered({ regionError: error
 const cause = new Error('lost');
 
 /** Makes a call whose first attempt goes to store 1 and is left to the test. The general path answers at once, unless it is silent. */
-function call(isWrite: boolean, options?: RegionCallOptions, { isSent = true, isSilent = false } = {}) {
+function call(
+  isWrite: boolean,
+  options?: RegionCallOptions,
+  { isSent = true, isSilent = false, isRestored = false } = {},
+) {
   const world = new SimulatedWorld(1);
   const runtime = world.createRuntime('client');
   const events: string[] = [];
@@ -40,13 +44,10 @@ function call(isWrite: boolean, options?: RegionCallOptions, { isSent = true, is
     doubt: (storeId) => events.push(`doubt ${storeId}`),
     close() {},
   };
-  const routing = createRouting({
-    schedulerClient: new MockScheduler(runtime).createClient(),
-    runtime,
-    config,
-    channels,
-  });
+  const schedulerClient = new MockScheduler(runtime).createClient();
+  const routing = createRouting({ schedulerClient, runtime, config, channels });
   routing.directory.cache.insert(metapb.Region.create({ id: 1, peers }), peers[0]);
+  if (isRestored) Object.defineProperty(schedulerClient, 'clusterId', { value: schedulerClient.clusterId + 1 });
   const request = {
     name: 'ask',
     key: bytes('a'),
@@ -128,4 +129,11 @@ it('names the whole time of a call that has spent some of it on the fast path', 
   first.settle('unsupported');
   expect(await after(1_101)).toBe('deadlineExceeded');
   expect(message()).toBe('the call was not done within 2000 ms');
+});
+
+it('sends nothing to a region of the former cluster, whose id a restored cluster uses for other keys', async () => {
+  const { after, first } = call(false, undefined, { isRestored: true });
+  first.settle(answered({ value: bytes('from the wrong region') }));
+  // The new cluster's scheduler knows no region yet.
+  expect(await after(5_000)).toBe('unavailable');
 });

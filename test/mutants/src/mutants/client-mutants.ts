@@ -67,4 +67,21 @@ export const clientMutants: readonly Mutant[] = [
     profile: 'network',
     edits: [{ module: 'client/key-request', find: 'regionError: header?.error,', replace: '' }],
   },
+  {
+    id: 'regions-of-former-cluster-kept',
+    description: 'the fast path goes on with the regions that it knew before its cluster was restored or recovered',
+    profile: 'life',
+    edits: [
+      {
+        module: 'client/region-directory',
+        find: 'if (this.#scheduler.clusterId',
+        replace: 'if (this.locates && this.#scheduler.clusterId',
+      },
+      {
+        module: 'client/region-directory',
+        find: 'const cached = this.cache.find(key);',
+        replace: 'this.locates = true; const cached = this.cache.find(key); this.locates = false;',
+      },
+    ],
+  },
 ];
