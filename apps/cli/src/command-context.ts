@@ -72,8 +72,13 @@ export async function printResult(
   json: unknown,
   text: string,
 ): Promise<ExitCode> {
-  await terminal.write(options.json ? `${JSON.stringify(json)}\n` : text);
+  await terminal.write(options.json ? `${jsonText(json)}\n` : text);
   return exitCode.ok;
+}
+
+/** A result as JSON. Versions and revisions are texts, because numbers of JSON hold no more than 53 bits. */
+export function jsonText(value: unknown): string {
+  return JSON.stringify(value, (_name, field: unknown) => (typeof field === 'bigint' ? String(field) : field));
 }
 
 /** Ends a command that has written something and has no result. Only a person at a terminal gets a text. */

@@ -28,7 +28,15 @@ export async function connectCluster(
   runtime: Runtime,
   signal: AbortSignal,
 ): Promise<ClusterConnection> {
-  const schedulerClient = await connectScheduler(scheduler, timeoutMs, runtime, signal);
+  const config = { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs };
+  const target = { endpoints: scheduler.split(','), runtime, config, prefersFrames: true };
+  const schedulerClient = await GrpcSchedulerClient.connect({ ...target, signal }).catch((cause: unknown) => {
+    if (!isSchedulerError(cause, 'unavailable')) throw cause;
+    throw new CommandError(`no scheduler answers at ${scheduler}`, exitCode.unavailable, {
+      cause,
+      hint: 'is the cluster running? --scheduler HOST:PORT says where its scheduler is',
+    });
+  });
   const clientParts = { schedulerClient, runtime, config: { requestTimeoutMs: timeoutMs } };
   const client = createRawClient({ ...clientParts, prefersFrames: true });
   // Many writes at once travel best over the streams of gRPC, and a cut is taken with streams.
@@ -37,14 +45,19 @@ export async function connectCluster(
     bulk ??= createRawClient(clientParts);
     return bulk;
   };
-  const operators = lazyOperators(scheduler, timeoutMs, runtime);
+  // Most commands never ask for the administration client.
+  let administration: Promise<OperatorClient> | undefined;
+  const operators = (signal?: AbortSignal): Promise<OperatorClient> => {
+    administration ??= OperatorClient.connect({ ...target, ...(signal && { signal }) });
+    return administration;
+  };
   let transactions: WholeTransactionClient<Uint8Array> | undefined;
   let records: ClusterRecords | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
     storeReports: (signal) => client.storeReports({ signal }),
     regions: (signal) => allRegions(schedulerClient, signal),
-    operators: (signal) => operators.get(signal),
+    operators,
     transactions: async () => {
       const { createTransactionClient } = await import('@flotilla/transaction');
       transactions ??= createTransactionClient({ schedulerClient, runtime });
@@ -53,7 +66,7 @@ export async function connectCluster(
     regionHash: (storeId, request, signal) => bulkClient().regionHash(storeId, request, { signal }),
     backupSource: async (connecting) => ({
       schedulerClient,
-      operators: await operators.get(connecting),
+      operators: await operators(connecting),
       runtime,
       takeCut: (signal) => bulkClient().takeCut({ signal, timeoutMs: Math.max(timeoutMs, cutTimeoutMs) }),
     }),
@@ -63,7 +76,7 @@ export async function connectCluster(
       return records;
     },
     close: async () => {
-      await operators.close();
+      await (await administration?.catch(() => undefined))?.close();
       await records?.close();
       await transactions?.close();
       await bulk?.close();
@@ -71,48 +84,6 @@ export async function connectCluster(
       await schedulerClient.close();
     },
   };
-}
-
-/** Most commands never ask for it. */
-function lazyOperators(scheduler: string, timeoutMs: number, runtime: Runtime) {
-  let connecting: Promise<OperatorClient> | undefined;
-  const config = { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs };
-  return {
-    get: (signal?: AbortSignal): Promise<OperatorClient> => {
-      const given = signal === undefined ? {} : { signal };
-      connecting ??= OperatorClient.connect({
-        endpoints: scheduler.split(','),
-        runtime,
-        config,
-        prefersFrames: true,
-        ...given,
-      });
-      return connecting;
-    },
-    close: async (): Promise<void> => {
-      const client = await connecting?.catch(() => undefined);
-      await client?.close();
-    },
-  };
-}
-
-async function connectScheduler(
-  address: string,
-  timeoutMs: number,
-  runtime: Runtime,
-  signal: AbortSignal,
-): Promise<GrpcSchedulerClient> {
-  const config = { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs };
-  const endpoints = address.split(',');
-  try {
-    return await GrpcSchedulerClient.connect({ endpoints, runtime, config, signal, prefersFrames: true });
-  } catch (cause) {
-    if (!isSchedulerError(cause, 'unavailable')) throw cause;
-    throw new CommandError(`no scheduler answers at ${address}`, exitCode.unavailable, {
-      cause,
-      hint: 'is the cluster running? --scheduler HOST:PORT says where its scheduler is',
-    });
-  }
 }
 
 async function allRegions(client: GrpcSchedulerClient, signal?: AbortSignal): Promise<readonly RegionWithLeader[]> {

@@ -1,11 +1,11 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
+import { type KeyRange, splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
 import { shortened } from './text-width.ts';
 import { escapeTsvField } from './tsv-field.ts';
 
 /** Formats a region's range as shortened user keys, or names the other data that the range holds. */
-export function keyRangeText(range: { readonly startKey: Uint8Array; readonly endKey: Uint8Array }): string {
+export function keyRangeText(range: KeyRange): string {
   const users = userKeys.outerRange(range);
   const transactional = transactionalRangeText(range);
   if (users === undefined) return isCoordination(range) ? '(coordination)' : (transactional ?? '(unused)');
@@ -21,10 +21,7 @@ export function withUserKeys(description: string): string {
 }
 
 /** The keys of transactions in a range; `undefined` when it holds none. */
-function transactionalRangeText(range: {
-  readonly startKey: Uint8Array;
-  readonly endKey: Uint8Array;
-}): string | undefined {
+function transactionalRangeText(range: KeyRange): string | undefined {
   const inside = transactionalKeys.outerRange(range);
   if (inside === undefined) return undefined;
   const start = userKeyOf(range.startKey) ?? noKey;
@@ -47,7 +44,7 @@ const noKey = new Uint8Array(0);
 export const userKeys: KeySpace = new KeySpace(rawKeyPrefix);
 
 /** Keys that begin with `m` are those of the coordination machine, and have a region of their own. */
-function isCoordination({ startKey }: { readonly startKey: Uint8Array }): boolean {
+function isCoordination({ startKey }: KeyRange): boolean {
   return Buffer.from(startKey).toString() === 'm';
 }
 

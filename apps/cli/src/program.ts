@@ -77,50 +77,32 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
 }
 
 function baseProgram({ terminal, version }: ProgramWorld): Command {
-  const program = new Command('flotilla')
+  return new Command('flotilla')
     .description('Talks to a Flotilla cluster: reads and writes, loads files, shows status.')
     .version(version)
     .addOption(
-      new Option('--scheduler <host:port>', 'address of the scheduler or of a node; several are separated by commas')
-        .env('FLOTILLA_SCHEDULER')
+      globalOption('--scheduler <host:port>', 'address of the scheduler or of a node; several are separated by commas')
         .default('127.0.0.1:7400')
         .argParser(addresses),
     )
+    .addOption(globalOption('--certs <path>', 'directory of your certificates, for a cluster with TLS'))
     .addOption(
-      new Option('--certs <path>', 'directory of your certificates, for a cluster with TLS').env('FLOTILLA_CERTS'),
-    )
-    .addOption(
-      new Option(
+      globalOption(
         '--user <name>',
         'user name; asks for a password unless the directory of --certs has a certificate of this user',
-      )
-        .env('FLOTILLA_USER')
-        .argParser(userName),
+      ).argParser(userName),
     )
+    .addOption(globalOption('--user-password-file <path>', 'a file with the password of that user'))
     .addOption(
-      new Option('--user-password-file <path>', 'a file with the password of that user').env(
-        'FLOTILLA_USER_PASSWORD_FILE',
-      ),
-    )
-    .addOption(
-      new Option(
+      globalOption(
         '--etcd <endpoints>',
         'use an etcd cluster for locks, services and configuration; comma-separated addresses',
-      )
-        .env('FLOTILLA_ETCD')
-        .argParser(endpoints),
+      ).argParser(endpoints),
     )
-    .addOption(new Option('--etcd-user <name>', 'etcd user name; asks for the password').env('FLOTILLA_ETCD_USER'))
+    .addOption(globalOption('--etcd-user <name>', 'etcd user name; asks for the password'))
+    .addOption(globalOption('--etcd-password-file <path>', 'a file with the password of that user'))
     .addOption(
-      new Option('--etcd-password-file <path>', 'a file with the password of that user').env(
-        'FLOTILLA_ETCD_PASSWORD_FILE',
-      ),
-    )
-    .addOption(
-      new Option('--timeout-ms <ms>', 'timeout of each request')
-        .env('FLOTILLA_TIMEOUT_MS')
-        .default(10_000)
-        .argParser(wholeNumber(1, 3_600_000)),
+      globalOption('--timeout-ms <ms>', 'timeout of each request').default(10_000).argParser(wholeNumber(1, 3_600_000)),
     )
     .addOption(new Option('--json', 'print results as JSON').default(false))
     .showHelpAfterError('(flotilla --help lists the commands)')
@@ -132,7 +114,12 @@ function baseProgram({ terminal, version }: ProgramWorld): Command {
       writeErr: (text) => terminal.writeError(text),
     })
     .addHelpText('after', exitCodesHelp);
-  return program;
+}
+
+/** An option that the environment can give too: `--timeout-ms` as `FLOTILLA_TIMEOUT_MS`. */
+function globalOption(flags: string, description: string): Option {
+  const option = new Option(flags, description);
+  return option.env(`FLOTILLA_${option.name().replaceAll('-', '_').toUpperCase()}`);
 }
 
 /** Gives the errors of a command and of its subcommands their colour and their hints. */
@@ -187,9 +174,7 @@ function addDataCommands(program: Command, run: Run): void {
     .argument('[start]', 'first key (included)')
     .argument('[end]', 'last key (excluded)')
     .option('--prefix <text>', 'only keys with this prefix')
-    .addOption(
-      new Option('--limit <pairs>', 'maximum number of pairs').argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER)),
-    )
+    .option('--limit <pairs>', 'maximum number of pairs', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--reverse', 'in descending key order; START stays the low bound')
     .option('--keys-only', 'print no values')
     .action(runs(run, async () => (await import('./command/scan.ts')).scan, 'start', 'end'));
@@ -231,11 +216,7 @@ function addLoad(program: Command, run: Run): void {
     .option('--charset <name>', charsetHelp)
     .option('--skip-bad', 'skip malformed lines, and count them')
     .option('--restart', 'begin at the first line even if an earlier load stopped midway')
-    .addOption(
-      new Option('--concurrency <records>', 'number of records that are written concurrently')
-        .default(4_096)
-        .argParser(wholeNumber(1, 16_384)),
-    )
+    .option('--concurrency <records>', 'number of records that are written concurrently', wholeNumber(1, 16_384), 4_096)
     .action(runs(run, async () => (await import('./command/load.ts')).load, 'file'));
 }
 
@@ -301,12 +282,8 @@ function addPlayground(program: Command, run: Run): void {
     .command('playground')
     .description('run a scheduler and storage nodes together, restart what dies, clean up on Ctrl-C')
     .option('--data-dir <path>', 'directory for the data of all processes', './data/playground')
-    .addOption(
-      new Option('--base-port <port>', "the scheduler's port; node n listens 10 n above")
-        .default(7400)
-        .argParser(wholeNumber(1, 65_000)),
-    )
-    .addOption(new Option('--nodes <number>', 'number of storage nodes').default(3).argParser(wholeNumber(1, 9)))
+    .option('--base-port <port>', "the scheduler's port; node n listens 10 n above", wholeNumber(1, 65_000), 7400)
+    .option('--nodes <number>', 'number of storage nodes', wholeNumber(1, 9), 3)
     .option('--logs', 'show what the processes log here, rather than keep it in files')
     .addOption(
       new Option('--log-level <level>', 'log level of the nodes')

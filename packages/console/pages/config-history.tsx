@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigHistory, ConfigVersionView } from '../src/api/coordination.ts';
 import { useCardFocus } from './card-focus.ts';
+import { Notice } from './notice.tsx';
 import { moment } from './quantity.ts';
 import { Question } from './question.tsx';
 import { get, post } from './request.ts';
@@ -29,9 +30,7 @@ export function ConfigHistoryCard({ name, latest }: { readonly name: string; rea
         <h2 id="history-title">History of {name}</h2>
         <a href="#/coordination">Close</a>
       </header>
-      <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
-        {failure}
-      </p>
+      <Notice role="alert" text={failure} />
       <ol class="versions">
         {history?.versions.map((version, position) => (
           <li key={version.version}>

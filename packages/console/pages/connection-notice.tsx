@@ -1,13 +1,9 @@
 import type { Live } from './live.ts';
+import { Notice } from './notice.tsx';
 
 /** Explains why the data on a page are stale or missing, for as long as they are. */
 export function ConnectionNotice({ live }: { readonly live: Live<object> }) {
-  const text = noticeOf(live);
-  return (
-    <p role="status" class={text === '' ? 'notice hidden' : 'notice'}>
-      {text}
-    </p>
-  );
+  return <Notice role="status" text={noticeOf(live)} />;
 }
 
 function noticeOf({ isConnected, failures, values }: Live<object>): string {

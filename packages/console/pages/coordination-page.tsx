@@ -8,6 +8,7 @@ import type {
   PlaceView,
   ServiceView,
 } from '../src/api/coordination.ts';
+import { Column } from './column.tsx';
 import { ConfigHistoryCard } from './config-history.tsx';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { useLive } from './live.ts';
@@ -75,9 +76,9 @@ function Lines({ title, holder, lines }: LinesProps) {
       <table>
         <thead>
           <tr>
-            <th scope="col">Name</th>
-            <th scope="col">{holder}</th>
-            <th scope="col">Waiting</th>
+            <Column title="Name" />
+            <Column title={holder} />
+            <Column title="Waiting" />
           </tr>
         </thead>
         <tbody>
@@ -129,8 +130,8 @@ function Services({ services, count }: { readonly services: readonly ServiceView
       <table>
         <thead>
           <tr>
-            <th scope="col">Service</th>
-            <th scope="col">Instances</th>
+            <Column title="Service" />
+            <Column title="Instances" />
           </tr>
         </thead>
         <tbody>
@@ -181,9 +182,9 @@ function ConfigEntries({ entries, count, chosen }: ConfigEntriesProps) {
         <table class="pairs">
           <thead>
             <tr>
-              <th scope="col">Key</th>
-              <th scope="col">Value</th>
-              <th scope="col">Changed</th>
+              <Column title="Key" />
+              <Column title="Value" />
+              <Column title="Changed" />
             </tr>
           </thead>
           <tbody>
@@ -213,11 +214,9 @@ function Leases({ leases, count }: { readonly leases: readonly LeaseView[]; read
       <table class="leases">
         <thead>
           <tr>
-            <th scope="col">Lease</th>
-            <th scope="col" class="number">
-              Ends in
-            </th>
-            <th scope="col">Keys on it</th>
+            <Column title="Lease" />
+            <Column title="Ends in" kind="number" />
+            <Column title="Keys on it" />
           </tr>
         </thead>
         <tbody>

@@ -2,10 +2,12 @@ import { useState } from 'preact/hooks';
 import type { DataValue, PairView } from '../src/api/data.ts';
 import { useAnswer } from './answer.ts';
 import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
+import { Column } from './column.tsx';
 import { type DataPlace, linkTo, placeOf } from './data-place.ts';
 import { type KeyFormat, KeyFormatSelect, keyExamples, nameOfKey } from './key-format.tsx';
 import { useKeyList } from './key-list.ts';
 import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
+import { Notice } from './notice.tsx';
 import type { PageProps } from './page.ts';
 import { bytes, moment, span } from './quantity.ts';
 import { type EditOutcome, ValueEditor } from './value-editor.tsx';
@@ -64,9 +66,7 @@ function KeyBrowser({ place, round, onChange }: KeyBrowserProps) {
           </button>
         )}
       </div>
-      <p role="status" class={failure === '' && news === '' ? 'notice hidden' : 'notice'}>
-        {failure || news}
-      </p>
+      <Notice role="status" text={failure || news} />
       {isRawKeyMissing && <ElsewhereHint name={page.prefix} />}
       {isNew && <ValueEditor {...editing} pair={undefined} keyFormat={page?.pairs[0]?.tuple ? 'tuple' : format} />}
       {chosen !== undefined && !isNew && <ChosenKey key={`${chosen} ${round}`} {...editing} name={chosen} />}
@@ -89,21 +89,15 @@ function PairTable({ pairs, place }: { readonly pairs: readonly PairView[]; read
       <table class={collection === undefined ? 'pairs' : 'pairs entries'}>
         <thead>
           <tr>
-            <th scope="col">Key</th>
-            <th scope="col">Value</th>
+            <Column title="Key" />
+            <Column title="Value" />
             {collection !== undefined && (
               <>
-                <th scope="col" class="version">
-                  Version
-                </th>
-                <th scope="col" class="expiry">
-                  Expires
-                </th>
+                <Column title="Version" kind="version" />
+                <Column title="Expires" kind="expiry" />
               </>
             )}
-            <th scope="col" class="number">
-              Size
-            </th>
+            <Column title="Size" kind="number" />
           </tr>
         </thead>
         <tbody>

@@ -4,6 +4,7 @@ import type { Playground, PlaygroundAction, PlaygroundNode } from '../src/api/pl
 import { ConnectionNotice } from './connection-notice.tsx';
 import { HealthCard } from './health-card.tsx';
 import { useLive } from './live.ts';
+import { Notice } from './notice.tsx';
 import { RegionMatrix } from './region-matrix.tsx';
 import { mergeRegions, type RegionTable } from './region-table.ts';
 import { post } from './request.ts';
@@ -47,9 +48,7 @@ export function PlaygroundPage() {
     <>
       <ConnectionNotice live={live} />
       <p>Take a node away, and watch the others go on. Every acknowledged write survives.</p>
-      <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
-        {failure}
-      </p>
+      <Notice role="alert" text={failure} />
       <h2>Nodes</h2>
       <div class="cards nodes">
         {playground?.nodes.map((node) => (

@@ -1,5 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { RegionRow, ReplicaState } from '../src/api/regions.ts';
+import { Column } from './column.tsx';
 import { bytes, counted, rate } from './quantity.ts';
 import { useRegionOfKey } from './region-of-key.ts';
 import { isUnusual, type RegionTable, rowsWithLosses } from './region-table.ts';
@@ -76,9 +77,9 @@ export function RegionMatrix({
         <table class="matrix" aria-rowcount={rows.length + 1}>
           <thead>
             <tr aria-rowindex={1}>
-              <th scope="col">Region</th>
+              <Column title="Region" />
               {columns === undefined ? (
-                <th scope="col">Stores</th>
+                <Column title="Stores" />
               ) : (
                 columns.map((store) => (
                   <th key={store} scope="col" class="mark">
@@ -87,15 +88,9 @@ export function RegionMatrix({
                   </th>
                 ))
               )}
-              <th scope="col" class="number">
-                Size
-              </th>
-              <th scope="col" class="number">
-                Written
-              </th>
-              <th scope="col" class="number">
-                Read
-              </th>
+              <Column title="Size" kind="number" />
+              <Column title="Written" kind="number" />
+              <Column title="Read" kind="number" />
             </tr>
           </thead>
           <tbody>

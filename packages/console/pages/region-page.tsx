@@ -1,4 +1,4 @@
-import type { Heat, HeatChange, Regions } from '../src/api/regions.ts';
+import type { Heat } from '../src/api/regions.ts';
 import { ConnectionNotice } from './connection-notice.tsx';
 import { HeatChart } from './heat-chart.tsx';
 import { mergeHeat } from './heat-table.ts';
@@ -13,14 +13,9 @@ interface Topics {
   readonly heat: Heat;
 }
 
-const merges = {
-  regions: (change: Regions, before: RegionTable | undefined) => mergeRegions(change, before),
-  heat: (change: Heat | HeatChange, before: Heat | undefined) => mergeHeat(change, before),
-};
-
 /** Where the regions are, and which of them are busy. */
 export function RegionPage({ rest }: PageProps) {
-  const live = useLive<Topics>(['regions', 'heat'], merges);
+  const live = useLive<Topics>(['regions', 'heat'], { regions: mergeRegions, heat: mergeHeat });
   const { regions, heat } = live.values;
   const chosen = Number(rest) || undefined;
   return (

@@ -1,6 +1,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Playground } from '../src/api/playground.ts';
+import { useAnswer } from './answer.ts';
 import { CoordinationPage } from './coordination-page.tsx';
 import { DataBrowser } from './data-page.tsx';
 import { DecisionPage } from './decision-page.tsx';
@@ -9,7 +10,6 @@ import type { PageProps } from './page.ts';
 import { PlaygroundPage } from './playground-page.tsx';
 import { zone } from './quantity.ts';
 import { RegionPage } from './region-page.tsx';
-import { get } from './request.ts';
 
 interface Page {
   readonly path: string;
@@ -61,14 +61,8 @@ export function Shell() {
 
 /** Whether the node was started by a playground: only then is the Playground page offered. */
 function usePlayground(): boolean {
-  const [isPlayground, setPlayground] = useState(false);
-  useEffect(() => {
-    get<Playground>('api/playground').then(
-      ({ nodes }) => setPlayground(nodes.length > 0),
-      () => {},
-    );
-  }, []);
-  return isPlayground;
+  const answer = useAnswer<Playground>('api/playground', {});
+  return answer !== undefined && !(answer instanceof Error) && answer.nodes.length > 0;
 }
 
 function usePage(): { readonly page: Page; readonly rest: string } {

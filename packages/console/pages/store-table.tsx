@@ -1,4 +1,5 @@
 import type { StoreGlance } from '../src/api/glance.ts';
+import { Column } from './column.tsx';
 import { bytes, counted, rate, span, whole } from './quantity.ts';
 
 /** The table of stores with their load and disk space. */
@@ -10,20 +11,12 @@ export function StoreTable({ stores }: { readonly stores: readonly StoreGlance[]
         <table class="stores">
           <thead>
             <tr>
-              <th scope="col">Store</th>
-              <th scope="col" class="number">
-                Writes
-              </th>
-              <th scope="col" class="number">
-                Reads
-              </th>
-              <th scope="col" class="number">
-                Leader of
-              </th>
-              <th scope="col" class="number">
-                Data
-              </th>
-              <th scope="col">Disk</th>
+              <Column title="Store" />
+              <Column title="Writes" kind="number" />
+              <Column title="Reads" kind="number" />
+              <Column title="Leader of" kind="number" />
+              <Column title="Data" kind="number" />
+              <Column title="Disk" />
             </tr>
           </thead>
           <tbody>

@@ -4,6 +4,7 @@ import { type ByteFormat, formatOf, fromBase64, holdsJson, read, textOf, toBase6
 import { useCardFocus } from './card-focus.ts';
 import { EntryFactList, type ExpiryChoice, ExpiryField, ttlOf } from './entry-fields.tsx';
 import { KeyField, type KeyFormat, keyOfTyped, nameOfKey } from './key-format.tsx';
+import { Notice } from './notice.tsx';
 import { bytes } from './quantity.ts';
 import { Question } from './question.tsx';
 import { post } from './request.ts';
@@ -105,9 +106,7 @@ export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, 
       {isEditable && collection !== undefined && (
         <ExpiryField choice={expiry} hasExpiry={hasExpiry} onChange={setExpiry} />
       )}
-      <p role="alert" class={failure === '' ? 'notice hidden' : 'notice'}>
-        {failure}
-      </p>
+      <Notice role="alert" text={failure} />
       {isEditable && (
         <div class="controls">
           <button type="button" onClick={() => attempt(askToSave)}>

@@ -1,28 +1,18 @@
 import { nextTurn, type Runtime, type TimerHandle } from '@flotilla/runtime';
 import type { Demand } from '@flotilla/security';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { Playground, PlaygroundOrder, WorkloadOrder } from './api/playground.ts';
 import { ClusterAccess, type ConsoleCluster } from './cluster/cluster-access.ts';
 import { type Allows, readsAllCollections } from './data/key-permission.ts';
 import { failureOf } from './http/failure.ts';
 import { LiveFeed, type Topic } from './http/live-feed.ts';
 import { streamLive } from './http/live-stream.ts';
 import { servePageFiles } from './http/page-files.ts';
-import { addPlaygroundRoute } from './http/playground-route.ts';
+import { addPlaygroundRoute, type PlaygroundAccess } from './http/playground-route.ts';
 import { demandsOf, regionTopics } from './http/request-demand.ts';
 import { guardHeader, refusalOf } from './http/request-guard.ts';
 import { addRequestRoutes } from './http/request-routes.ts';
 import { withoutCollectionBounds } from './region/hidden-bounds.ts';
 import { createTopics, type FindTopic } from './topics.ts';
-
-/** The playground that the node runs in. */
-export interface PlaygroundAccess {
-  readonly state: Playground;
-  /** Resolves with the reason for a refusal, or an empty string. */
-  order(order: PlaygroundOrder): Promise<string>;
-  /** Starts or stops the playground's own writes. */
-  orderWorkload?(order: WorkloadOrder): void;
-}
 
 /** The options of {@link createConsole}. */
 export interface ConsoleOptions {

@@ -15,6 +15,7 @@ export {
 } from './api/playground.ts';
 export type { Decisions, OperatorView } from './api/regions.ts';
 export type { ConsoleCluster } from './cluster/cluster-access.ts';
-export { type Console, type ConsoleOptions, createConsole, type PlaygroundAccess } from './console.ts';
+export { type Console, type ConsoleOptions, createConsole } from './console.ts';
 export { copyHistories, type HistoryCopierOptions } from './history/history-copier.ts';
 export { type RememberedStore, StoreHistory, type StoreHistoryOptions } from './history/store-history.ts';
+export type { PlaygroundAccess } from './http/playground-route.ts';

@@ -48,6 +48,11 @@ export interface Instance extends InstanceId {
 /** The appid under which the nodes of the registry list themselves. */
 export const discoveryAppid = 'infra.discovery';
 
+/** The identity alone, without the other fields of an instance or a request. */
+export function idOf({ env, appid, zone, hostname }: InstanceId): InstanceId {
+  return { env, appid, zone, hostname };
+}
+
 /** A key for maps. Lengths stand before the parts, so that no text in one part can look like the border to the next. */
 export function appKey(env: string, appid: string): string {
   return `${env.length}:${env}${appid}`;

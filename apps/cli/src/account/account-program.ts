@@ -1,8 +1,7 @@
 import { Argument, type Command, Option } from 'commander';
 import { collectionName } from '../collection/collection-option.ts';
-import type { Run } from '../region/region-program.ts';
-import { areas, type RightArguments, rights } from './right-name.ts';
-import type { PasswordArguments, UserAddArguments } from './user-commands.ts';
+import { type Run, runs } from '../command-action.ts';
+import { areas, rights } from './right-name.ts';
 
 const roleHelp = `
 Rights: read or write keys, which are raw (put, get, scan), of transactions, of
@@ -32,9 +31,7 @@ export function addAccountCommands(program: Command, run: Run): void {
     auth
       .command(name)
       .description(description)
-      .action((_options: unknown, own: Command) =>
-        run(own, async () => (await import('./auth-commands.ts'))[command], {}),
-      );
+      .action(runs(run, async () => (await import('./auth-commands.ts'))[command]));
   }
 }
 
@@ -44,33 +41,25 @@ function addUsers(program: Command, run: Run): void {
   user
     .command('list')
     .description('every user with their roles')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./user-commands.ts')).userList, {}),
-    );
+    .action(runs(run, async () => (await import('./user-commands.ts')).userList));
   user
     .command('add')
     .description('add a user without roles; asks for a password')
     .argument('<name>')
     .addOption(passwordFile())
     .option('--no-password', 'the user is known by a certificate alone')
-    .action((name: string, options: Omit<UserAddArguments, 'user'>, command: Command) =>
-      run(command, async () => (await import('./user-commands.ts')).addUser, { ...options, user: name }),
-    );
+    .action(runs(run, async () => (await import('./user-commands.ts')).addUser, 'user'));
   user
     .command('passwd')
     .description('give a user another password')
     .argument('<name>')
     .addOption(passwordFile())
-    .action((name: string, options: Omit<PasswordArguments, 'user'>, command: Command) =>
-      run(command, async () => (await import('./user-commands.ts')).changePassword, { ...options, user: name }),
-    );
+    .action(runs(run, async () => (await import('./user-commands.ts')).changePassword, 'user'));
   user
     .command('delete')
     .description('delete a user; the logins and certificates of that name become invalid')
     .argument('<name>')
-    .action((name: string, _options: unknown, command: Command) =>
-      run(command, async () => (await import('./user-commands.ts')).deleteUser, { user: name }),
-    );
+    .action(runs(run, async () => (await import('./user-commands.ts')).deleteUser, 'user'));
   const changes = [
     ['grant', 'give a user a role', 'grantRole'],
     ['revoke', 'take a role from a user', 'revokeRole'],
@@ -81,9 +70,7 @@ function addUsers(program: Command, run: Run): void {
       .description(description)
       .argument('<name>')
       .argument('<role>')
-      .action((userName: string, role: string, _options: unknown, command: Command) =>
-        run(command, async () => (await import('./user-commands.ts'))[change], { user: userName, role }),
-      );
+      .action(runs(run, async () => (await import('./user-commands.ts'))[change], 'user', 'role'));
   }
 }
 
@@ -92,9 +79,7 @@ function addRoles(program: Command, run: Run): void {
   role
     .command('list')
     .description('list the roles with their permissions')
-    .action((_options: unknown, command: Command) =>
-      run(command, async () => (await import('./role-commands.ts')).roleList, {}),
-    );
+    .action(runs(run, async () => (await import('./role-commands.ts')).roleList));
   const whole = [
     ['add', 'add a role without permissions', 'addRole'],
     ['delete', 'delete a role, and revoke it from all users', 'deleteRole'],
@@ -104,9 +89,7 @@ function addRoles(program: Command, run: Run): void {
       .command(name)
       .description(description)
       .argument('<role>')
-      .action((roleName: string, _options: unknown, command: Command) =>
-        run(command, async () => (await import('./role-commands.ts'))[change], { role: roleName }),
-      );
+      .action(runs(run, async () => (await import('./role-commands.ts'))[change], 'role'));
   }
   const changes = [
     ['grant', 'grant a permission to a role', 'grantRight'],
@@ -128,17 +111,7 @@ function addRoles(program: Command, run: Run): void {
       .option('--hex', 'keys are written in hexadecimal')
       .option('--base64', 'keys are written in base64')
       .action(
-        (
-          roleName: string,
-          right: RightArguments['right'],
-          area: RightArguments['area'],
-          collection: string | undefined,
-          options: Omit<RightArguments, 'role' | 'right' | 'area' | 'collection'>,
-          command: Command,
-        ) =>
-          run(command, async () => (await import('./role-commands.ts'))[change], {
-            ...{ ...options, role: roleName, right, area, collection },
-          }),
+        runs(run, async () => (await import('./role-commands.ts'))[change], 'role', 'right', 'area', 'collection'),
       );
   }
 }

@@ -38,19 +38,14 @@ const hints: ReadonlyMap<string, string> = new Map([
 /** Calls etcd's service `Auth` of any node: users and roles are those of etcd's clients too. */
 export class AccountsClient {
   readonly #addresses: readonly string[];
-  readonly #context: CommandContext;
+  readonly #timeoutMs: number;
   readonly #runtime: Runtime;
   /** Without certificates, this login token alone identifies the caller. */
   readonly #login: string | undefined;
 
-  private constructor(
-    addresses: readonly string[],
-    context: CommandContext,
-    runtime: Runtime,
-    login: string | undefined,
-  ) {
+  private constructor(addresses: readonly string[], timeoutMs: number, runtime: Runtime, login: string | undefined) {
     this.#addresses = addresses;
-    this.#context = context;
+    this.#timeoutMs = timeoutMs;
     this.#runtime = runtime;
     this.#login = login;
   }
@@ -67,12 +62,8 @@ export class AccountsClient {
       certs === undefined && user !== undefined ? await logIn(user, options, runtime, context.terminal) : undefined;
     try {
       const stores = await client.getAllStores(signal);
-      return new AccountsClient(
-        stores.map(({ address }) => address).filter((address) => address !== ''),
-        context,
-        runtime,
-        login,
-      );
+      const addresses = stores.map(({ address }) => address).filter((address) => address !== '');
+      return new AccountsClient(addresses, timeoutMs, runtime, login);
     } finally {
       await client.close();
     }
@@ -82,23 +73,15 @@ export class AccountsClient {
   async call<Request, Response>(method: CodedMethod<Request, Response>, request: Partial<Request>): Promise<Response> {
     let failure: CallFailure | undefined;
     for (const address of this.#addresses) {
+      const options = { deadline: this.#runtime.clock.wallMs() + this.#timeoutMs, login: this.#login };
       try {
-        return await this.#ask(address, method, method.request.create(request));
+        return await callOnce(address, this.#runtime, method, method.request.create(request), options);
       } catch (error) {
         failure = error as CallFailure;
         if (failure.code !== grpcCode.unavailable) break;
       }
     }
     throw errorOf(failure);
-  }
-
-  #ask<Request, Response>(
-    address: string,
-    method: CodedMethod<Request, Response>,
-    request: Request,
-  ): Promise<Response> {
-    const deadline = this.#runtime.clock.wallMs() + this.#context.options.timeoutMs;
-    return callOnce(address, this.#runtime, method, request, { deadline, login: this.#login });
   }
 }
 

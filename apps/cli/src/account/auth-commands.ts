@@ -1,7 +1,6 @@
 import { etcdserverpb } from '@flotilla/protocol';
-import { type Command, CommandError } from '../command-context.ts';
+import { type Command, CommandError, printResult } from '../command-context.ts';
 import { AccountsClient } from './accounts-client.ts';
-import { tell } from './tell.ts';
 
 const { Auth } = etcdserverpb;
 type None = Readonly<Record<never, never>>;
@@ -11,10 +10,10 @@ export const enableAccounts: Command<None> = async (context) => {
   const accounts = await AccountsClient.connect(context);
   if (context.options.certs !== undefined) await ensureRoot(accounts);
   await accounts.call(Auth.authEnable, {});
-  return tell(
+  return printResult(
     context,
     { enabled: true },
-    'users log in with their passwords; a user with a certificate needs no password',
+    'users log in with their passwords; a user with a certificate needs no password\n',
   );
 };
 
@@ -24,7 +23,7 @@ export const disableAccounts: Command<None> = async (context) => {
   await accounts.call(Auth.authDisable, {});
   const certified = 'users with a certificate may still do only what was granted';
   const text = context.options.certs === undefined ? 'everybody may do everything' : `nobody can log in; ${certified}`;
-  return tell(context, { enabled: false }, text);
+  return printResult(context, { enabled: false }, `${text}\n`);
 };
 
 /** `auth status`. */
@@ -32,7 +31,7 @@ export const accountsStatus: Command<None> = async (context) => {
   const accounts = await AccountsClient.connect(context);
   const { authRevision, enabled } = await accounts.call(Auth.authStatus, {});
   const text = enabled ? 'users log in with their passwords' : 'nobody has to log in';
-  return tell(context, { enabled, revision: Number(authRevision) }, text);
+  return printResult(context, { enabled, revision: Number(authRevision) }, `${text}\n`);
 };
 
 /** etcd wants a user root. Where root is known by a certificate, that one needs no password. */

@@ -1,5 +1,5 @@
 import { authpb, etcdserverpb } from '@flotilla/protocol';
-import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 import { AccountsClient } from './accounts-client.ts';
@@ -7,7 +7,6 @@ import { grantedEntriesOf, splitGrantedEntries } from './collection-grant.ts';
 import { type GrantedKeys, grantedKeysOf, keysText } from './granted-keys.ts';
 import { areas, type RightArguments } from './right-name.ts';
 import { withRolesLocked } from './role-lock.ts';
-import { tell } from './tell.ts';
 
 const { Auth } = etcdserverpb;
 const { GrantArea, PermissionType } = authpb;
@@ -16,28 +15,22 @@ const { GrantArea, PermissionType } = authpb;
 export const addRole: Command<{ readonly role: string }> = async (context, { role }) => {
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.roleAdd, { name: role });
-  return tell(
-    context,
-    { role, state: 'added' },
-    `role ${role} is there; \`flotilla role grant ${role} …\` lets it do something`,
-  );
+  const next = `\`flotilla role grant ${role} …\` lets it do something`;
+  return printResult(context, { role, state: 'added' }, `role ${role} is there; ${next}\n`);
 };
 
 /** `role delete`. */
 export const deleteRole: Command<{ readonly role: string }> = async (context, { role }) => {
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.roleDelete, { role });
-  return tell(context, { role, state: 'deleted' }, `role ${role} is gone, and nobody has it any more`);
+  return printResult(context, { role, state: 'deleted' }, `role ${role} is gone, and nobody has it any more\n`);
 };
 
 /** `role grant`: one more right. */
 export const grantRight: Command<RightArguments> = async (context, args) => {
   await changeRight(context, args, (granted, wanted) => new Set([...granted, wanted]));
-  return tell(
-    context,
-    { role: args.role, granted: describeRight(args) },
-    `role ${args.role} may ${describeRight(args)}`,
-  );
+  const granted = describeRight(args);
+  return printResult(context, { role: args.role, granted }, `role ${args.role} may ${granted}\n`);
 };
 
 /** `role revoke`: one right less. */
@@ -48,10 +41,11 @@ export const revokeRight: Command<RightArguments> = async (context, args) => {
       hint: '`flotilla role list` shows what was granted, and for which keys',
     });
   });
-  return tell(
+  const revoked = describeRight(args);
+  return printResult(
     context,
-    { role: args.role, revoked: describeRight(args) },
-    `role ${args.role} may not ${describeRight(args)} any more by this grant`,
+    { role: args.role, revoked },
+    `role ${args.role} may not ${revoked} any more by this grant\n`,
   );
 };
 
@@ -62,7 +56,6 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
   const roles = await Promise.all(
     names.map(async (role) => ({ role, rights: rightsOf(await accounts.call(Auth.roleGet, { role })) })),
   );
-  if (context.options.json) return tell(context, { roles }, '');
   const table = new TextTable(context.terminal, ['role', 'may', 'of', 'keys'], { freeText: ['keys'] });
   for (const { rights: granted, role } of roles) {
     if (granted.length === 0) table.push(role, 'do nothing');
@@ -70,8 +63,7 @@ export const roleList: Command<Readonly<Record<never, never>>> = async (context)
       table.push(position === 0 ? role : '', right, collection === undefined ? area : `${area} ${collection}`, keys);
     }
   }
-  await context.terminal.write(table.toString());
-  return exitCode.ok;
+  return printResult(context, { roles }, table.toString());
 };
 
 type KeyRight = 'read' | 'write';

@@ -1,11 +1,10 @@
 import { etcdserverpb } from '@flotilla/protocol';
 import { userNamePattern } from '@flotilla/security';
-import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { readPassword } from '../password.ts';
 import { TextTable } from '../text-table.ts';
 import { AccountsClient } from './accounts-client.ts';
-import { tell } from './tell.ts';
 
 const { Auth } = etcdserverpb;
 
@@ -33,7 +32,7 @@ export const addUser: Command<UserAddArguments> = async (context, { password: ha
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.userAdd, { name, password, options: { noPassword: !hasPassword } });
   const next = `\`flotilla user grant ${name} ROLE\` gives a role, \`flotilla cert client ${name}\` makes a certificate`;
-  return tell(context, { user: name, state: 'added' }, `user ${name} is there; ${next}`);
+  return printResult(context, { user: name, state: 'added' }, `user ${name} is there; ${next}\n`);
 };
 
 /** `user passwd`: sets a new password and invalidates the logins made with the old one. */
@@ -41,17 +40,17 @@ export const changePassword: Command<PasswordArguments> = async (context, args) 
   const password = await askPassword(context, args);
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.userChangePassword, { name: args.user, password });
-  return tell(context, { user: args.user, state: 'changed' }, `user ${args.user} has another password`);
+  return printResult(context, { user: args.user, state: 'changed' }, `user ${args.user} has another password\n`);
 };
 
 /** `user delete`. */
 export const deleteUser: Command<{ readonly user: string }> = async (context, { user }) => {
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.userDelete, { name: user });
-  return tell(
+  return printResult(
     context,
     { user, state: 'deleted' },
-    `user ${user} is gone, and a certificate of that name opens nothing`,
+    `user ${user} is gone, and a certificate of that name opens nothing\n`,
   );
 };
 
@@ -59,7 +58,7 @@ export const deleteUser: Command<{ readonly user: string }> = async (context, { 
 export const grantRole: Command<{ readonly user: string; readonly role: string }> = async (context, { role, user }) => {
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.userGrantRole, { user, role });
-  return tell(context, { user, granted: role }, `user ${user} has the role ${role}`);
+  return printResult(context, { user, granted: role }, `user ${user} has the role ${role}\n`);
 };
 
 /** `user revoke`: takes a role away. */
@@ -69,7 +68,7 @@ export const revokeRole: Command<{ readonly user: string; readonly role: string 
 ) => {
   const accounts = await AccountsClient.connect(context);
   await accounts.call(Auth.userRevokeRole, { name, role });
-  return tell(context, { user: name, revoked: role }, `user ${name} does not have the role ${role}`);
+  return printResult(context, { user: name, revoked: role }, `user ${name} does not have the role ${role}\n`);
 };
 
 /** `user list`: every user with their roles. */
@@ -79,11 +78,9 @@ export const userList: Command<Readonly<Record<never, never>>> = async (context)
   const users = await Promise.all(
     names.map(async (name) => ({ user: name, roles: (await accounts.call(Auth.userGet, { name })).roles })),
   );
-  if (context.options.json) return tell(context, { users }, '');
   const table = new TextTable(context.terminal, ['user', 'roles']);
   for (const { roles, user } of users) table.push(user, roles.join(', '));
-  await context.terminal.write(table.toString());
-  return exitCode.ok;
+  return printResult(context, { users }, table.toString());
 };
 
 function askPassword({ terminal }: CommandContext, { passwordFile, user }: PasswordArguments): Promise<string> {

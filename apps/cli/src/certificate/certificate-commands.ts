@@ -84,8 +84,6 @@ export const createNodeCertificate: Command<NodeCertificateArguments> = async (c
   const hosts = host ?? (former === undefined ? [] : hostsOf(former));
   if (hosts.length === 0 && former === undefined)
     throw new CommandError('--host is required: the names and addresses by which the node is reached', exitCode.usage);
-  const authority = await home.readAuthority();
-  if (target !== home) await target.writeTrust(authority.certificate);
   await issue(context, home, { type: 'node' }, { days, renew }, [...new Set([...hosts, ...ownHosts])], target);
   const program = `flotilla-node --certs ${target.path} …`;
   await context.terminal.write(
@@ -116,8 +114,6 @@ export const createClientCertificate: Command<ClientCertificateArguments> = asyn
     const hint = '--renew replaces the certificate';
     throw new CommandError(`${path} is there`, exitCode.usage, { hint });
   }
-  const authority = await home.readAuthority();
-  if (target !== home) await target.writeTrust(authority.certificate);
   await issue(context, home, { type: 'user', name: user }, { days, renew }, [], target);
   const next = `Next: flotilla user add ${user} --no-password, and flotilla user grant ${user} ROLE\n`;
   await context.terminal.write(`  ${path}\n  ${join(target.path, `${user}.key`)}\n${user === 'root' ? '' : next}`);
@@ -141,8 +137,10 @@ async function issue(
   hosts: readonly string[],
   target = home,
 ): Promise<void> {
+  const authority = await home.readAuthority();
+  if (target !== home) await target.writeTrust(authority.certificate);
   const [notBefore, notAfter] = validity(context, days);
-  const certificate = await issueCertificate(await home.readAuthority(), { identity, hosts, notBefore, notAfter });
+  const certificate = await issueCertificate(authority, { identity, hosts, notBefore, notAfter });
   await target.write(identity.type === 'node' ? 'node' : identity.name, certificate, renew === true);
 }
 

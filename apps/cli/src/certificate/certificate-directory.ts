@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chown, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { chown, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, makeDirectoryDurably, replaceFileDurably } from '@flotilla/runtime';
+import { hasCode, makeDirectoryDurably, readIfThere, replaceFileDurably } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { CertificateWithKey } from './issue-certificate.ts';
@@ -82,9 +82,8 @@ export class CertificateDirectory {
 
 async function readText(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, 'utf8');
+    return (await readIfThere(path))?.toString();
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw new CommandError(`cannot read ${path}: ${(cause as Error).message}`, exitCode.badData, { cause });
   }
 }

@@ -1,8 +1,7 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Run, runs } from '../command-action.ts';
 import { wholeNumber } from '../option-number.ts';
-import type { Run } from '../region/region-program.ts';
-import type { ClientCertificateArguments, NodeCertificateArguments } from './certificate-commands.ts';
 
 const certificateHelp = `
 Certificates are kept in ./certs, or where --certs says. A node needs ca.crt,
@@ -33,21 +32,15 @@ export function addCertificateCommands(program: Command, run: Run): void {
     .description('create a certificate authority, and a client certificate for root')
     .addOption(days(3_650))
     .option('--renew', 'add a new authority beside the existing one')
-    .action((options: { readonly days: number; readonly renew?: boolean }, command: Command) =>
-      run(command, async () => (await import('./certificate-commands.ts')).initCertificates, options),
-    );
+    .action(runs(run, async () => (await import('./certificate-commands.ts')).initCertificates));
   certificate
     .command('node')
     .description('make the certificate of one node')
-    .addOption(
-      new Option('--host <hosts>', 'host names and IP addresses of the node, separated by commas').argParser(hosts),
-    )
+    .option('--host <hosts>', 'host names and IP addresses of the node, separated by commas', hosts)
     .option('--to <path>', 'directory for the files of another machine')
     .addOption(days(365))
     .option('--renew', 'replace the existing certificate')
-    .action((options: NodeCertificateArguments, command: Command) =>
-      run(command, async () => (await import('./certificate-commands.ts')).createNodeCertificate, options),
-    );
+    .action(runs(run, async () => (await import('./certificate-commands.ts')).createNodeCertificate));
   certificate
     .command('client')
     .description('make the client certificate of a user')
@@ -55,11 +48,7 @@ export function addCertificateCommands(program: Command, run: Run): void {
     .option('--to <path>', 'directory for the files of another machine')
     .addOption(days(365))
     .option('--renew', 'replace the existing certificate')
-    .action((user: string, options: Omit<ClientCertificateArguments, 'user'>, command: Command) =>
-      run(command, async () => (await import('./certificate-commands.ts')).createClientCertificate, {
-        ...{ ...options, user },
-      }),
-    );
+    .action(runs(run, async () => (await import('./certificate-commands.ts')).createClientCertificate, 'user'));
 }
 
 function hosts(text: string): readonly string[] {

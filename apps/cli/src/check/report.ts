@@ -1,4 +1,5 @@
 import { describeKeyRange } from '@flotilla/engine';
+import { groupBy } from '../group-by.ts';
 import { grouped, sizeText } from '../load/progress.ts';
 import type { Acceptance } from './accept-loss.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -113,14 +114,4 @@ function keysJson(keys: Keys) {
   if (keys === 'none') return { keys: keysText([keys]), range: null };
   const range = keys === 'any' ? { start: '', end: '' } : { start: hex(keys.start), end: hex(keys.end) };
   return { keys: keysText([keys]), range };
-}
-
-function groupBy<T>(items: readonly T[], nameOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(nameOf(item)) ?? [];
-    group.push(item);
-    groups.set(nameOf(item), group);
-  }
-  return groups;
 }

@@ -3,7 +3,7 @@ import { prefixEnd } from '@flotilla/region';
 import type { DataAccess } from '../cluster-connection.ts';
 import { type Command, CommandError, printResult } from '../command-context.ts';
 import { describeFailure } from '../failure.ts';
-import { grouped } from '../load/progress.ts';
+import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
@@ -18,15 +18,11 @@ export interface ImportArguments extends EncodingOptions {
 
 /** `collection import NAME --from KEYS`: copies keys into a collection, page after page. It can be repeated after a stop. */
 export const importKeys: Command<ImportArguments> = async (context, args) => {
-  const { interrupt, runtime, terminal } = context;
+  const { interrupt } = context;
   const prefix = bytesFromArgument('--prefix', args.prefix ?? '', encodingOf(args));
   let copied = 0;
-  const counted = () => `${grouped(copied)} key${copied === 1 ? '' : 's'}`;
   await withKeys(context, { in: args.name }, async (collection, connection) => {
-    const display = new ProgressDisplay(terminal, runtime.timers, () => {
-      const atMs = runtime.clock.monotonicMs();
-      return { records: copied, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined, atMs };
-    });
+    using display = new ProgressDisplay(context, () => ({ records: copied }));
     try {
       for await (const page of pairPages(pairsOf(connection, args.from, prefix, interrupt))) {
         await collection.putMany(page, interrupt);
@@ -34,15 +30,13 @@ export const importKeys: Command<ImportArguments> = async (context, args) => {
       }
     } catch (cause) {
       const hint = 'the same command copies all keys again';
-      if (interrupt.aborted) display.note(`interrupted after copying ${counted()}; ${hint}`);
+      if (interrupt.aborted) display.note(`interrupted after copying ${counted(copied, 'key')}; ${hint}`);
       if (copied === 0) throw cause;
       const { exitCode: code, message } = describeFailure(cause);
-      throw new CommandError(`stopped after copying ${counted()}: ${message}`, code, { cause, hint });
-    } finally {
-      display.close();
+      throw new CommandError(`stopped after copying ${counted(copied, 'key')}: ${message}`, code, { cause, hint });
     }
   });
-  return printResult(context, { ok: true, copied }, `copied ${counted()} into ${args.name}\n`);
+  return printResult(context, { ok: true, copied }, `copied ${counted(copied, 'key')} into ${args.name}\n`);
 };
 
 async function* pairsOf(

@@ -37,25 +37,18 @@ export const backup: Command<BackupArguments> = async (context, { dataDir, file 
 };
 
 function backUpRunning(context: CommandContext, file: string): Promise<BackupSize> {
-  const { interrupt: signal, runtime, terminal } = context;
+  const { interrupt: signal, terminal } = context;
   return withConnection(context, async (connection) => {
     // The backup would find the mark too, but perhaps after much has gone into a pipe.
     if ((await (await connection.records()).mark(signal)) !== undefined) throw new HalfRestoredError();
     let progress: BackupProgress = { pairs: 0, bytes: 0, totalBytes: undefined };
-    const display = new ProgressDisplay(terminal, runtime.timers, () => {
-      const { bytes, pairs, totalBytes } = progress;
-      return { records: pairs, skipped: 0, waiting: 0, bytes, totalBytes, atMs: runtime.clock.monotonicMs() };
+    using _display = new ProgressDisplay(context, () => ({ ...progress, records: progress.pairs }));
+    return await backUpCluster(await connection.backupSource(signal), await backupTarget(context, file), {
+      signal,
+      onProgress: (latest) => {
+        progress = latest;
+      },
+      onRepeat: ({ message }) => terminal.writeError(`${message}; beginning again\n`),
     });
-    try {
-      return await backUpCluster(await connection.backupSource(signal), await backupTarget(context, file), {
-        signal,
-        onProgress: (latest) => {
-          progress = latest;
-        },
-        onRepeat: ({ message }) => terminal.writeError(`${message}; beginning again\n`),
-      });
-    } finally {
-      display.close();
-    }
   });
 }

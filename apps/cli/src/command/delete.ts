@@ -3,7 +3,7 @@ import type { InCollection } from '../collection/collection-option.ts';
 import { type Command, type CommandContext, CommandError, printOk, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
-import { grouped } from '../load/progress.ts';
+import { counted } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { withKeys } from '../with-keys.ts';
@@ -41,28 +41,22 @@ async function deleteKey(context: CommandContext, args: InCollection, key: Uint8
 }
 
 async function deletePrefix(context: CommandContext, args: InCollection, prefix: Uint8Array): Promise<number> {
-  const { interrupt, runtime, terminal } = context;
+  const { interrupt } = context;
   let deleted = 0;
-  const counted = () => `${grouped(deleted)} key${deleted === 1 ? '' : 's'}`;
   const onProgress = (count: number): void => {
     deleted = count;
   };
   await withKeys(context, args, async (keys) => {
-    const display = new ProgressDisplay(terminal, runtime.timers, () => {
-      const atMs = runtime.clock.monotonicMs();
-      return { records: deleted, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined, atMs };
-    });
+    using display = new ProgressDisplay(context, () => ({ records: deleted }));
     try {
       await keys.deleteRange({ start: prefix, end: prefixEnd(prefix) }, onProgress, interrupt);
     } catch (cause) {
       const hint = 'run the same command again to delete the rest';
-      if (interrupt.aborted) display.note(`interrupted after deleting ${counted()}; ${hint}`);
+      if (interrupt.aborted) display.note(`interrupted after deleting ${counted(deleted, 'key')}; ${hint}`);
       const { exitCode: code, message } = describeFailure(cause);
       if (deleted === 0 && code !== exitCode.outcomeUnknown) throw cause;
-      throw new CommandError(`stopped after deleting ${counted()}: ${message}`, code, { cause, hint });
-    } finally {
-      display.close();
+      throw new CommandError(`stopped after deleting ${counted(deleted, 'key')}: ${message}`, code, { cause, hint });
     }
   });
-  return printResult(context, { ok: true, deleted }, `deleted ${counted()}\n`);
+  return printResult(context, { ok: true, deleted }, `deleted ${counted(deleted, 'key')}\n`);
 }

@@ -6,7 +6,7 @@ import type { InCollection } from '../collection/collection-option.ts';
 import type { Command, CommandContext } from '../command-context.ts';
 import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
-import { grouped } from '../load/progress.ts';
+import { counted } from '../load/progress.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
 import { withKeys } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
@@ -35,7 +35,7 @@ export const exportPairs: Command<ExportArguments> = async (context, args) => {
     return exitCode.ok;
   }
   const count = await writeWholeFile(args.file, (write) => exportTo(write, context, format, args));
-  terminal.writeError(`wrote ${grouped(count)} record${count === 1 ? '' : 's'} to ${args.file}\n`);
+  terminal.writeError(`wrote ${counted(count, 'record')} to ${args.file}\n`);
   return exitCode.ok;
 };
 

@@ -1,4 +1,5 @@
-import { type TextEncoding, textFromBytes, utf8FromBytes } from '../text-encoding.ts';
+import { utf8TextOf } from '@flotilla/runtime';
+import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 
 /**
  * A pair as one line of NDJSON that `load` reads back byte for byte. Where UTF-8 was asked for and the bytes are not, the
@@ -6,8 +7,8 @@ import { type TextEncoding, textFromBytes, utf8FromBytes } from '../text-encodin
  */
 export function jsonPair(key: Uint8Array, value: Uint8Array | undefined, encoding: TextEncoding): string {
   if (encoding === 'utf8') {
-    const keyText = utf8FromBytes(key);
-    const valueText = value === undefined ? undefined : utf8FromBytes(value);
+    const keyText = utf8TextOf(key);
+    const valueText = value === undefined ? undefined : utf8TextOf(value);
     const isText = keyText !== undefined && (value === undefined) === (valueText === undefined);
     if (isText) return JSON.stringify({ key: keyText, value: valueText });
     return jsonPair(key, value, 'base64');

@@ -84,13 +84,12 @@ async function run(
     onSkipped: (line, reason) => skips.add(line, reason),
     interrupt,
   });
-  const display = new ProgressDisplay(terminal, runtime.timers, () => ({
+  const display = new ProgressDisplay(context, () => ({
     records: loader.records,
     skipped: loader.skipped,
     waiting: writer.waiting,
     bytes: loader.prefix.offset,
     totalBytes: input.totalBytes,
-    atMs: runtime.clock.monotonicMs(),
   }));
   const checkpoints = runtime.timers.every(checkpointPeriodMs, () => keeper?.keep(loader.prefix));
   const beganMs = runtime.clock.monotonicMs();
@@ -99,7 +98,7 @@ async function run(
     end = await loader.run();
   } finally {
     checkpoints.cancel();
-    display.close();
+    display[Symbol.dispose]();
   }
   skips.close();
   if (end.type === 'complete') await keeper?.remove();

@@ -7,6 +7,7 @@ import { type ClusterRecords, isMachineRecord } from '../backup/cluster-records.
 import { applySettings } from '../backup/scheduler-settings.ts';
 import { Succession } from '../backup/succession.ts';
 import type { ClusterConnection } from '../cluster-connection.ts';
+import { pairPages } from '../collection/pair-pages.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped, shortDuration, sizeText } from '../load/progress.ts';
@@ -20,12 +21,10 @@ export interface RestoreArguments {
   readonly check?: boolean | undefined;
 }
 
-type Records = readonly raft_serverpb.KeyValue[];
-
 /** Pages that are written at once. */
 const pagesAtOnce = 4;
-/** Bytes of records that the coordination machine gets in one command, about. */
-const machineBytes = 512 * 1024;
+/** The records that the coordination machine gets in one command. */
+const machinePage = { fullBytes: 512 * 1024, maxPairs: Number.POSITIVE_INFINITY };
 
 /**
  * `restore FILE`: brings a backup into a new cluster. Nothing is written before the whole file was found to be as it was written. A pipe
@@ -150,23 +149,18 @@ async function begin({ interrupt, terminal }: CommandContext, records: ClusterRe
 
 /** Hands the pages to `take`, a few at a time, and shows how much of the file is done. */
 async function readPages(
-  { interrupt, runtime, terminal }: CommandContext,
+  context: CommandContext,
   file: BackupFile,
   take: (page: flotillapb.CutPage, offset: number) => Promise<void>,
 ): Promise<void> {
-  const done = { records: 0, bytes: 0 };
-  const sample = () => ({ ...done, skipped: 0, waiting: 0, totalBytes: file.bytes, atMs: runtime.clock.monotonicMs() });
-  const display = new ProgressDisplay(terminal, runtime.timers, sample);
-  try {
-    await runBounded(file.pages(), pagesAtOnce, async ({ offset, page }) => {
-      interrupt.throwIfAborted();
-      await take(page, offset);
-      done.records += page.pairs.length;
-      done.bytes = Math.max(done.bytes, offset);
-    });
-  } finally {
-    display.close();
-  }
+  const done = { records: 0, bytes: 0, totalBytes: file.bytes };
+  using _display = new ProgressDisplay(context, () => done);
+  await runBounded(file.pages(), pagesAtOnce, async ({ offset, page }) => {
+    context.interrupt.throwIfAborted();
+    await take(page, offset);
+    done.records += page.pairs.length;
+    done.bytes = Math.max(done.bytes, offset);
+  });
 }
 
 async function writePage(
@@ -178,20 +172,7 @@ async function writePage(
   const isOfMachine = ({ key }: raft_serverpb.KeyValue): boolean => cf === 'default' && isMachineRecord(key);
   const others = pairs.filter((pair) => !isOfMachine(pair));
   if (others.length > 0) await records.put(cf, others, signal);
-  for (const some of inPieces(pairs.filter(isOfMachine))) {
+  for await (const some of pairPages(pairs.filter(isOfMachine), machinePage)) {
     await records.restoreMachine({ backupId, records: [...some] }, signal);
   }
-}
-
-function* inPieces(pairs: Records): Generator<Records> {
-  let first = 0;
-  let bytes = 0;
-  for (const [position, { key, value }] of pairs.entries()) {
-    bytes += key.length + value.length;
-    if (bytes < machineBytes) continue;
-    yield pairs.slice(first, position + 1);
-    first = position + 1;
-    bytes = 0;
-  }
-  if (first < pairs.length) yield pairs.slice(first);
 }

@@ -6,7 +6,7 @@ import type { InCollection } from '../collection/collection-option.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
-import { grouped } from '../load/progress.ts';
+import { counted } from '../load/progress.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
@@ -38,8 +38,7 @@ export const scan: Command<ScanArguments> = async (context, args) => {
       printed += page.length;
     }
     if (context.terminal.isOutputTty && context.terminal.isErrorTty) {
-      const noun = printed === 1 ? 'record' : 'records';
-      context.terminal.writeError(`${context.terminal.style('error', 'dim', `${grouped(printed)} ${noun}`)}\n`);
+      context.terminal.writeError(`${context.terminal.style('error', 'dim', counted(printed, 'record'))}\n`);
     }
     return exitCode.ok;
   });

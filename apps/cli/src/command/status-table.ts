@@ -1,5 +1,5 @@
 import { keyRangeText } from '../key-range-text.ts';
-import { grouped } from '../load/progress.ts';
+import { counted, grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Cell, TextTable } from '../text-table.ts';
 import type { ClusterOverview, PeerStatus, RegionOverview, StoreOverview } from './cluster-overview.ts';
@@ -17,7 +17,7 @@ export function* renderStatus(overview: ClusterOverview, terminal: Terminal): Ge
       regions.push(...peerRow(region, peer, position === 0));
     }
   }
-  const counts = [count(overview.stores.length, 'store'), count(overview.regions.length, 'region')];
+  const counts = [counted(overview.stores.length, 'store'), counted(overview.regions.length, 'region')];
   yield `cluster ${overview.clusterId}: ${counts.join(', ')}\n`;
   yield* stores.pages();
   yield* regions.pages();
@@ -45,8 +45,4 @@ function peerRow({ region }: RegionOverview, status: PeerStatus, isFirst: boolea
           report.firstIndex > report.lastIndex ? 'empty' : `${grouped(report.firstIndex)}–${grouped(report.lastIndex)}`,
         ];
   return [...about, String(peer.id), String(peer.storeId), role, ...figures];
-}
-
-function count(number: number, noun: string): string {
-  return `${grouped(number)} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -1,9 +1,9 @@
 import type { StoreReport } from '@flotilla/client';
 import { type flotillapb, metapb } from '@flotilla/protocol';
 import { type RegionWithLeader, unlessUnimplemented } from '@flotilla/scheduler-client';
-
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { groupBy } from '../group-by.ts';
 import { TextTable } from '../text-table.ts';
 import type { ClusterOverview } from './cluster-overview.ts';
 import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
@@ -80,20 +80,15 @@ export function overviewOf(
       })),
     };
   });
-  const regionsOn = countBy(regionOverviews.flatMap(({ peers }) => peers.map(({ peer }) => peer.storeId)));
-  const leadersOn = countBy(regionOverviews.map(({ leader }) => leader?.storeId));
+  const peers = regions.flatMap(({ region }) => region.peers);
+  const regionsOn = groupBy(peers, ({ storeId }) => storeId);
+  const leadersOn = groupBy(regionOverviews, ({ leader }) => leader?.storeId);
   const stores = reports.map((report) => ({
     report,
-    regions: regionsOn.get(report.store.id) ?? 0,
-    leaders: leadersOn.get(report.store.id) ?? 0,
+    regions: regionsOn.get(report.store.id)?.length ?? 0,
+    leaders: leadersOn.get(report.store.id)?.length ?? 0,
   }));
   return { clusterId, stores, regions: regionOverviews };
-}
-
-function countBy<Key>(keys: readonly Key[]): ReadonlyMap<Key, number> {
-  const counts = new Map<Key, number>();
-  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
-  return counts;
 }
 
 function leaderOf(reports: readonly (flotillapb.RegionStatus | undefined)[]): metapb.Peer | undefined {

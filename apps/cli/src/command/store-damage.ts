@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { grouped } from '../load/progress.ts';
+import { counted, grouped } from '../load/progress.ts';
 import type { Terminal, TextStyle } from '../terminal.ts';
 import type { StoreOverview } from './cluster-overview.ts';
 
@@ -22,8 +22,8 @@ function notesOf(damage: flotillapb.DamageReport): (readonly [TextStyle, string]
   const rebuilding = damage.damagedRegionIds.filter((id) => !sole.has(id));
   const notes: (readonly [TextStyle, string])[] = [];
   if (damagedRanges > 0) {
-    const ranges = `${grouped(damagedRanges)} damaged ${damagedRanges === 1 ? 'range' : 'ranges'} of keys`;
-    notes.push(['red', `has ${ranges}, in ${damagedFiles.join(', ')}; its log names the keys`]);
+    const ranges = counted(damagedRanges, 'damaged range');
+    notes.push(['red', `has ${ranges} of keys, in ${damagedFiles.join(', ')}; its log names the keys`]);
   }
   if (soleRegionIds.length > 0) {
     const cure =
@@ -31,12 +31,7 @@ function notesOf(damage: flotillapb.DamageReport): (readonly [TextStyle, string]
     notes.push(['red', `has the only copy of the damaged keys in ${regionsText(soleRegionIds)}; ${cure}`]);
   }
   if (rebuilding.length > 0) notes.push(['yellow', `is rebuilding ${regionsText(rebuilding)} from other stores`]);
-  if (replicasRebuilt > 0) {
-    notes.push([
-      'dim',
-      `has rebuilt ${grouped(replicasRebuilt)} damaged ${replicasRebuilt === 1 ? 'replica' : 'replicas'}`,
-    ]);
-  }
+  if (replicasRebuilt > 0) notes.push(['dim', `has rebuilt ${counted(replicasRebuilt, 'damaged replica')}`]);
   if (storeRenewal !== undefined) {
     const { formerStoreId, isFinished } = storeRenewal;
     const verb = isFinished ? 'has replaced' : 'is replacing';

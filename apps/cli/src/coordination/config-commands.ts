@@ -1,6 +1,6 @@
 import type { ConfigChange, ConfigValue, ConfigVersion } from '@flotilla/coordination';
-import { untilAborted } from '@flotilla/runtime';
-import { type Command, type CommandContext, CommandError } from '../command-context.ts';
+import { untilAborted, utf8TextOf } from '@flotilla/runtime';
+import { type Command, type CommandContext, CommandError, jsonText, printResult } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { escapeTsvField } from '../tsv-field.ts';
 import { withCoordinator } from './with-coordinator.ts';
@@ -20,14 +20,12 @@ export interface ConfigWriteArguments extends ConfigKeyArguments {
 /** `config get KEY`: prints the value as it is stored, or with `--at` that of an earlier version. */
 export const configGet: Command<ConfigKeyArguments & { readonly at?: bigint | undefined }> = (context, { key, at }) =>
   withCoordinator(context, async (coordinator) => {
-    const { terminal, options, interrupt: signal } = context;
+    const { terminal, interrupt: signal } = context;
     const center = coordinator.configCenter();
     const found =
       at === undefined ? await center.get(key, { signal }) : await center.getHistoryVersion(key, at, { signal });
     if (found?.value === undefined) return notFound(context);
-    if (options.json) await terminal.write(`${json(found)}\n`);
-    else await terminal.write(terminal.isOutputTty ? `${found.value}\n` : found.value);
-    return exitCode.ok;
+    return printResult(context, found, terminal.isOutputTty ? `${found.value}\n` : found.value);
   });
 
 /** `config set KEY VALUE`: sets a value and prints its version. */
@@ -53,7 +51,7 @@ export const configList: Command<{ readonly prefix: string }> = (context, { pref
   withCoordinator(context, async (coordinator) => {
     const { values } = await coordinator.configCenter().list(prefix, { signal: context.interrupt });
     for (const found of values) {
-      const line = context.options.json ? json(found) : tsv(found.key, String(found.version), found.value);
+      const line = context.options.json ? jsonText(found) : tsv(found.key, String(found.version), found.value);
       await context.terminal.write(`${line}\n`);
     }
     return exitCode.ok;
@@ -65,7 +63,7 @@ export const configHistory: Command<ConfigKeyArguments & { readonly limit: numbe
     const versions = await coordinator.configCenter().getHistory(key, limit, { signal: context.interrupt });
     if (versions.length === 0) return notFound(context);
     if (context.options.json) {
-      for (const version of versions) await context.terminal.write(`${json(version)}\n`);
+      for (const version of versions) await context.terminal.write(`${jsonText(version)}\n`);
     } else await context.terminal.write(await historyTable(context, versions));
     return exitCode.ok;
   });
@@ -84,20 +82,12 @@ export const configDiff: Command<ConfigKeyArguments & { readonly from: bigint; r
   { key, from, to },
 ) =>
   withCoordinator(context, async (coordinator) => {
-    const { terminal, options, interrupt: signal } = context;
+    const { terminal, interrupt: signal } = context;
     const { lines, json: fields } = await coordinator.configCenter().diff(key, from, to, { signal });
-    if (options.json) {
-      await terminal.write(
-        `${JSON.stringify({ key, from: String(from), to: String(to), lines, fields: fields ?? null })}\n`,
-      );
-      return exitCode.ok;
-    }
     const marks = { same: ' ', removed: '-', added: '+' } as const;
     const styles = { same: 'reset', removed: 'red', added: 'green' } as const;
-    for (const { type, line } of lines) {
-      await terminal.write(`${terminal.style('output', styles[type], `${marks[type]}${line}`)}\n`);
-    }
-    return exitCode.ok;
+    const shown = lines.map(({ type, line }) => `${terminal.style('output', styles[type], `${marks[type]}${line}`)}\n`);
+    return printResult(context, { key, from, to, lines, fields: fields ?? null }, shown.join(''));
   });
 
 /** Which changes to show. */
@@ -122,7 +112,7 @@ export const configWatch: Command<ConfigWatchArguments> = (context, { key, prefi
   });
 
 function changeLines(change: ConfigChange, asJson: boolean): string {
-  if (asJson) return `${json(change)}\n`;
+  if (asJson) return `${jsonText(change)}\n`;
   const { type, version } = change;
   if (type !== 'reset') return `${tsv(type, change.key, String(version), change.newValue ?? '')}\n`;
   const values = change.values.map((found) => tsv('value', found.key, String(found.version), found.value));
@@ -143,9 +133,8 @@ async function historyTable({ terminal }: CommandContext, versions: readonly Con
 /** Enough of a value to know it by. */
 const shownColumns = 60;
 
-async function tellVersion({ terminal, options }: CommandContext, written: ConfigValue): Promise<number> {
-  await terminal.write(options.json ? `${json(written)}\n` : `${written.version}\n`);
-  return exitCode.ok;
+function tellVersion(context: CommandContext, written: ConfigValue): Promise<number> {
+  return printResult(context, written, `${written.version}\n`);
 }
 
 function notFound({ terminal }: CommandContext): number {
@@ -156,16 +145,9 @@ function notFound({ terminal }: CommandContext): number {
 async function readInput({ terminal }: CommandContext): Promise<string> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of terminal.input) chunks.push(chunk);
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.concat(chunks));
-  } catch (cause) {
-    throw new CommandError('VALUE is not UTF-8', exitCode.badData, { cause });
-  }
-}
-
-/** Versions are texts, because numbers of JSON hold no more than 53 bits. */
-function json(value: unknown): string {
-  return JSON.stringify(value, (_name, field: unknown) => (typeof field === 'bigint' ? String(field) : field));
+  const text = utf8TextOf(Buffer.concat(chunks));
+  if (text === undefined) throw new CommandError('VALUE is not UTF-8', exitCode.badData);
+  return text;
 }
 
 function tsv(...fields: readonly string[]): string {

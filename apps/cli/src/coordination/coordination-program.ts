@@ -20,15 +20,12 @@ function addLock(program: Command, run: Run): void {
     .argument('<name>', 'the lock')
     .argument('<command...>', 'after --: the command and its arguments')
     .addOption(ttlOption())
-    .addOption(
-      new Option('--wait-ms <ms>', 'how long to wait for the lock; default: no limit').argParser(
-        wholeNumber(0, 86_400_000),
-      ),
-    )
-    .addOption(
-      new Option('--kill-after-ms <ms>', 'how long the command may take to end when the lock is lost')
-        .default(5_000)
-        .argParser(wholeNumber(0, 3_600_000)),
+    .option('--wait-ms <ms>', 'how long to wait for the lock; default: no limit', wholeNumber(0, 86_400_000))
+    .option(
+      '--kill-after-ms <ms>',
+      'how long the command may take to end when the lock is lost',
+      wholeNumber(0, 3_600_000),
+      5_000,
     )
     .addHelpText('after', lockHelp)
     .action(runs(run, async () => (await import('./lock.ts')).lock, 'name', 'command'));
@@ -88,7 +85,7 @@ function addConfig(program: Command, run: Run): void {
     .command('get')
     .description('print a value as it is stored; exits with 1 when there is none')
     .argument('<key>')
-    .addOption(new Option('--at <version>', 'the value of an earlier version').argParser(version))
+    .option('--at <version>', 'the value of an earlier version', version)
     .action(runs(run, async () => (await import('./config-commands.ts')).configGet, 'key'));
   withNote(config.command('set'))
     .description('set a value, and print its version')
@@ -111,7 +108,7 @@ function addConfig(program: Command, run: Run): void {
     .argument('<key>')
     .option('--prefix', 'all keys that begin with <key>')
     .option('--initial', 'print the present values first')
-    .addOption(new Option('--from <version>', 'changes of this version and later ones').argParser(version))
+    .option('--from <version>', 'changes of this version and later ones', version)
     .action(runs(run, async () => (await import('./config-commands.ts')).configWatch, 'key'));
 }
 
@@ -120,9 +117,7 @@ function addHistory(config: Command, run: Run): void {
     .command('history')
     .description('show the latest versions of a key, deleted or not, the oldest first')
     .argument('<key>')
-    .addOption(
-      new Option('--limit <versions>', 'maximum number of versions').default(20).argParser(wholeNumber(1, 1_000_000)),
-    )
+    .option('--limit <versions>', 'maximum number of versions', wholeNumber(1, 1_000_000), 20)
     .action(runs(run, async () => (await import('./config-commands.ts')).configHistory, 'key'));
   config
     .command('diff')
@@ -140,11 +135,7 @@ function addHistory(config: Command, run: Run): void {
 
 function withNote(command: Command): Command {
   return command
-    .addOption(
-      new Option('--if-version <version>', 'only if this version is there; 0: only if there is none').argParser(
-        version,
-      ),
-    )
+    .option('--if-version <version>', 'only if this version is there; 0: only if there is none', version)
     .addOption(new Option('--author <name>', 'kept in the history').env('FLOTILLA_AUTHOR'))
     .option('--comment <text>', 'kept in the history');
 }

@@ -9,6 +9,7 @@ import { firstAborted } from '@flotilla/runtime';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { describeFailure } from '../failure.ts';
+import { groupBy } from '../group-by.ts';
 import { TextTable } from '../text-table.ts';
 
 /** Selects the registry and the scope within it. */
@@ -26,14 +27,8 @@ export interface AppsArguments extends RegistryArguments {
 /** `discovery apps`: the apps, with how many instances they have. */
 export const apps: Command<AppsArguments> = (context, args) =>
   withOperator(context, args, async (operator) => {
-    const found = new Map<string, Instance[]>();
-    for (const instance of await operator.instances()) {
-      if (args.allEnvs !== true && instance.env !== args.env) continue;
-      const key = JSON.stringify([instance.env, instance.appid]);
-      const known = found.get(key);
-      if (known === undefined) found.set(key, [instance]);
-      else known.push(instance);
-    }
+    const shown = (await operator.instances()).filter(({ env }) => args.allEnvs === true || env === args.env);
+    const found = groupBy(shown, ({ env, appid }) => JSON.stringify([env, appid]));
     const rows = [...found.values()].map((list) => ({
       env: list[0]?.env ?? '',
       app: list[0]?.appid ?? '',

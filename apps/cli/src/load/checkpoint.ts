@@ -1,5 +1,5 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
-import { renameFile } from '@flotilla/runtime';
+import { rm, writeFile } from 'node:fs/promises';
+import { readIfThere, renameFile } from '@flotilla/runtime';
 
 /** Where a load writes. */
 export interface LoadTarget {
@@ -29,15 +29,10 @@ export function checkpointPath(inputPath: string): string {
 
 /** The checkpoint of an input; `undefined` when there is none, or none that can be used. */
 export async function readCheckpoint(inputPath: string): Promise<LoadCheckpoint | undefined> {
-  let text: string;
+  const bytes = await readIfThere(checkpointPath(inputPath));
+  if (bytes === undefined) return undefined;
   try {
-    text = await readFile(checkpointPath(inputPath), 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-  try {
-    const parsed = JSON.parse(text) as unknown;
+    const parsed = JSON.parse(bytes.toString()) as unknown;
     return isCheckpoint(parsed) ? parsed : undefined;
   } catch {
     return undefined;

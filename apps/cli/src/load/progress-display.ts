@@ -1,11 +1,13 @@
-import type { TimerHandle, Timers } from '@flotilla/runtime';
+import type { TimerHandle } from '@flotilla/runtime';
+import type { CommandContext } from '../command-context.ts';
 import type { Terminal } from '../terminal.ts';
 import { ProgressRate, type ProgressSample, progressLine } from './progress.ts';
 
 const redrawMs = 200;
 const plainMs = 5_000;
+const nothingDone = { records: 0, skipped: 0, waiting: 0, bytes: 0, totalBytes: undefined };
 
-/** Shows a load's progress on standard error: a bar that redraws itself on a terminal, now and then a line elsewhere. */
+/** Shows a command's progress on standard error: a bar that redraws itself on a terminal, now and then a line elsewhere. */
 export class ProgressDisplay {
   readonly #terminal: Terminal;
   readonly #sample: () => ProgressSample;
@@ -13,11 +15,12 @@ export class ProgressDisplay {
   readonly #timer: TimerHandle;
   #drawn = false;
 
-  constructor(terminal: Terminal, timers: Timers, sample: () => ProgressSample) {
+  /** @param figures Returns the figures that the work counts, as they are now. */
+  constructor({ runtime, terminal }: CommandContext, figures: () => Partial<ProgressSample>) {
     this.#terminal = terminal;
-    this.#sample = sample;
-    this.#rate.add(sample());
-    this.#timer = timers.every(terminal.isErrorTty ? redrawMs : plainMs, () => this.#draw());
+    this.#sample = () => ({ ...nothingDone, ...figures(), atMs: runtime.clock.monotonicMs() });
+    this.#rate.add(this.#sample());
+    this.#timer = runtime.timers.every(terminal.isErrorTty ? redrawMs : plainMs, () => this.#draw());
   }
 
   /** Writes a message above the bar. */
@@ -27,7 +30,7 @@ export class ProgressDisplay {
   }
 
   /** Ends the display and leaves no bar behind. */
-  close(): void {
+  [Symbol.dispose](): void {
     this.#timer.cancel();
     this.#erase();
   }

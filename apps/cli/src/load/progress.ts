@@ -61,6 +61,11 @@ export function grouped(value: number): string {
   return String(value).replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
+/** A count with its noun: `1 region`, `2,000 regions`. */
+export function counted(count: number, noun: string): string {
+  return `${grouped(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 /** Seconds as `42 s`, `3 min 05 s` or `2 h 07 min`. */
 export function shortDuration(seconds: number): string {
   const whole = Math.max(0, Math.round(seconds));

@@ -1,4 +1,5 @@
-import { bytesFromText, describeEncoding, type TextEncoding, utf8FromBytes } from '../text-encoding.ts';
+import { utf8TextOf } from '@flotilla/runtime';
+import { bytesFromText, describeEncoding, type TextEncoding } from '../text-encoding.ts';
 import { unescapeTsvField } from '../tsv-field.ts';
 
 /** The formats that `load` reads line by line. */
@@ -68,7 +69,7 @@ const jsonFields = new Set(['key', 'value', 'encoding']);
 
 /** Reads one object of JSON as a record. */
 export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLine {
-  const text = utf8FromBytes(json);
+  const text = utf8TextOf(json);
   if (text === undefined) return malformed('not valid UTF-8');
   let parsed: unknown;
   try {

@@ -26,34 +26,27 @@ export type FailureKind =
   | { readonly type: 'denied' }
   | { readonly type: 'retry' };
 
+/** The dependencies of a {@link RecordWriter}. */
+export interface RecordWriterOptions {
+  readonly put: PutAttempt;
+  readonly classify: (error: unknown) => FailureKind;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly config: RecordWriterConfig;
+  readonly interrupt: AbortSignal;
+}
+
 /**
  * Puts records until they are acknowledged. A put of the same key and value may be repeated at will, which is why an
  * attempt of unknown outcome is tried again here, and only here.
  */
 export class RecordWriter {
-  readonly #put: PutAttempt;
-  readonly #classify: (error: unknown) => FailureKind;
-  readonly #clock: Clock;
-  readonly #timers: Timers;
-  readonly #config: RecordWriterConfig;
-  readonly #interrupt: AbortSignal;
+  readonly #options: RecordWriterOptions;
   #lastSuccessMs: number;
   #waiting = 0;
 
-  constructor(options: {
-    readonly put: PutAttempt;
-    readonly classify: (error: unknown) => FailureKind;
-    readonly clock: Clock;
-    readonly timers: Timers;
-    readonly config: RecordWriterConfig;
-    readonly interrupt: AbortSignal;
-  }) {
-    this.#put = options.put;
-    this.#classify = options.classify;
-    this.#clock = options.clock;
-    this.#timers = options.timers;
-    this.#config = options.config;
-    this.#interrupt = options.interrupt;
+  constructor(options: RecordWriterOptions) {
+    this.#options = options;
     this.#lastSuccessMs = options.clock.monotonicMs();
   }
 
@@ -63,27 +56,29 @@ export class RecordWriter {
   }
 
   async write(key: Uint8Array, value: Uint8Array): Promise<WriteOutcome> {
+    const { classify, clock, config, interrupt, put } = this.#options;
     for (let attempt = 1; ; attempt += 1) {
       try {
-        await this.#put(key, value);
-        this.#lastSuccessMs = this.#clock.monotonicMs();
+        await put(key, value);
+        this.#lastSuccessMs = clock.monotonicMs();
         return { type: 'written' };
       } catch (cause) {
-        const kind = this.#classify(cause);
+        const kind = classify(cause);
         if (kind.type === 'refused') return kind;
         if (kind.type === 'denied') return { type: 'gaveUp', cause };
-        const silentMs = this.#clock.monotonicMs() - this.#lastSuccessMs;
-        if (this.#interrupt.aborted || silentMs >= this.#config.patienceMs) return { type: 'gaveUp', cause };
+        const silentMs = clock.monotonicMs() - this.#lastSuccessMs;
+        if (interrupt.aborted || silentMs >= config.patienceMs) return { type: 'gaveUp', cause };
         if (!(await this.#pause(attempt))) return { type: 'gaveUp', cause };
       }
     }
   }
 
   async #pause(failures: number): Promise<boolean> {
-    const { minPauseMs: backoffInitialMs, maxPauseMs: backoffMaxMs } = this.#config;
+    const { config, interrupt, timers } = this.#options;
+    const { minPauseMs: backoffInitialMs, maxPauseMs: backoffMaxMs } = config;
     this.#waiting += 1;
     try {
-      await this.#timers.sleep(backoffMs(failures, { backoffInitialMs, backoffMaxMs }), this.#interrupt);
+      await timers.sleep(backoffMs(failures, { backoffInitialMs, backoffMaxMs }), interrupt);
       return true;
     } catch {
       return false;

@@ -1,4 +1,4 @@
-import { utf8FromBytes } from '../text-encoding.ts';
+import { utf8TextOf } from '@flotilla/runtime';
 import { formulaGuard, guardedEncoding } from './table-records.ts';
 
 /** The first line, with the mark by which spreadsheets know UTF-8. */
@@ -13,7 +13,7 @@ export function tableHeading(separator: ',' | '\t'): string {
  * column says so. What is no text, or holds characters that spreadsheets lose, is written in hexadecimal.
  */
 export function tableRow(key: Uint8Array, value: Uint8Array, separator: ',' | '\t'): string {
-  const texts = [utf8FromBytes(key), utf8FromBytes(value)];
+  const texts = [utf8TextOf(key), utf8TextOf(value)];
   if (texts.some((text) => text === undefined || lost.test(text))) {
     const hex = [key, value].map((bytes) => Buffer.from(bytes).toString('hex'));
     return `${[...hex, 'hex'].join(separator)}\r\n`;

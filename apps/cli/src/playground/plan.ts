@@ -54,14 +54,17 @@ export function planPlayground(options: PlaygroundOptions, hasSchedulerData = fa
   const address = `127.0.0.1:${basePort}`;
   const logs = ['--log-level', options.logLevel, '--log-format', 'pretty'];
   const plan = (name: string, command: string, port: number, way: readonly string[]): ProcessPlan => {
-    const logFile = options.logs === true ? undefined : join(dataDir, 'logs', `${name}.log`);
-    return processPlan(name, command, port, logFile, [
-      ['--data-dir', join(dataDir, name)],
-      ['--listen', `127.0.0.1:${port}`],
-      ['--http', `127.0.0.1:${port + 1}`],
-      way,
-      logs,
-    ]);
+    const [listen, http] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`];
+    const args = ['--data-dir', join(dataDir, name), '--listen', listen, '--http', http, ...way, ...logs];
+    return {
+      name,
+      args: [findCommand(command), ...args],
+      commandLine: ['npx', command, ...args].join(' '),
+      readyUrl: `http://${http}/readyz`,
+      address: listen,
+      ports: [port, port + 1],
+      logFile: options.logs === true ? undefined : join(dataDir, 'logs', `${name}.log`),
+    };
   };
   const scheduler = hasSchedulerData ? plan('scheduler', 'flotilla-scheduler', basePort, []) : undefined;
   const nodes = Array.from({ length: options.nodes }, (_, position) => {
@@ -90,25 +93,6 @@ export function boundBasePort(dataDir: string): number | undefined {
   const text = texts.length === 1 ? texts[0] : texts.find((each) => parseCheckedText(each) !== undefined);
   const port = /"address":"127\.0\.0\.1:(\d+)"/.exec(text ?? '')?.[1];
   return port === undefined ? undefined : Number(port) - 2 * portsPerNode;
-}
-
-function processPlan(
-  name: string,
-  command: string,
-  port: number,
-  logFile: string | undefined,
-  options: readonly (readonly string[])[],
-): ProcessPlan {
-  const args = options.flat();
-  return {
-    name,
-    args: [findCommand(command), ...args],
-    commandLine: ['npx', command, ...args].join(' '),
-    readyUrl: `http://127.0.0.1:${port + 1}/readyz`,
-    address: `127.0.0.1:${port}`,
-    ports: [port, port + 1],
-    logFile,
-  };
 }
 
 /**

@@ -1,8 +1,9 @@
 import type { flotillapb } from '@flotilla/protocol';
 import { runBounded } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printResult, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
+import { groupBy } from '../group-by.ts';
 import { grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { TextTable } from '../text-table.ts';
@@ -43,40 +44,32 @@ export const regionHash: Command<RegionHashArguments> = (context, { region, all 
   });
 };
 
-async function write({ terminal, options }: CommandContext, results: readonly RegionHashes[]): Promise<void> {
+function write(context: CommandContext, results: readonly RegionHashes[]): Promise<unknown> {
   const summary = {
     regions: results.length,
     equal: count(results, 'equal'),
     different: count(results, 'different'),
     unknown: count(results, 'unknown'),
   };
-  if (options.json) {
-    const regions = results.map(({ regionId, index, verdict, replicas }) => ({
-      regionId,
-      index,
-      verdict,
-      replicas: replicas.map(({ peer, hash, problem }) => {
-        return { peerId: peer.id, storeId: peer.storeId, hash: hash ?? null, problem };
-      }),
-    }));
-    await terminal.write(`${JSON.stringify({ summary, regions })}\n`);
-    return;
-  }
-  await terminal.write(`${renderHashes(results, terminal)}${summaryLine(summary)}\n`);
+  const regions = results.map(({ regionId, index, verdict, replicas }) => ({
+    regionId,
+    index,
+    verdict,
+    replicas: replicas.map(({ peer, hash, problem }) => {
+      return { peerId: peer.id, storeId: peer.storeId, hash: hash ?? null, problem };
+    }),
+  }));
+  const text = `${renderHashes(results, context.terminal)}${summaryLine(summary)}\n`;
+  return printResult(context, { summary, regions }, text);
 }
 
 function renderHashes(results: readonly RegionHashes[], terminal: Terminal): string {
   const table = new TextTable(terminal, ['region', 'index', 'replicas', 'hash', '']);
   for (const { regionId, index, replicas, verdict } of results) {
-    const byHash = new Map<string, number[]>();
-    for (const { peer, hash, problem } of replicas) {
-      const key = hash ?? problem;
-      byHash.set(key, [...(byHash.get(key) ?? []), peer.storeId]);
-    }
     const colour = verdict === 'equal' ? 'green' : verdict === 'different' ? 'red' : 'yellow';
-    for (const [hash, storeIds] of byHash) {
+    for (const [hash, same] of groupBy(replicas, (replica) => replica.hash ?? replica.problem)) {
       const shown = /^[0-9a-f]{64}$/.test(hash) ? hash.slice(0, 16) : hash;
-      const stores = `stores ${storeIds.join(' ')}`;
+      const stores = `stores ${same.map(({ peer }) => peer.storeId).join(' ')}`;
       table.push(String(regionId), grouped(index), stores, shown, { text: verdict, style: colour });
     }
   }

@@ -2,8 +2,6 @@ import { Argument, type Command, Option } from 'commander';
 import { type Run, runs } from '../command-action.ts';
 import { wholeNumber } from '../option-number.ts';
 
-export type { Run };
-
 const id = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
 /** Adds `region …`: looks at regions and orders changes of them. */

@@ -1,6 +1,6 @@
 import { type flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
 import { keyRangeText, withUserKeys } from '../key-range-text.ts';
-import { grouped } from '../load/progress.ts';
+import { counted, grouped } from '../load/progress.ts';
 import type { Terminal } from '../terminal.ts';
 import { type Cell, TextTable } from '../text-table.ts';
 
@@ -9,7 +9,7 @@ export function* renderRegions(regions: readonly flotillapb.RegionInfo[], termin
   const names = ['region', 'keys', 'epoch', 'leader', 'replicas on', 'size', 'keys ~', 'operator'];
   const table = new TextTable(terminal, names, { freeText: ['keys'] });
   for (const info of regions) table.push(...regionRow(info));
-  yield `${grouped(regions.length)} region${regions.length === 1 ? '' : 's'}\n`;
+  yield `${counted(regions.length, 'region')}\n`;
   yield* table.pages();
 }
 

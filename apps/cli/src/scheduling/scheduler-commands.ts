@@ -15,9 +15,8 @@ export interface NamedScheduler {
 const { AddScheduler, RemoveScheduler, PauseScheduler, ResumeScheduler } = flotillapb.SchedulerChange;
 const changes = { add: AddScheduler, remove: RemoveScheduler, pause: PauseScheduler, resume: ResumeScheduler } as const;
 
-/** A change of the schedulers. */
+/** The scheduler to change, with its range if it has one. */
 export interface SchedulerArguments extends NamedScheduler, EncodingOptions {
-  readonly change: keyof typeof changes;
   readonly start?: string | undefined;
   readonly end?: string | undefined;
 }
@@ -30,22 +29,21 @@ export const schedulerList: Command<Readonly<Record<never, never>>> = (context) 
   });
 
 /** `scheduler add`, `remove`, `pause` and `resume`. */
-export const changeScheduler: Command<SchedulerArguments> = (context, args) => {
-  const { change, type, store = 0, start, end } = args;
-  const encoding = encodingOf(args);
-  const range = {
-    startKey: userKeys.inner(bytesFromArgument('--start', start ?? '', encoding)),
-    endKey: end === undefined ? new Uint8Array(0) : userKeys.inner(bytesFromArgument('--end', end, encoding)),
+export function changeScheduler(change: keyof typeof changes): Command<SchedulerArguments> {
+  return (context, args) => {
+    const { type, store = 0, start, end } = args;
+    const encoding = encodingOf(args);
+    const range = {
+      startKey: userKeys.inner(bytesFromArgument('--start', start ?? '', encoding)),
+      endKey: end === undefined ? new Uint8Array(0) : userKeys.inner(bytesFromArgument('--end', end, encoding)),
+    };
+    const request = { change: changes[change], type, storeId: store, ...(type === 'scatter-range' ? range : {}) };
+    return withOperators(context, async (operators) => {
+      await operators.changeScheduler(request, context.interrupt);
+      return exitCode.ok;
+    });
   };
-  return withOperators(context, async (operators) => {
-    const isForRange = type === 'scatter-range';
-    await operators.changeScheduler(
-      { change: changes[change], type, storeId: store, ...(isForRange ? range : {}) },
-      context.interrupt,
-    );
-    return exitCode.ok;
-  });
-};
+}
 
 /** `scheduler explain`. */
 export const explainScheduler: Command<NamedScheduler> = (context, { type, store }) =>

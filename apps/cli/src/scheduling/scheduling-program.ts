@@ -1,8 +1,6 @@
 import { Argument, type Command, InvalidArgumentError } from 'commander';
 import { type Run, runs } from '../command-action.ts';
 import { wholeNumber } from '../option-number.ts';
-import type { EncodingOptions } from '../text-argument.ts';
-import type { SchedulerArguments } from './scheduler-commands.ts';
 
 const id = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
@@ -65,13 +63,8 @@ function addSchedulers(scheduler: Command, run: Run): void {
       .option('--end <key>', 'scatter-range: first key after the range')
       .option('--hex', 'keys are written in hexadecimal')
       .option('--base64', 'keys are written in base64')
-      .action((type: string, store: number | undefined, options: RangeOptions, command: Command) =>
-        run(command, async () => (await import('./scheduler-commands.ts')).changeScheduler, {
-          ...options,
-          change,
-          type,
-          store,
-        } satisfies SchedulerArguments),
+      .action(
+        runs(run, async () => (await import('./scheduler-commands.ts')).changeScheduler(change), 'type', 'store'),
       );
   }
   withScheduler(scheduler.command('explain'))
@@ -89,11 +82,6 @@ function addMembers(scheduler: Command, run: Run): void {
     .description('remove a member permanently, such as one on a lost machine; another node replaces it')
     .addArgument(new Argument('<member>', 'member id').argParser(id))
     .action(runs(run, async () => (await import('./member-commands.ts')).removeMember, 'member'));
-}
-
-interface RangeOptions extends EncodingOptions {
-  readonly start?: string;
-  readonly end?: string;
 }
 
 function addSettings(scheduler: Command, run: Run): void {

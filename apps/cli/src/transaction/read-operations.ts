@@ -1,7 +1,8 @@
+import { utf8TextOf } from '@flotilla/runtime';
 import { CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import type { TextInput } from '../load/text-input.ts';
-import { type TextEncoding, utf8FromBytes } from '../text-encoding.ts';
+import type { TextEncoding } from '../text-encoding.ts';
 import { parseOperation, type TransactionOperation } from './operation-line.ts';
 
 /** The input limit, since all operations are held in memory. */
@@ -21,7 +22,7 @@ export async function readOperations(input: TextInput, encoding: TextEncoding): 
   // Latin-1 keeps every byte, so that each line is decoded by itself.
   const lines = (await readAll(input)).toString('latin1').split(/\r\n?|\n/);
   return lines.flatMap((line, index) => {
-    const text = utf8FromBytes(Buffer.from(line, 'latin1'));
+    const text = utf8TextOf(Buffer.from(line, 'latin1'));
     const parsed = text === undefined ? notUtf8 : parseOperation(text, encoding);
     if (parsed.type === 'malformed') {
       throw new CommandError(`line ${index + 1}: ${parsed.reason}; nothing was changed`, exitCode.badData);

@@ -56,10 +56,8 @@ export interface DataValue extends EntryFacts {
  * The body of `POST /api/data/put`. `before` is the value that was shown, `null` for none: if the key has another value by now, nothing is
  * written.
  */
-export interface DataPut {
-  readonly key: string;
+export interface DataPut extends DataDelete {
   readonly value: string;
-  readonly before: string | null;
 }
 
 /** The body of `POST /api/data/delete`. */

@@ -2,28 +2,23 @@ import { KeySpace, rawKeyPrefix } from '@flotilla/client';
 import {
   compareKeys,
   isReservedKey,
+  type KeyRange,
   lockNameOfFence,
   reservedEnd,
   reservedStart,
   splitEntryKey,
   transactionalKeyPrefix,
 } from '@flotilla/region';
+import { utf8TextOf } from '@flotilla/runtime';
 import { userKeyOf } from '@flotilla/transaction';
 import { tupleTextOf } from '../data/tuple-text.ts';
-
-/** A range of the cluster's keys. */
-export interface ClusterRange {
-  readonly startKey: Uint8Array;
-  readonly endKey: Uint8Array;
-}
 
 const userKeys = new KeySpace(rawKeyPrefix);
 const transactionalKeys = new KeySpace(transactionalKeyPrefix);
 const maxCharacters = 48;
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** A short, readable label for a range of the cluster: its user keys, or the name of the other data that it holds. */
-export function labelOfRange(range: ClusterRange): string {
+export function labelOfRange(range: KeyRange): string {
   if (Buffer.from(range.startKey).toString('latin1') === 'm') return 'coordination';
   const parts: string[] = [];
   const users = userKeys.outerRange(range);
@@ -72,7 +67,7 @@ function labelOfReservedKey(stored: Uint8Array): string {
   return lockName === undefined ? labelOfKey(stored) : `the fence of ${labelOfKey(lockName)}`;
 }
 
-function spanOf({ startKey, endKey }: ClusterRange, labelOf = labelOfKey): string {
+function spanOf({ startKey, endKey }: KeyRange, labelOf = labelOfKey): string {
   if (startKey.length === 0 && endKey.length === 0) return 'all keys';
   if (startKey.length === 0) return `up to ${labelOf(endKey)}`;
   return endKey.length === 0 ? `from ${labelOf(startKey)}` : `${labelOf(startKey)} – ${labelOf(endKey)}`;
@@ -81,11 +76,7 @@ function spanOf({ startKey, endKey }: ClusterRange, labelOf = labelOfKey): strin
 function textOf(key: Uint8Array): string {
   // Most keys are plain, and there are many.
   if (key.every((byte) => byte >= 0x20 && byte < 0x7f)) return Buffer.from(key).toString('latin1');
-  try {
-    const text = decoder.decode(key);
-    if (!/[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/u.test(text)) return text;
-  } catch {
-    // No text.
-  }
-  return `0x${Buffer.from(key).toString('hex')}`;
+  const text = utf8TextOf(key);
+  const isReadable = text !== undefined && !/[\p{Cc}\p{Cf}\p{Co}\p{Cn}]/u.test(text);
+  return isReadable ? text : `0x${Buffer.from(key).toString('hex')}`;
 }

@@ -1,11 +1,11 @@
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, type KeyRange } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
 import type { HeatColumn, HeatRowHead } from '../api/regions.ts';
-import { type ClusterRange, labelOfRange } from '../cluster/key-label.ts';
+import { labelOfRange } from '../cluster/key-label.ts';
 import type { HeatMinutes, StoreMinute } from './heat-memory.ts';
 
 /** A region with its keys. */
-export interface KeyedRegion extends ClusterRange {
+export interface KeyedRegion extends KeyRange {
   readonly id: number;
 }
 
@@ -29,7 +29,7 @@ export class HeatLayout {
   /** The row of each region. */
   readonly #rowOf: Int32Array;
   /** Caches the lookup of each range, since many minutes share the same ranges. */
-  readonly #places = new Map<ClusterRange, Place>();
+  readonly #places = new Map<KeyRange, Place>();
 
   /** @param regions In key order. */
   constructor(regions: readonly KeyedRegion[], minutes: HeatMinutes) {
@@ -70,7 +70,7 @@ export class HeatLayout {
   #spread(stores: Iterable<StoreMinute>, add: (region: number, keysWritten: number, keysRead: number) => void): void {
     for (const { ranges, keysWritten, keysRead } of stores) {
       for (let index = 0; index < ranges.length; index += 1) {
-        const { from, to } = this.#placeOf(ranges[index] as ClusterRange);
+        const { from, to } = this.#placeOf(ranges[index] as KeyRange);
         const count = to - from;
         for (let region = from; region < to; region += 1) {
           add(region, (keysWritten[index] ?? 0) / count, (keysRead[index] ?? 0) / count);
@@ -79,7 +79,7 @@ export class HeatLayout {
     }
   }
 
-  #placeOf(range: ClusterRange): Place {
+  #placeOf(range: KeyRange): Place {
     const known = this.#places.get(range);
     if (known !== undefined) return known;
     const { startKey, endKey } = range;

@@ -1,13 +1,12 @@
 import { flotillapb } from '@flotilla/protocol';
-import { compareKeys } from '@flotilla/region';
+import { compareKeys, type KeyRange } from '@flotilla/region';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { askCopies, askHistory } from '../cluster/history-reader.ts';
-import type { ClusterRange } from '../cluster/key-label.ts';
 import { heatKeptMs } from '../history/store-history.ts';
 
 /** One store's busy ranges in one minute. The figures are in the order of the ranges, which many minutes share. */
 export interface StoreMinute {
-  readonly ranges: readonly ClusterRange[];
+  readonly ranges: readonly KeyRange[];
   readonly keysWritten: readonly number[];
   readonly keysRead: readonly number[];
 }
@@ -28,7 +27,7 @@ export class HeatMemory {
   /** The newest minute that each store has told of. */
   readonly #latest = new Map<number, number>();
   /** The last key range of each region: most ranges stay the same for hours. */
-  readonly #ranges = new Map<number, ClusterRange>();
+  readonly #ranges = new Map<number, KeyRange>();
   #changed = new Set<number>();
 
   constructor(access: ClusterAccess) {
@@ -85,7 +84,7 @@ export class HeatMemory {
     this.#changed.add(atMs);
   }
 
-  #rangeOf({ regionId, startKey, endKey }: flotillapb.RegionHeat): ClusterRange {
+  #rangeOf({ regionId, startKey, endKey }: flotillapb.RegionHeat): KeyRange {
     const known = this.#ranges.get(regionId);
     if (known !== undefined && compareKeys(known.startKey, startKey) === 0 && compareKeys(known.endKey, endKey) === 0) {
       return known;

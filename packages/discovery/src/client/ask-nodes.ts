@@ -1,18 +1,8 @@
 import { ClosedError, ConnectionError, ValidationError } from '@flotilla/coordination/directory';
-import type { PeerNetwork } from '../peer/peer-network.ts';
+import type { PeerCall, PeerNetwork } from '../peer/peer-network.ts';
 import { type ReadAnswer, readAnswer } from '../wire/read-answer.ts';
 import { resultCode } from '../wire/result-code.ts';
 import type { NodeChoice } from './node-choice.ts';
-
-/** A request that any node can answer. */
-export interface NodeQuestion {
-  /** The path after `/discovery/`, query string included. */
-  readonly name: string;
-  /** The form-encoded body of a write. */
-  readonly body?: string | undefined;
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal | undefined;
-}
 
 /**
  * Asks one node after the other, each once, until one answers.
@@ -20,7 +10,7 @@ export interface NodeQuestion {
  * @throws {ConnectionError} when none does.
  * @throws {ValidationError} when the registry refuses what was asked.
  */
-export async function askNodes(network: PeerNetwork, nodes: NodeChoice, question: NodeQuestion): Promise<ReadAnswer> {
+export async function askNodes(network: PeerNetwork, nodes: NodeChoice, question: PeerCall): Promise<ReadAnswer> {
   let cause: unknown;
   for (let tries = nodes.size; tries > 0; tries -= 1) {
     if (question.signal?.aborted === true)

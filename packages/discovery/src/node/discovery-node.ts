@@ -9,6 +9,7 @@ import { farMarks, nearMarks, type PeerStatus, Peers, type Stranger } from '../p
 import type { App } from '../registry/app.ts';
 import { PollBoard } from '../registry/poll-board.ts';
 import { type EvictionRound, Registry } from '../registry/registry.ts';
+import type { GuardVerdict } from '../registry/renewal-guard.ts';
 import { type Answer, codeAnswer } from '../wire/answer.ts';
 import type { DiscoveryRequest, Origin, RegisterRequest } from '../wire/discovery-request.ts';
 import { ParameterError } from '../wire/parameters.ts';
@@ -31,12 +32,8 @@ export interface DiscoveryNodeOptions {
 }
 
 /** The status of a node. */
-export interface DiscoveryNodeStatus {
+export interface DiscoveryNodeStatus extends Pick<DiscoveryNodeConfig, 'region' | 'zone' | 'env' | 'hostname'> {
   readonly address: string;
-  readonly region: string;
-  readonly zone: string;
-  readonly env: string;
-  readonly hostname: string;
   /** Whether reads are answered; they are not before the peers were read. */
   readonly isReadable: boolean;
   readonly apps: number;
@@ -47,11 +44,7 @@ export interface DiscoveryNodeStatus {
 }
 
 /** Whether silent instances are kept, and why. */
-export interface GuardStatus {
-  readonly isProtected: boolean;
-  /** Renewals of the last full round, and how many there had to be. */
-  readonly renewals: number;
-  readonly threshold: number;
+export interface GuardStatus extends GuardVerdict {
   /** Instances that are silent for longer than their lease, and listed all the same. */
   readonly retained: number;
   readonly reason: string;
@@ -302,13 +295,6 @@ export class DiscoveryNode {
       case 'leave':
         this.#writes.apply({ type: 'cancel', ...this.#ownId, ...client, region: '', cancelledAt: 0n });
         return;
-      default:
-        this.#handleTimer(message.type);
-    }
-  }
-
-  #handleTimer(due: 'renewOwn' | 'evict' | 'recount' | 'probe' | 'endPolls'): void {
-    switch (due) {
       case 'renewOwn':
         this.#renewOwn();
         return;
@@ -325,7 +311,7 @@ export class DiscoveryNode {
         this.#polls.endLate();
         return;
       default:
-        due satisfies never;
+        message satisfies never;
     }
   }
 

@@ -30,11 +30,7 @@ export type NodeMessage =
   | { readonly type: 'synced' }
   /** The zone schedules of all apps. */
   | { readonly type: 'schedules'; readonly schedules: readonly AppSchedule[] }
-  | { readonly type: 'openReads' }
-  | { readonly type: 'renewOwn' }
-  | { readonly type: 'evict' }
-  | { readonly type: 'recount' }
-  | { readonly type: 'probe' }
-  | { readonly type: 'endPolls' }
+  /** A timer is due. */
+  | { readonly type: 'openReads' | 'renewOwn' | 'evict' | 'recount' | 'probe' | 'endPolls' }
   /** The node leaves: it cancels its own instance and answers the held polls. */
   | { readonly type: 'leave' };

@@ -1,5 +1,5 @@
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { appKey, instanceStatus } from '../instance.ts';
+import { appKey, type InstanceId, instanceStatus } from '../instance.ts';
 import type { PollBoard, PollGroup } from '../registry/poll-board.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type Answer, appDeltaText, appText, codeAnswer, envelope, pollsBody } from '../wire/answer.ts';
@@ -17,11 +17,7 @@ export interface PollDeskOptions {
   readonly onEnd: () => void;
 }
 
-interface Change {
-  readonly env: string;
-  readonly appid: string;
-  readonly zone: string;
-}
+type Change = Omit<InstanceId, 'hostname'>;
 
 const nothingNew: Answer = codeAnswer(resultCode.notModified);
 const missingApp: Answer = codeAnswer(resultCode.notFound);

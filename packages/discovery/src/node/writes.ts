@@ -1,5 +1,4 @@
-import type { InstanceId } from '../instance.ts';
-import type { Delivery } from '../peer/delivery.ts';
+import { idOf } from '../instance.ts';
 import type { Peers } from '../peer/peers.ts';
 import type { Registry } from '../registry/registry.ts';
 import { type Answer, doneAnswer, envelope, instanceText } from '../wire/answer.ts';
@@ -63,7 +62,7 @@ export class Writes {
         return this.#set(request);
       case 'override':
         if (!this.#registry.override(request)) return notFound;
-        this.#tell(request, { type: 'register', id: idOf(request), isSent: false });
+        this.#peers.tell({ type: 'register', id: idOf(request), isSent: false }, request);
         return done;
       default:
         return request satisfies never;
@@ -72,7 +71,8 @@ export class Writes {
 
   #register(request: RegisterRequest): Outcome {
     const outcome = this.#registry.register(request);
-    if (outcome.type === 'registered') this.#tell(request, { type: 'register', id: idOf(request), isSent: false });
+    if (outcome.type === 'registered')
+      this.#peers.tell({ type: 'register', id: idOf(request), isSent: false }, request);
     if (outcome.type !== 'cancelled') return done;
     // The peer that tells of it has missed the cancel.
     return { code: resultCode.done, data: () => `{"latest_timestamp":${outcome.cancelledAt}}` };
@@ -81,7 +81,7 @@ export class Writes {
   #renew(request: RenewRequest): Outcome {
     const outcome = this.#registry.renew(request);
     const isHeld = outcome.type !== 'unknown' || outcome.isHeld;
-    if (isHeld) this.#tell(request, { type: 'renew', id: idOf(request), isSent: false });
+    if (isHeld) this.#peers.tell({ type: 'renew', id: idOf(request), isSent: false }, request);
     if (outcome.type === 'unknown') return notFound;
     const code = outcome.type === 'conflict' ? resultCode.conflict : resultCode.done;
     return { code, data: () => instanceText(outcome.instance) };
@@ -92,7 +92,7 @@ export class Writes {
     if (outcome.type === 'unknown') return notFound;
     if (outcome.type === 'void') return done;
     const { region, cancelledAt } = outcome;
-    this.#tell(request, { type: 'cancel', id: idOf(request), region, cancelledAt, isSent: false });
+    this.#peers.tell({ type: 'cancel', id: idOf(request), region, cancelledAt, isSent: false }, request);
     return done;
   }
 
@@ -105,19 +105,11 @@ export class Writes {
     const ids = [...hostnames].map((hostname) => idOf({ ...request, hostname }));
     const region = ids.flatMap((id) => this.#registry.find(id)?.region ?? [])[0] ?? request.region;
     const told: SetRequest = { ...request, region, setAt };
-    for (const id of ids) this.#tell(request, { type: 'set', id, request: told, isSent: false });
+    for (const id of ids) this.#peers.tell({ type: 'set', id, request: told, isSent: false }, request);
     return done;
-  }
-
-  #tell(request: WriteRequest, delivery: Delivery): void {
-    this.#peers.tell(delivery, request);
   }
 }
 
 function textOf({ code, reason, data }: Outcome): string {
   return envelope(code, reason, data?.());
-}
-
-function idOf({ env, appid, zone, hostname }: InstanceId): InstanceId {
-  return { env, appid, zone, hostname };
 }

@@ -1,5 +1,5 @@
 import { stringify } from 'node:querystring';
-import type { Instance, InstanceId } from '../instance.ts';
+import { type Instance, type InstanceId, idOf } from '../instance.ts';
 import type { SetRequest } from '../wire/discovery-request.ts';
 
 /** The progress of a delivery. */
@@ -91,10 +91,6 @@ export function setForm(request: SetRequest, hostnames: ReadonlySet<string>, mar
     set_timestamp: setAt,
     ...marks,
   });
-}
-
-function idOf({ env, appid, zone, hostname }: InstanceId) {
-  return { env, appid, zone, hostname };
 }
 
 /** The field for the time since the last renewal. Less than a second is only transit time, and is left out. */

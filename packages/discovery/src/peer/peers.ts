@@ -1,6 +1,6 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { Durations } from '../durations.ts';
-import { discoveryAppid, type InstanceId, instanceStatus } from '../instance.ts';
+import { discoveryAppid, idOf, instanceStatus } from '../instance.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { ListedNode } from '../wire/answer.ts';
 import type { Origin } from '../wire/discovery-request.ts';
@@ -206,8 +206,4 @@ export class Peers {
     else this.#lost.add(address);
     this.#options.runtime.logger.info(isReachable ? 'a peer answers again' : 'a peer does not answer', { address });
   }
-}
-
-function idOf({ env, appid, zone, hostname }: InstanceId): InstanceId {
-  return { env, appid, zone, hostname };
 }

@@ -1,4 +1,4 @@
-import { type Instance, type InstanceStatus, instanceStatus } from '../instance.ts';
+import { type Instance, instanceStatus } from '../instance.ts';
 
 /** An instance as a node holds it. */
 export interface InstanceRecord extends Instance {
@@ -64,7 +64,8 @@ export class AppZone extends Version implements Versioned {
   }
 
   get hasReady(): boolean {
-    return hasStatus(this.instances.values(), instanceStatus.ready);
+    for (const { status } of this.instances.values()) if (status === instanceStatus.ready) return true;
+    return false;
   }
 }
 
@@ -78,8 +79,6 @@ export class App extends Version implements Versioned {
   forgottenUntil: bigint;
   /** How callers are to spread over its zones, as JSON; undefined while no operator says. */
   schedule: string | undefined;
-  /** Rises with every change and every renewal, so that the JSON of lists can be cached in between. */
-  revision = 0;
 
   constructor(env: string, appid: string, latest: bigint) {
     super(latest);
@@ -101,14 +100,13 @@ export class App extends Version implements Versioned {
     return false;
   }
 
+  *instances(): Iterable<InstanceRecord> {
+    for (const { instances } of this.zones.values()) yield* instances.values();
+  }
+
   get size(): number {
     let size = 0;
     for (const { instances } of this.zones.values()) size += instances.size;
     return size;
   }
-}
-
-function hasStatus(instances: Iterable<Instance>, status: InstanceStatus): boolean {
-  for (const instance of instances) if (instance.status === status) return true;
-  return false;
 }

@@ -1,5 +1,6 @@
 import type { Clock, Random } from '@flotilla/runtime';
 import type { AppSchedule } from '../app-schedule.ts';
+import type { Durations } from '../durations.ts';
 import {
   appKey,
   type Instance,
@@ -60,18 +61,11 @@ export interface EvictionRound extends GuardVerdict {
   readonly retained: number;
 }
 
-/** How long an instance may be silent before it is evicted. */
-export interface LeaseRules {
-  readonly leaseMs: number;
-  readonly protectedLeaseMs: number;
-  readonly cancelMemoryMs: number;
-}
-
 /** The dependencies of a {@link Registry}. */
 export interface RegistryOptions {
   readonly clock: Clock;
   readonly random: Random;
-  readonly rules: LeaseRules;
+  readonly rules: Pick<Durations, 'leaseMs' | 'protectedLeaseMs' | 'cancelMemoryMs'>;
   /** Called for each change of an app's list, with the zone that it happened in. */
   readonly onChange: (env: string, appid: string, zone: string) => void;
 }
@@ -126,7 +120,7 @@ export class Registry {
   }
 
   *instances(): Iterable<InstanceRecord> {
-    for (const { zones } of this.#apps.values()) for (const { instances } of zones.values()) yield* instances.values();
+    for (const app of this.#apps.values()) yield* app.instances();
   }
 
   cancelMarks(): Iterable<CancelMark> {
@@ -345,7 +339,6 @@ export class Registry {
 
   #changed(app: App, zone: AppZone, stamp: bigint): void {
     app.change(stamp);
-    app.revision += 1;
     zone.change(stamp);
     this.#options.onChange(app.env, app.appid, zone.zone);
   }
@@ -356,8 +349,6 @@ export class Registry {
     if (idleMs > 0 && renewedAtMs === held.renewedAtMs) return;
     held.renewedAtMs = renewedAtMs;
     held.renewTimestamp = this.#stamps.next() - nanosOf(idleMs);
-    const app = this.app(held.env, held.appid);
-    if (app !== undefined) app.revision += 1;
     this.guard.instanceRenewed();
   }
 

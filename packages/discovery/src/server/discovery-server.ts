@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { createHttp1Server, descriptorBudget } from '@flotilla/rpc';
@@ -6,7 +7,7 @@ import { SecureConnections } from '@flotilla/security';
 import type { DiscoveryNode } from '../node/discovery-node.ts';
 import { type Answer, codeAnswer } from '../wire/answer.ts';
 import { ParameterError } from '../wire/parameters.ts';
-import { parseSubscription } from '../wire/parse-request.ts';
+import { parseSubscription, type WireRequest } from '../wire/parse-request.ts';
 import { resultCode } from '../wire/result-code.ts';
 import { AnswerEncoder } from './answer-encoder.ts';
 import { streamEvents } from './event-stream.ts';
@@ -26,12 +27,7 @@ export interface DiscoveryServerOptions {
   readonly handleOther: OtherRequests;
 }
 
-interface Call {
-  readonly method: string;
-  readonly name: string;
-  readonly query: string;
-  readonly body: string;
-}
+type Call = Omit<WireRequest, 'remote'>;
 
 const prefix = '/discovery/';
 /** The largest body that is taken. */
@@ -88,15 +84,10 @@ export class DiscoveryServer {
   }
 
   /** Binds the address; resolves with its port. Requests of the protocol are answered once there is a node to `serve`. */
-  listen(): Promise<number> {
+  async listen(): Promise<number> {
     const { host, port } = this.#options;
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen({ port, host, backlog }, () => {
-        this.#server.off('error', reject);
-        resolve((this.#server.address() as AddressInfo).port);
-      });
-    });
+    await once(this.#server.listen({ port, host, backlog }), 'listening');
+    return (this.#server.address() as AddressInfo).port;
   }
 
   serve(node: DiscoveryNode): void {

@@ -1,4 +1,4 @@
-import { instanceStatus } from '../instance.ts';
+import { type Instance, instanceStatus } from '../instance.ts';
 import type { DiscoveryNode, DiscoveryNodeStatus } from '../node/discovery-node.ts';
 import type { App } from '../registry/app.ts';
 
@@ -12,13 +12,8 @@ export interface AppSummary {
 }
 
 /** An instance as the page lists it. */
-export interface InstanceView {
-  readonly zone: string;
-  readonly hostname: string;
-  readonly status: number;
-  readonly addrs: readonly string[];
-  readonly version: string;
-  readonly metadata: Readonly<Record<string, string>>;
+export interface InstanceView
+  extends Pick<Instance, 'zone' | 'hostname' | 'status' | 'addrs' | 'version' | 'metadata'> {
   readonly renewedSecondsAgo: number;
   readonly isOverridden: boolean;
 }
@@ -61,15 +56,12 @@ export function overviewOf(node: DiscoveryNode, nowMs: number, { search, env, ap
 }
 
 function summaryOf(app: App): AppSummary {
-  let ready = 0;
-  for (const { instances } of app.zones.values()) {
-    for (const { status } of instances.values()) if (status === instanceStatus.ready) ready += 1;
-  }
+  const ready = [...app.instances()].filter(({ status }) => status === instanceStatus.ready).length;
   return { env: app.env, appid: app.appid, ready, instances: app.size, zones: [...app.zones.keys()].sort() };
 }
 
 function instancesOf(app: App, nowMs: number): InstanceView[] {
-  const all = [...app.zones.values()].flatMap(({ instances }) => [...instances.values()]);
+  const all = [...app.instances()];
   all.sort((left, right) => compare(left.zone, right.zone) || compare(left.hostname, right.hostname));
   return all.slice(0, mostInstances).map((instance) => ({
     zone: instance.zone,

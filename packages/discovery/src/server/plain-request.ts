@@ -1,10 +1,7 @@
+import type { WireRequest } from '../wire/parse-request.ts';
+
 /** A completely received request. */
-export interface PlainRequest {
-  readonly method: string;
-  /** The path after `/discovery/`. */
-  readonly name: string;
-  readonly query: string;
-  readonly body: string;
+export interface PlainRequest extends Omit<WireRequest, 'remote'> {
   /** Where the next request begins. */
   readonly end: number;
 }

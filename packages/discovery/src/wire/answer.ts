@@ -149,7 +149,7 @@ export function* everythingBody(apps: Iterable<App>): Iterable<string> {
 }
 
 function* instancesOf(apps: readonly App[]): Iterable<InstanceRecord> {
-  for (const { zones } of apps) for (const { instances } of zones.values()) yield* instances.values();
+  for (const app of apps) yield* app.instances();
 }
 
 /** The nodes of a zone as JSON. */

@@ -1,4 +1,4 @@
-import type { InstanceId, InstanceStatus, StatusOverride } from '../instance.ts';
+import type { Instance, InstanceId, InstanceStatus } from '../instance.ts';
 import type { Metadata } from './metadata.ts';
 
 /** Where a change came from, which decides to whom it goes on. */
@@ -10,19 +10,10 @@ export interface Origin {
 }
 
 /** An instance's process registers it, or a node tells of that. Timestamps are 0 where none was given. */
-export interface RegisterRequest extends InstanceId, Origin {
+export interface RegisterRequest extends Omit<Instance, 'renewTimestamp' | 'latestTimestamp'>, Origin {
   readonly type: 'register';
-  readonly region: string;
-  readonly addrs: readonly string[];
-  readonly version: string;
-  readonly metadata: Metadata;
-  readonly status: InstanceStatus;
-  readonly dirtyTimestamp: bigint;
-  readonly regTimestamp: bigint;
-  readonly upTimestamp: bigint;
   /** How long ago the instance was last heard of, where a node tells of it late. */
   readonly idleMs: number;
-  readonly override?: StatusOverride | undefined;
 }
 
 /** An instance's process is alive. */
