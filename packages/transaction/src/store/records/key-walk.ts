@@ -3,7 +3,7 @@ import { compareKeys, transactionalKeyLength } from '@flotilla/region';
 import { keyAfterVersions, transactionKeyEnd, transactionKeyStart, userKeyOf, versionOf } from '../../key-encoding.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { decodeLock, type Lock } from './lock-record.ts';
-import { RecordCursor } from './record-cursor.ts';
+import { type CursorRange, RecordCursor } from './record-cursor.ts';
 import { seekData } from './version-search.ts';
 import { decodeNewest, decodeWrite, isData, type Version } from './write-record.ts';
 
@@ -19,13 +19,7 @@ export interface WalkedKey {
 }
 
 /** The range of a walk, and the version to pick of each key. */
-export interface WalkOptions {
-  /** A key of the cluster, not a user's key. */
-  readonly start: Uint8Array;
-  readonly end: Uint8Array;
-  readonly isReverse: boolean;
-  readonly pagePairs: number;
-  readonly pageBytes?: number | undefined;
+export interface WalkOptions extends CursorRange {
   readonly version: bigint;
   /** Called for every write record. Without it, the walk skips the long histories of busy keys. */
   readonly onVersion?: (version: Version) => void;

@@ -4,14 +4,12 @@ import { clusterKeyOf } from '../../key-encoding.ts';
 import { laterOf } from '../../timestamp.ts';
 import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { transactionalRange, type WalkedKey, walkKeys } from './key-walk.ts';
+import { transactionalRange, type WalkedKey, type WalkOptions, walkKeys } from './key-walk.ts';
 
 /** A range of users' keys, and how it is walked. */
-export interface LiveWalk extends kvrpcpb.ReadRange {
-  readonly version: bigint;
-  readonly isReverse: boolean;
-  readonly pagePairs: number;
-  readonly pageBytes?: number;
+export interface LiveWalk
+  extends kvrpcpb.ReadRange,
+    Pick<WalkOptions, 'version' | 'isReverse' | 'pagePairs' | 'pageBytes'> {
   readonly dead: DeadRanges | undefined;
   /** The dead ranges that are skipped are dead from this timestamp on. */
   readonly deadAt: bigint;

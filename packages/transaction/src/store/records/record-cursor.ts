@@ -3,7 +3,7 @@ import { compareKeys, successorOf } from '@flotilla/region';
 import { defaultTransactionLimits } from '../limits.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 
-/** Where a cursor goes. */
+/** Where a cursor goes, in keys of the cluster. */
 export interface CursorRange {
   readonly start: Uint8Array;
   /** Excluded. */

@@ -2,7 +2,7 @@
 // the store's thread, and a busy key has hundreds of thousands of versions.
 import { keyAfterVersions, versionKeyOf, versionOf } from '../../key-encoding.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { RecordCursor } from './record-cursor.ts';
+import { type CursorRange, RecordCursor } from './record-cursor.ts';
 import { decodeWrite, isData, type Version } from './write-record.ts';
 
 /** The newest put or delete with a commit up to `version`. */
@@ -12,10 +12,7 @@ export async function seekData(
   version: bigint,
 ): Promise<Version | undefined> {
   const range = { start: versionKeyOf(clusterKey, version), end: keyAfterVersions(clusterKey), isReverse: false };
-  const found = await findVersion(
-    new RecordCursor(snapshot, 'write', { ...range, pagePairs: 4 }),
-    ({ write }) => isData(write.kind) || write.lastData !== undefined,
-  );
+  const found = await findVersion(snapshot, range, ({ write }) => isData(write.kind) || write.lastData !== undefined);
   const at = found?.write.lastData;
   if (at === undefined) return found;
   const record = await snapshot.get('write', versionKeyOf(clusterKey, at));
@@ -30,10 +27,7 @@ export async function seekCommit(
 ): Promise<bigint> {
   // The oldest first: a commit is mostly the first record after its start.
   const range = { start: versionKeyOf(clusterKey, upTo), end: versionKeyOf(clusterKey, after), isReverse: true };
-  const found = await findVersion(
-    new RecordCursor(snapshot, 'write', { ...range, pagePairs: 4 }),
-    ({ write }) => write.start === start && write.kind !== 'rollback',
-  );
+  const found = await findVersion(snapshot, range, ({ write }) => write.start === start && write.kind !== 'rollback');
   return found?.at ?? 0n;
 }
 
@@ -47,9 +41,11 @@ export async function valueIn(
 }
 
 async function findVersion(
-  writes: RecordCursor,
+  snapshot: RecordSnapshot,
+  range: Omit<CursorRange, 'pagePairs'>,
   isWanted: (version: Version) => boolean,
 ): Promise<Version | undefined> {
+  const writes = new RecordCursor(snapshot, 'write', { ...range, pagePairs: 4 });
   for (; ; writes.advance()) {
     if (writes.needsLoad) await writes.load();
     const record = writes.current;
