@@ -1,5 +1,5 @@
 import type { eraftpb, metapb } from '@flotilla/protocol';
-import { epochOf, findPeer, overlap } from '@flotilla/region';
+import { endsAfter, epochOf, findPeer, overlap } from '@flotilla/region';
 import { covers } from '../merge/merge-plan.ts';
 import { readSnapshotContent } from '../snapshot/snapshot-content.ts';
 import type { Replica } from './replica.ts';
@@ -21,8 +21,14 @@ export function claimRange(peer: Replica, message: eraftpb.Message): boolean {
   }
   const { term = 0, index = 0 } = message.snapshot?.metadata ?? {};
   if (!context.snapshots.isReceived({ direction: 'rev', regionId, term, index })) return false;
-  context.claimedRegions.set(regionId, region);
+  holdRange(peer, region);
   return true;
+}
+
+/** Claims a snapshot's range up to the peer's former end. What lies beyond the new end is deleted last, and must be nobody's until then. */
+export function holdRange(peer: Replica, region: metapb.Region): void {
+  const isShorter = peer.isInitialized && region.endKey.length > 0 && endsAfter(peer.region, region.endKey);
+  peer.context.claimedRegions.set(peer.regionId, isShorter ? { ...region, endKey: peer.region.endKey } : region);
 }
 
 /**

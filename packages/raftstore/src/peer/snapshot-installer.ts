@@ -8,6 +8,7 @@ import type { RegionTaskResult } from '../region-worker/message.ts';
 import { decodeSnapshotContent } from '../snapshot/snapshot-content.ts';
 import { deleteGivenUp } from './given-up-range.ts';
 import type { AppliedReplica } from './replica.ts';
+import { holdRange } from './snapshot-claim.ts';
 import type { InstallStep, SnapshotInstall } from './snapshot-install.ts';
 
 /** Starts installing the snapshot that an append carries. */
@@ -27,7 +28,7 @@ export function beginInstall(peer: AppliedReplica, message: Message): void {
     needsNewFiles: false,
     held: [],
   };
-  peer.context.claimedRegions.set(peer.regionId, content.region);
+  holdRange(peer, content.region);
   peer.context.snapshots.beginApply({ direction: 'rev', regionId: peer.regionId, term: snapshotTerm, index });
   // Entries up to the snapshot are committed, but whose they are was not seen here.
   for (const { reply } of peer.proposals.drain(index)) {

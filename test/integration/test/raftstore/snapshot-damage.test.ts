@@ -101,6 +101,23 @@ describe('a received snapshot that turns out to be damaged', () => {
     await cluster.close();
   });
 
+  it('is replaced by one from after a split, whose installation does not delete the data of the other part', async () => {
+    const { cluster, laggard } = await withLaggard();
+    damageNext(laggard, 1);
+    cluster.network.heal();
+    await cluster.until('damage', () => laggard.store!.metrics().snapshotsDamaged === 1);
+    cluster.crash(laggard);
+    cluster.scheduler.splitAt(Buffer.from('k3'));
+    await cluster.until('the region is split', () => cluster.scheduler.regions().length === 2);
+    await cluster.restart(laggard);
+    // The snapshot of the second part arrives while that of the first is being installed.
+    laggard.kvDisk.faults = { sync: () => laggard.runtime.timers.sleep(500).then(() => undefined) };
+    await cluster.until('both parts are installed', () => laggard.store!.metrics().snapshotsApplied === 2);
+    await cluster.sleep(5_000);
+    expectWhole(cluster, laggard);
+    await cluster.close();
+  });
+
   it('does not keep its peer from being removed', async () => {
     const { cluster, laggard } = await withLaggard();
     damageNext(laggard, 1_000);
