@@ -69,7 +69,10 @@ function drawCluster(random: Random) {
 async function disturb(cluster: SimulatedCluster, random: Random): Promise<void> {
   const stores = cluster.inService();
   const victim = stores[random.integer(0, stores.length)]?.id ?? 1;
-  const isMended = [...cluster.regions.values()].every((region) => liveVoters(cluster, region) >= 3);
+  // With the dead voter not yet removed, a region has four, and a second loss would take its quorum.
+  const isMended = [...cluster.regions.values()].every(
+    (region) => liveVoters(cluster, region) >= Math.max(3, votersOf(region).length),
+  );
   switch (random.integer(0, 7)) {
     case 0:
       return cluster.addStore();
@@ -107,7 +110,7 @@ async function step(cluster: SimulatedCluster, marks: RisingMarks): Promise<void
     }
     if (!region.stores.includes(region.leader))
       throw new ViolationError(`leader: the leader of region ${id} was removed`);
-    const voters = region.region.peers.filter(({ role }) => role === Voter).length;
+    const voters = votersOf(region).length;
     if (2 * liveVoters(cluster, region) <= voters) throw new ViolationError(`quorum: region ${id} has lost its quorum`);
   }
 }
@@ -140,10 +143,12 @@ function isAsItShouldBe(cluster: SimulatedCluster): boolean {
   return isWhole && Math.max(...leaders) - Math.min(...leaders) <= mostLeaderDifference;
 }
 
-function liveVoters(cluster: SimulatedCluster, { region }: SimulatedRegion): number {
-  return region.peers.filter(({ storeId, role }) => {
-    return role === Voter && cluster.stores.get(storeId)?.diedAtTick === undefined;
-  }).length;
+function votersOf({ region }: SimulatedRegion): metapb.Peer[] {
+  return region.peers.filter(({ role }) => role === Voter);
+}
+
+function liveVoters(cluster: SimulatedCluster, region: SimulatedRegion): number {
+  return votersOf(region).filter(({ storeId }) => cluster.stores.get(storeId)?.diedAtTick === undefined).length;
 }
 
 function outline({ regions, stores }: SimulatedCluster): string {
