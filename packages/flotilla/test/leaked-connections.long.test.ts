@@ -46,10 +46,17 @@ test.runIf(process.platform === 'linux')('a node without room for clients serves
   }
   expect(await readFile(logPath, 'utf8')).toContain('near its limit of open files');
 
-  const late = closedAfterTest(await connect(listen, { timeoutMs: 60_000 }));
+  // The few connections from before the leak, such as that of the probe for readiness, end when they are idle. Clients get their places.
+  let freedPlaces = 4;
+  let late = closedAfterTest(await connect(listen, { timeoutMs: 60_000 }));
   await waitUntil('a client to be told why it is refused', () =>
-    late.put('ship', 'Maud', { timeoutMs: 1_000 }).then(
-      () => Promise.reject(new HopelessError('a new client was served')),
+    late.put('boat', 'Maud', { timeoutMs: 1_000 }).then(
+      async () => {
+        freedPlaces -= 1;
+        if (freedPlaces < 0) throw new HopelessError('new clients are served');
+        late = closedAfterTest(await connect(listen, { timeoutMs: 60_000 }));
+        return false;
+      },
       (error: Error) => error.message.includes('near its limit of open files'),
     ),
   );
