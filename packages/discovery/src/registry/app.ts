@@ -79,6 +79,8 @@ export class App extends Version implements Versioned {
   forgottenUntil: bigint;
   /** How callers are to spread over its zones, as JSON; undefined while no operator says. */
   schedule: string | undefined;
+  /** Rises with every change and every renewal. */
+  revision = 0;
 
   constructor(env: string, appid: string, latest: bigint) {
     super(latest);

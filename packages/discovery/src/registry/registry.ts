@@ -339,6 +339,7 @@ export class Registry {
 
   #changed(app: App, zone: AppZone, stamp: bigint): void {
     app.change(stamp);
+    app.revision += 1;
     zone.change(stamp);
     this.#options.onChange(app.env, app.appid, zone.zone);
   }
@@ -349,6 +350,8 @@ export class Registry {
     if (idleMs > 0 && renewedAtMs === held.renewedAtMs) return;
     held.renewedAtMs = renewedAtMs;
     held.renewTimestamp = this.#stamps.next() - nanosOf(idleMs);
+    const app = this.app(held.env, held.appid);
+    if (app !== undefined) app.revision += 1;
     this.guard.instanceRenewed();
   }
 

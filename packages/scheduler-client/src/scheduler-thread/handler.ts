@@ -95,7 +95,7 @@ export class SchedulerThreadHandler {
     this.#underWay.set(id, controller);
     try {
       const answer = await performCall(this.#requireClient(), call, controller.signal);
-      post({ type: 'answered', id, answer: withOwnBytes(answer) });
+      post({ type: 'answered', id, answer: withOwnBytes(answer ?? undefined) });
     } catch (error) {
       post({ type: 'failed', id, error: flattenSchedulerError(error) });
     } finally {

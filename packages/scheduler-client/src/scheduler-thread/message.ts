@@ -44,6 +44,8 @@ export type SchedulerAnswers = {
   readonly [Type in SchedulerCall['type']]: Awaited<ReturnType<Required<SchedulerClient>[Type]>>;
 };
 
+type SchedulerAnswer = SchedulerAnswers[keyof SchedulerAnswers];
+
 /** A `SchedulerError` as it crosses. */
 export interface PlainSchedulerError {
   readonly code: SchedulerErrorCode;
@@ -68,7 +70,7 @@ export type FromSchedulerThread =
   | { readonly type: 'unreached'; readonly error: PlainSchedulerError }
   /** The schedulers cannot be used, and trying again does not help. */
   | { readonly type: 'refused'; readonly error: PlainSchedulerError }
-  | { readonly type: 'answered'; readonly id: number; readonly answer: SchedulerAnswers[keyof SchedulerAnswers] }
+  | { readonly type: 'answered'; readonly id: number; readonly answer: Exclude<SchedulerAnswer, void> | undefined }
   | { readonly type: 'failed'; readonly id: number; readonly error: PlainSchedulerError }
   /** The last batch of heartbeats is in the queue of the thread's stream. */
   | { readonly type: 'taken' }
