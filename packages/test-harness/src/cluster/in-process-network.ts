@@ -10,7 +10,8 @@ export interface LinkFaults {
   readonly maxDelayMs: number;
 }
 
-const calm: LinkFaults = { drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 1 };
+/** Frozen, because the clusters of all test files in a process share it. */
+const calm: LinkFaults = Object.freeze({ drop: 0, duplicate: 0, minDelayMs: 1, maxDelayMs: 1 });
 
 /**
  * Carries raft messages between stores of one process, in virtual time. Every message crosses in its encoded form, so what

@@ -170,7 +170,7 @@ test('a long lock does not fail the listing of collections, and a call that it f
   const { cluster, db, now, user } = await start();
   await user(kvPrewrite, { mutations: puts(shop('a')), primaryLock: shop('a'), startVersion: now(), lockTtl: hourMs });
   expect(await cluster.run(db.collections())).toEqual(['bank', 'shop']);
-  Object.assign(cluster.network.clientFaults, { minDelayMs: 5, maxDelayMs: 5 });
+  cluster.network.clientFaults = { drop: 0, duplicate: 0, minDelayMs: 5, maxDelayMs: 5 };
   await expect(cluster.run(db.collection('shop').count({}, { timeoutMs: 700 }))).rejects.toThrow(/within 700 ms/);
 });
 
