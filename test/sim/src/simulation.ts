@@ -39,6 +39,8 @@ import { ViolationError } from './violation-error.ts';
 const electionMs = 1_000;
 /** Within so many election timeouts after the last fault every region has to take a write. */
 const electionsToProgress = 10;
+/** A store lets a request wait for up to 10 s, by a clock that may have been ten times too slow when the wait began. */
+const answersWithinMs = 110_000;
 /** Within this virtual time all replicas have to be equal: snapshots may have to be sent, one after the other. */
 const convergenceMs = 120_000;
 
@@ -173,8 +175,7 @@ class Simulation {
     await this.#judge();
     await this.#judgeTransactions();
     this.#require(this.#messages.verdict());
-    for (const verdict of await observer.finalVerdicts(electionsToProgress * electionMs * this.#plan.timeScale))
-      this.#require(verdict);
+    for (const verdict of await observer.finalVerdicts(answersWithinMs * this.#plan.timeScale)) this.#require(verdict);
     observer.stop();
     for (const client of this.#clients) await client.close();
     for (const client of this.#txnClients) await cluster.run(client.close(), 60_000 * this.#plan.timeScale);
