@@ -57,6 +57,11 @@ export interface RaftConfig {
    * next leader; see `withholding.ts` and `RawNode.mustHandOver`.
    */
   readonly withholdRemovals: boolean;
+  /**
+   * A leader that steps down for want of a quorum first tells a voter to campaign. If only the answers were lost, the voters have heard the
+   * leader until now, and would wait for another election timeout.
+   */
+  readonly handOverWithoutQuorum?: boolean | undefined;
   /** Storage work goes out as messages instead of through `Ready` and `advance`. */
   readonly asyncStorageWrites: boolean;
   /**

@@ -85,6 +85,11 @@ export interface RaftStoreConfig {
    * and new ones are refused until the leader commits again.
    */
   readonly maxCommitWaitMs: number;
+  /**
+   * If a former leader knows no leader for this long, its pending commands fail with `outcomeUnknown`, so that their callers turn to another
+   * store. With 0 they wait for as long as it takes to learn their fate.
+   */
+  readonly maxLeaderlessWaitMs?: number;
   /** Read commands of one region that may be under way. */
   readonly maxPendingReads: number;
   /** Gets that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
@@ -200,6 +205,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxPendingLogBytes: 16 * mib,
   maxPendingProposals: 8192,
   maxCommitWaitMs: 10_000,
+  maxLeaderlessWaitMs: 0,
   maxRegionSnapshots: 1024,
   regionSnapshotMaxAgeMs: 300_000,
   maxPendingReads: 8192,
@@ -262,6 +268,7 @@ const refuse = (violations: readonly string[]) => new RaftStoreConfigError(viola
 
 /** Settings of which 0 means never. */
 const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
+  'maxLeaderlessWaitMs',
   'consistencyCheckIntervalMs',
   'minFreeDiskBytes',
   'scrubBytesPerSecond',

@@ -143,6 +143,7 @@ function raftConfig(
     // A leader that is removed while others could not take over would otherwise go on leading a region it is no part of.
     stepDownOnRemoval: true,
     withholdRemovals: true,
+    handOverWithoutQuorum: true,
     asyncStorageWrites: true,
     batchAppends: true,
   };

@@ -72,11 +72,21 @@ export function heartbeat(raft: RaftState): void {
 function keepsQuorum(raft: RaftState): boolean {
   if (!raft.tracker.isQuorumActive(raft.id)) {
     raft.logger.warn('stepping down: no quorum is active', { term: raft.term });
+    if (raft.config.handOverWithoutQuorum === true) handOver(raft);
     becomeFollower(raft, raft.term, 0);
     return false;
   }
   for (const progress of raft.tracker.members) if (progress.id !== raft.id) progress.recentActive = false;
   return true;
+}
+
+/** Chooses the silent voter with the longest known log. One that still answers is cut off with this leader, and could not win. */
+function handOver(raft: RaftState): void {
+  const silent = raft.tracker.members.filter(
+    ({ id, recentActive }) => id !== raft.id && raft.tracker.isVoter(id) && !recentActive,
+  );
+  const [successor] = silent.sort((one, other) => other.match - one.match);
+  if (successor !== undefined) sendTimeoutNow(raft, successor.id);
 }
 
 function stepFromMember(raft: RaftState, progress: Progress, message: Message): void {

@@ -1,3 +1,4 @@
+import { ticksOf } from '../config.ts';
 import { failed, outcomeUnknown } from '../region-error.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
 import { followCatchingUp } from './catching-up.ts';
@@ -20,6 +21,7 @@ export function doPeriodicDuties(peer: Replica): void {
   }
   watchLeader(peer);
   watchCommits(peer);
+  if (peer.leaderWatch.missingTicks > 0) releaseCallers(peer);
   if (boundaries.tick()) splitAtBoundaries(peer);
   tickMachine(peer);
   stepAside(peer);
@@ -57,6 +59,15 @@ function watchCommits(peer: Replica): void {
   }
   peer.logger.warn('nothing can be committed: no quorum takes entries', { commit: peer.node.commit });
   for (const { reply } of peer.proposals.drain()) reply(failed(outcomeUnknown(stallReason), peer.term));
+}
+
+/** A former leader that is cut off learns the fate of its proposals only when the cut ends, and their callers could be served elsewhere. */
+function releaseCallers(peer: Replica): void {
+  const { config } = peer.context;
+  const { maxLeaderlessWaitMs = 0 } = config;
+  if (maxLeaderlessWaitMs === 0 || peer.leaderWatch.missingTicks < ticksOf(config, maxLeaderlessWaitMs)) return;
+  for (const { reply } of peer.proposals.drain())
+    reply(failed(outcomeUnknown('the leader has lost its quorum'), peer.term));
 }
 
 /** Ticks the region's machine. Its subscribers are sent to other replicas when this replica has lost touch with the leader. */

@@ -100,6 +100,7 @@ export class MemberRaft {
         numberHeartbeats: true,
         disableProposalForwarding: true,
         withholdRemovals: true,
+        handOverWithoutQuorum: true,
         asyncStorageWrites: true,
         batchAppends: true,
       },
