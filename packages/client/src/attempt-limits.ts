@@ -32,3 +32,8 @@ export function withinLimits<Outcome>(
     else onceAborted(signal, giveUp);
   });
 }
+
+/** A caller's time as `Context.maxExecutionDurationMs` takes it: whole milliseconds, and `undefined` for a time without limit. */
+export function toWaitField(limitMs: number): number | undefined {
+  return limitMs < 2 ** 31 ? Math.ceil(limitMs) : undefined;
+}

@@ -10,8 +10,13 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The error of a call whose time is over. */
+export function timeIsOver({ limitMs }: { readonly limitMs: number }): DeadlineExceededError {
+  return new DeadlineExceededError(`the call was not done within ${Math.round(limitMs)} ms`);
+}
+
 const errors: DeadlineErrors<ClientError> = {
-  timeout: (limitMs) => new DeadlineExceededError(`the call was not done within ${limitMs} ms`),
+  timeout: (limitMs) => timeIsOver({ limitMs }),
   cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
 };
 

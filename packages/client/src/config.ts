@@ -12,7 +12,7 @@ export interface RawClientConfig {
   readonly maxValueBytes: number;
   /** The whole time of a call, retries included, unless the call brings its own. */
   readonly requestTimeoutMs: number;
-  /** The time of one attempt of a read, after which another peer is asked. A write waits: giving up would leave its outcome unknown. */
+  /** The least time of one attempt of a read, after which another peer is asked. A write waits: giving up would leave its outcome unknown. */
   readonly attemptTimeoutMs: number;
   /** A subscription to a state machine that sends nothing for this long is broken off; machines bring something more often. */
   readonly streamSilenceMs: number;
@@ -69,7 +69,7 @@ export const defaultRawClientConfig: RawClientConfig = Object.freeze({
   connectTimeoutMs: 2_000,
   retryInitialMs: 10,
   retryMaxMs: 1_000,
-  maxAttempts: 200,
+  maxAttempts: 10_000,
   batchConcurrency: 64,
   writeBatchConcurrency: 8,
   maxBatchWrites: 1_024,
@@ -93,6 +93,7 @@ export const testRawClientConfig: RawClientConfig = Object.freeze({
   connectTimeoutMs: 500,
   retryInitialMs: 1,
   retryMaxMs: 10,
+  maxAttempts: 200,
   scanPagePairs: 4,
   regionsPerLookup: 2,
   batchConcurrency: 4,

@@ -6,7 +6,7 @@
 // general path, as that path's own first attempt. So both paths have one set of rules on what may be repeated.
 import { kvrpcpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { onceAborted, type Runtime } from '@flotilla/runtime';
-import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
+import { type AttemptLimits, toWaitField, withinLimits } from './attempt-limits.ts';
 import type { RawClientConfig } from './config.ts';
 import { followLocalCall, type LocalStore } from './local-store.ts';
 import { type CachedRegion, firstChoice } from './region-cache.ts';
@@ -164,7 +164,9 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
   #build(): Request {
     const { located, peer } = this;
     const { region } = located;
-    const context = kvrpcpb.Context.create({ regionId: region.id, regionEpoch: region.regionEpoch, peer });
+    const { id: regionId, regionEpoch } = region;
+    const maxExecutionDurationMs = toWaitField(this.#options.timeoutMs ?? this.#parts.config.requestTimeoutMs);
+    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, maxExecutionDurationMs });
     return this.#request.build(context, region);
   }
 

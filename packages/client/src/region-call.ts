@@ -1,11 +1,13 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
 import { type Runtime, retryPauseMs } from '@flotilla/runtime';
-import { CallDeadline } from './call-deadline.ts';
+import { type AttemptLimits, toWaitField } from './attempt-limits.ts';
+import { CallDeadline, timeIsOver } from './call-deadline.ts';
 import { isTooLarge, reasonOf, refusedError } from './call-failure.ts';
 import {
   type ClientError,
   ClosedError,
   DamagedDataError,
+  DeadlineExceededError,
   InvalidArgumentError,
   OutcomeUnknownError,
   RegionRefusalError,
@@ -53,6 +55,12 @@ interface AskedPeer extends CachedRegion {
   readonly isReplica: boolean;
 }
 
+/** A store that is alone has a failed disk when it leaves a write without an answer for this long after the write's deadline. */
+const hungDiskMs = 60_000;
+
+/** The longest pause between the attempts of a call's first second. */
+const earlyPauseMs = 125;
+
 const noOptions: RegionCallOptions = {};
 const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({ response, region });
 
@@ -67,6 +75,8 @@ export class RegionCaller {
   readonly #replicas: ReplicaChoice;
   readonly #first: FirstAttempts;
   readonly #underWay = new Set<CallDeadline>();
+  /** Ends the wait of each write that outlasts its deadline. */
+  readonly #awaited = new Map<CallDeadline, AbortController>();
   #isClosed = false;
 
   constructor(options: RegionCallerOptions) {
@@ -89,6 +99,7 @@ export class RegionCaller {
     // The attempts that are handed over end with the other calls.
     this.#first.close();
     for (const deadline of this.#underWay) deadline.end(new ClosedError('the client was closed'));
+    for (const wait of this.#awaited.values()) wait.abort(new ClosedError('the client was closed'));
   }
 
   /** @throws {ClientError} with the code that tells how the call ended. */
@@ -123,6 +134,7 @@ export class RegionCaller {
       return await this.#repeat(request, deadline, first);
     } finally {
       this.#underWay.delete(deadline);
+      this.#awaited.delete(deadline);
       deadline.dispose();
     }
   }
@@ -166,9 +178,9 @@ export class RegionCaller {
   ): Promise<Round<Response> | undefined> {
     const { channels, runtime } = this.#options;
     const { located, peer, startMs } = first;
-    const limitMs = this.#attemptTimeoutMs(request);
+    const { signal, timeoutMs: limitMs } = this.#attemptLimits(request, deadline);
     const timeoutMs = limitMs && Math.max(0, startMs + limitMs - runtime.clock.monotonicMs());
-    const outcome = await first.finish({ signal: deadline.signal, timeoutMs });
+    const outcome = await first.finish({ signal, timeoutMs });
     if (outcome === 'unsupported') return undefined;
     if (outcome.type !== 'answered') channels.doubt(peer.storeId);
     return this.#weigh(request, outcome, { region: located.region, leader: peer, isReplica: false }, deadline);
@@ -198,21 +210,41 @@ export class RegionCaller {
     }
     const { region } = located;
     const { id: regionId, regionEpoch } = region;
-    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, replicaRead: replica !== undefined });
+    // After a pause of the process the time can be over before its timer has fired. A limit of 0 allows one attempt.
+    if (mayWrite(request) && (deadline.ended !== undefined || (deadline.limitMs > 0 && deadline.remainingMs === 0))) {
+      deadline.end(timeIsOver(deadline));
+      return later(deadline.ended as ClientError);
+    }
+    const { signal, timeoutMs } = this.#attemptLimits(request, deadline);
+    const maxExecutionDurationMs = toWaitField(Math.min(timeoutMs ?? Number.POSITIVE_INFINITY, deadline.remainingMs));
+    const replicaRead = replica !== undefined;
+    const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, replicaRead, maxExecutionDurationMs });
     const outcome = await channels.attempt(
       peer.storeId,
       request.method,
       request.build(context, region),
-      deadline.signal,
-      this.#attemptTimeoutMs(request),
+      signal,
+      timeoutMs,
     );
     return this.#weigh(request, outcome, { region, leader: peer, isReplica: replica !== undefined }, deadline);
   }
 
-  /** An attempt that may not be repeated has no limit of its own: giving it up would leave its outcome unknown. */
-  #attemptTimeoutMs({ isWrite }: { readonly isWrite: boolean }): number | undefined {
-    const { attemptTimeoutMs, retryUnknownWrites } = this.#options.config;
-    return !isWrite || retryUnknownWrites ? attemptTimeoutMs : undefined;
+  /**
+   * An attempt that may not be repeated has no limit of its own: giving it up would leave its outcome unknown. The others get more time as
+   * their call goes on, so that a slow store is sent few copies of a request.
+   */
+  #attemptLimits(request: RequestKind, deadline: CallDeadline): AttemptLimits {
+    const { config, localStore } = this.#options;
+    const { signal } = deadline;
+    if (localStore?.isAlone === true) {
+      if (!mayWrite(request)) return { signal, timeoutMs: undefined };
+      const timeoutMs = deadline.limitMs + hungDiskMs;
+      const wait = new AbortController();
+      this.#awaited.set(deadline, wait);
+      return { signal: wait.signal, timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : undefined };
+    }
+    if (request.isWrite && !config.retryUnknownWrites) return { signal, timeoutMs: undefined };
+    return { signal, timeoutMs: Math.max(config.attemptTimeoutMs, deadline.spentMs / 2) };
   }
 
   #weigh<Request, Response extends RegionResponse>(
@@ -290,9 +322,18 @@ export class RegionCaller {
   /** Waits, longer each time; ends early, without an error, at the deadline. */
   async #pause(pauses: number, deadline: CallDeadline): Promise<void> {
     const { runtime, config } = this.#options;
-    const delayMs = retryPauseMs(pauses + 1, config, runtime.random);
+    // An election takes a second or two, and a pause of the same length would double the wait.
+    const retryMaxMs = Math.min(config.retryMaxMs, Math.max(config.retryInitialMs, earlyPauseMs, deadline.spentMs / 8));
+    const delayMs = retryPauseMs(pauses + 1, { retryInitialMs: config.retryInitialMs, retryMaxMs }, runtime.random);
     await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
   }
+}
+
+type RequestKind = Pick<RegionRequest<never, never>, 'isWrite' | 'onUnknownOutcome'>;
+
+/** A transaction's writes may be repeated, and are told from reads by their care for unknown outcomes. */
+function mayWrite({ isWrite, onUnknownOutcome }: RequestKind): boolean {
+  return isWrite || onUnknownOutcome !== undefined;
 }
 
 function later(error: ClientError): Round<never> {
@@ -312,10 +353,13 @@ function brokenError(
   return new OutcomeUnknownError(text, { cause: deadline.ended ?? cause });
 }
 
-/** The error for a call that has run out of time or attempts. The last failure is preferred, as it says more than a timeout. */
+/** The error for a call that has run out of time or attempts. The last failure is preferred, as it says what the call has waited for. */
 function ended(name: string, deadline: CallDeadline, last: ClientError | undefined): ClientError {
   const { ended: reason } = deadline;
-  const isChosen = reason?.code === 'cancelled' || reason?.code === 'closed';
-  if (reason !== undefined && (isChosen || last === undefined)) return reason;
-  return last ?? new UnavailableError(`${name}: no attempt was made`);
+  if (reason === undefined) return last ?? new UnavailableError(`${name}: no attempt was made`);
+  if (!(reason instanceof DeadlineExceededError)) return reason;
+  if (last === undefined)
+    return new DeadlineExceededError(`${reason.message}: no answer came to its request "${name}"`);
+  last.message += `; ${reason.message}`;
+  return last;
 }

@@ -128,7 +128,7 @@ it('names the whole time of a call that has spent some of it on the fast path', 
   await after(900);
   first.settle('unsupported');
   expect(await after(1_101)).toBe('deadlineExceeded');
-  expect(message()).toBe('the call was not done within 2000 ms');
+  expect(message()).toBe('the call was not done within 2000 ms: no answer came to its request "ask"');
 });
 
 it('sends nothing to a region of the former cluster, whose id a restored cluster uses for other keys', async () => {

@@ -18,7 +18,7 @@ export async function openAlone(directory: string | undefined, timeoutMs: number
   });
   const { schedulerClient, store } = node;
   const transactions = openTransactionStore({ store, schedulerClient, runtime });
-  const localStore = createLocalStore(store, undefined, transactions, runtime);
+  const localStore = { ...createLocalStore(store, undefined, transactions, runtime), isAlone: true };
   let stopGarbageCollection: (() => void) | undefined;
   const reach = { runtime, schedulerClient, localStore };
   return databaseOver(reach, {

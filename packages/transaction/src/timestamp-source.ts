@@ -1,8 +1,20 @@
 import type { Timers } from '@flotilla/runtime';
-import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
+import {
+  isSchedulerError,
+  type SchedulerClient,
+  type TimestampCalls,
+  timestampCallsOf,
+} from '@flotilla/scheduler-client';
 import { timestampOf } from './timestamp.ts';
 
+/** For how long a caller still wants its timestamp. */
+export interface TimeLeft {
+  readonly remainingMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
 interface Waiting {
+  readonly time: TimeLeft | undefined;
   readonly resolve: (timestamp: bigint) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -12,6 +24,9 @@ interface Waiting {
  * keeps a slow answer from holding everybody up.
  */
 const mostRequests = 2;
+
+/** The pause before a scheduler that was unavailable is asked again. */
+const askAgainMs = 200;
 
 /**
  * Fetches timestamps from the scheduler. Those requested in one turn, or while the most requests are under way, share
@@ -30,17 +45,33 @@ export class TimestampSource {
     this.#timers = timers;
   }
 
-  /** A timestamp later than every one that was given out before, to whomever. */
-  next(): Promise<bigint> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject });
-      if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
-    });
+  /** A timestamp later than every one that was given out before, to whomever. An unavailable scheduler is asked again while `time` lasts. */
+  next(time?: TimeLeft): Promise<bigint> {
+    return new Promise((resolve, reject) => this.#enqueue({ resolve, reject, time }));
   }
 
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */
   isJustGiven(timestamp: bigint): boolean {
     return this.#newest !== undefined && this.#newest[0] <= timestamp && timestamp <= this.#newest[1];
+  }
+
+  #enqueue(waiting: Waiting): void {
+    this.#waiting.push(waiting);
+    if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
+  }
+
+  /** The scheduler's client has limits of its own, which may be shorter than the caller's time. */
+  #askAgain({ reject, resolve, time }: Waiting, error: unknown): void {
+    if (time === undefined || time.remainingMs <= askAgainMs || time.signal?.aborted === true) {
+      reject(error);
+      return;
+    }
+    const end = this.#timers.after(time.remainingMs, () => reject(error));
+    this.#timers.after(askAgainMs, () => {
+      void this.next(time)
+        .then(resolve, reject)
+        .finally(() => end.cancel());
+    });
   }
 
   /** Asks for all that gathers in this turn. */
@@ -69,7 +100,10 @@ export class TimestampSource {
         next += 1n;
       }
     } catch (error) {
-      for (const { reject } of waiting) reject(error);
+      for (const one of waiting) {
+        if (isSchedulerError(error, 'unavailable')) this.#askAgain(one, error);
+        else one.reject(error);
+      }
     }
   }
 

@@ -11,8 +11,8 @@ import { formatBytes, NotationError, parseBytes } from './notation.ts';
 import { beginByHand, ClosureSession, type SessionTransaction } from './session-transaction.ts';
 import { type Stage, StageGate, type StopMode } from './stage-gate.ts';
 
-/** How long a call may take. */
-const maxCallMs = 15_000;
+/** How long a call may take: a commit's default time, and then the time to find out what became of it. */
+const maxCallMs = 20_000;
 /** A call that has not settled after this time counts as blocked by another transaction. */
 const waitsAfterMs = 500;
 /** Time enough for a client that is stopped at some point of its commit. */
@@ -153,7 +153,9 @@ class Session {
     const own = steps.filter((step) => step.startsWith(`${name} `));
     const isStopped = own.some((step) => /(pause|silent)=/.test(step));
     // How long a call waits for locks, or a closure takes, is for the case to say.
-    const isPatient = isStopped || own.some((step) => /-> waits$|begin auto/.test(step));
+    // A commit whose answers are all lost ends only with its time.
+    const losesAnswers = own.some((step) => step.includes('lost='));
+    const isPatient = isStopped || (!losesAnswers && own.some((step) => /-> waits$|begin auto/.test(step)));
     const runtime = this.#cluster.world.createRuntime(`client ${name}`);
     let gate: StageGate | undefined;
     const options = this.#cluster.transactionClientOptions(name, {

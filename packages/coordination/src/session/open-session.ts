@@ -1,4 +1,4 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { Clock, Runtime } from '@flotilla/runtime';
 import type { CallOptions, CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import { LeaseSession } from './lease-session.ts';
 import { RenewalService } from './renewal-service.ts';
 import type { Session } from './session.ts';
-import { momentOf } from './shared-deadline.ts';
+import { type Moment, momentOf } from './shared-deadline.ts';
 
 /** The dependencies of a session. */
 export interface SessionOptions {
@@ -27,6 +27,10 @@ export interface SessionOptions {
 
 /** The upper limit of the safety margin by which a lease ends here before it ends on the server. */
 const longestMarginMs = 1_000;
+
+/** How often a lease is asked for at most; and, where the backend's own timeout applies, within what time it is asked for again. */
+const mostGrants = 3;
+const againWithinMs = 4_000;
 
 /**
  * How much sooner than on the server a lease ends here: a tenth of its ttl, and no more than a second. It covers clocks that run
@@ -55,8 +59,7 @@ export async function openSession(backend: CoordinationBackend, options: Session
   }
   throwIfCancelled(signal, 'opening a session');
   const renewals = RenewalService.for(backend, runtime);
-  const sentAt = momentOf(renewals.clock);
-  const grant = await grantLease(backend, ttlMs, { signal, timeoutMs });
+  const { grant, sentAt } = await grantLease(backend, ttlMs, { signal, timeoutMs }, renewals.clock);
   const marginMs = marginOf(grant.ttlMs);
   return new LeaseSession({
     backend,
@@ -69,14 +72,27 @@ export async function openSession(backend: CoordinationBackend, options: Session
   });
 }
 
-async function grantLease(backend: CoordinationBackend, ttlMs: number, options: CallOptions): Promise<LeaseGrant> {
+/** Nothing hangs on a lease that nobody knows of: it runs out. So a grant whose answer was lost is asked for again, within the caller's time. */
+async function grantLease(
+  backend: CoordinationBackend,
+  ttlMs: number,
+  { signal, timeoutMs }: CallOptions,
+  clock: Clock,
+): Promise<{ readonly grant: LeaseGrant; readonly sentAt: Moment }> {
   const action = 'opening a session';
-  try {
-    return await withCoordinationErrors(action, () => backend.grantLease({ ttlMs }, options));
-  } catch (error) {
-    if (!(error instanceof OutcomeUnknownError)) throw error;
-    // Nothing hangs on a lease that nobody knows of: it runs out, and to the caller it is as if it had never been.
-    throwIfCancelled(options.signal, action);
-    throw new ConnectionError(`${action}: no server answered`, { cause: error });
+  const startMs = clock.monotonicMs();
+  for (let attempt = 1, leftMs = timeoutMs; ; attempt += 1) {
+    const sentAt = momentOf(clock);
+    const options = { signal, timeoutMs: leftMs };
+    try {
+      return { grant: await withCoordinationErrors(action, () => backend.grantLease({ ttlMs }, options)), sentAt };
+    } catch (error) {
+      if (!(error instanceof OutcomeUnknownError)) throw error;
+      throwIfCancelled(signal, action);
+      const spentMs = clock.monotonicMs() - startMs;
+      leftMs = timeoutMs === undefined ? undefined : Math.floor(timeoutMs - spentMs);
+      const isOver = attempt === mostGrants || (leftMs ?? againWithinMs - spentMs) <= 0;
+      if (isOver) throw new ConnectionError(`${action}: no server answered`, { cause: error });
+    }
   }
 }

@@ -40,6 +40,7 @@ export const context: Rule<kvrpcpb.Context> = required(
     regionEpoch: required(epoch),
     peer: required(peer),
     term: compared,
+    maxExecutionDurationMs: compared,
     replicaRead: flag,
   }),
 );

@@ -60,7 +60,7 @@ export class Committer {
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
     const minCommitTs =
-      isComputed && !commitsAtStart ? await unlessCancelled(timestamps.next(), budget.signal) : start + 1n;
+      isComputed && !commitsAtStart ? await unlessCancelled(timestamps.next(budget), budget.signal) : start + 1n;
     const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts);
     try {
       await prewriter.run(groups, budget);
@@ -108,7 +108,7 @@ export class Committer {
       hasLostAnswer = true;
     };
     for (let round = 1; ; round += 1) {
-      const commit = await unlessCancelled(timestamps.next(), budget.signal);
+      const commit = await unlessCancelled(timestamps.next(budget), budget.signal);
       await this.#validate?.(commit, round, budget);
       let answer: GroupAnswer<PlacedMutation, kvrpcpb.CommitResponse>;
       try {
@@ -174,7 +174,7 @@ export class Committer {
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
     const { config, resolver, runtime } = this.#parts;
     const { primary, start } = this.#plan;
-    const budget = new TimeBudget(runtime.clock, config, config.timeoutMs);
+    const budget = new TimeBudget(runtime.clock, config, config.requestTimeoutMs);
     let fate: Awaited<ReturnType<typeof resolver.finish>>;
     try {
       fate = await resolver.finish(start, primary, budget.options);

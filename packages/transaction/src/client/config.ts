@@ -5,7 +5,7 @@ import { ConfigError, checkConfig, wholeNumberViolations } from '@flotilla/runti
 export interface TransactionConfig {
   /** The whole time that `transaction` goes on trying, and that a commit waits for locks, unless the call brings its own. */
   readonly timeoutMs: number;
-  /** How long a region may leave one request without an answer, whoever leads it. */
+  /** The least time of one request of a transaction, whoever leads its region. A request has longer if more of `timeoutMs` is left. */
   readonly requestTimeoutMs: number;
   /** How often the closure of `transaction` is run at most. */
   readonly maxAttempts: number;

@@ -25,7 +25,7 @@ export async function lockAhead(
   const [primaryLock] = keys as readonly [Uint8Array];
   let open: readonly PlacedKey[] = keys.map((key) => placed({ key }));
   while (open.length > 0) {
-    const forUpdateTs = await unlessCancelled(timestamps.next(), budget.signal);
+    const forUpdateTs = await unlessCancelled(timestamps.next(budget), budget.signal);
     const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {
       const locked = some.map(({ key }) => key);
       const lockTtl = ttlMs();

@@ -1,9 +1,10 @@
+import { DeadlineExceededError } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { isShortlyBefore } from '../timestamp.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Locks } from './lock-resolver.ts';
 import type { TimeBudget } from './time-budget.ts';
-import { TransactionError } from './transaction-error.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
 const maxChainLength = 64;
@@ -49,7 +50,30 @@ export async function awaitUnlock(
  * @throws {TransactionError} with code `lockTimeout` when the time to wait is over, `deadlock` when the holder, or one
  * that it waits for, waits for this transaction.
  */
-export async function yieldTo(
+export function yieldTo(
+  locks: Locks,
+  waiter: WaitingTransaction,
+  parts: ClientParts,
+  budget: TimeBudget,
+): Promise<void> {
+  return asLockWait(locks[0], parts, budget, makeWay(locks, waiter, parts, budget));
+}
+
+/** Ends a wait for a lock with `lockTimeout` where the time ends during one of its requests, or leaves none for the caller's next. */
+export async function asLockWait(
+  lock: kvrpcpb.LockInfo,
+  parts: ClientParts,
+  budget: TimeBudget,
+  wait: Promise<void>,
+): Promise<void> {
+  await wait.catch((error: unknown) => {
+    const isCutOff = error instanceof DeadlineExceededError || toTransactionError(error).code === 'cancelled';
+    if (!isCutOff || !budget.isTooLateToAsk) throw error;
+  });
+  if (budget.isTooLateToAsk) throw lockTimeout(lock, parts, budget.spentMs);
+}
+
+async function makeWay(
   locks: Locks,
   waiter: WaitingTransaction,
   parts: ClientParts,

@@ -3,8 +3,8 @@ import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } f
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
-import { awaitUnlock } from './lock-wait.ts';
-import { TimeBudget } from './time-budget.ts';
+import { asLockWait, awaitUnlock } from './lock-wait.ts';
+import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** One pair as bytes. */
@@ -109,7 +109,9 @@ export class SnapshotReader {
       throw new TransactionError('snapshotExpired', refusal.abort || 'a store refuses to read the snapshot');
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
-    await Promise.all(byTransaction(locks).map((own) => this.#pass(own, budget, passed)));
+    await Promise.all(
+      byTransaction(locks).map((own) => asLockWait(own[0], this.#parts, budget, this.#pass(own, budget, passed))),
+    );
   }
 
   /** The locks that do not block, for requests that read in other ways. */
@@ -148,11 +150,8 @@ export class SnapshotReader {
     readonly last: Uint8Array | undefined;
   }> {
     const { isReverse: reverse, limit, maxLockWaitMs, passed } = range;
-    const { config, runtime } = this.#parts;
     const lockBudget =
-      maxLockWaitMs === undefined
-        ? budget
-        : new TimeBudget(runtime.clock, config, Math.min(maxLockWaitMs, budget.remainingMs / 2), budget.signal);
+      maxLockWaitMs === undefined ? budget : budget.waitingFor(Math.min(maxLockWaitMs, budget.remainingMs / 2));
     const isSettled = (errors: readonly kvrpcpb.KeyError[]): Promise<boolean> =>
       this.settle(errors, lockBudget, passed).then(
         () => true,

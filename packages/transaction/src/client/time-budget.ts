@@ -1,4 +1,4 @@
-import type { CallOptions } from '@flotilla/client';
+import type { RegionCallOptions } from '@flotilla/client/routing';
 import { type Clock, untilAborted } from '@flotilla/runtime';
 import type { TransactionConfig } from './config.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -12,7 +12,9 @@ export class TimeBudget {
   protected readonly startMs: number;
   protected readonly limitMs: number;
   readonly #clock: Clock;
-  readonly #requestTimeoutMs: number;
+  readonly #config: TransactionConfig;
+  /** The budget whose time the requests have, where this one only limits the wait for locks. */
+  #whole: TimeBudget | undefined;
   #met: Set<bigint> | undefined;
 
   constructor(clock: Clock, config: TransactionConfig, waitMs: number, signal?: AbortSignal) {
@@ -20,7 +22,7 @@ export class TimeBudget {
     this.#clock = clock;
     this.startMs = clock.monotonicMs();
     this.limitMs = waitMs;
-    this.#requestTimeoutMs = config.requestTimeoutMs;
+    this.#config = config;
   }
 
   /** For calls that need a signal. */
@@ -36,9 +38,26 @@ export class TimeBudget {
     return this.#clock.monotonicMs() - this.startMs;
   }
 
-  /** The options of the next request, which gets its own timeout even if the caller does not wait for locks. */
-  get options(): CallOptions {
-    return { signal: this.signal, timeoutMs: this.#requestTimeoutMs };
+  /** The options of the next request. It has the time that is left, but some time even if the caller does not wait for locks. */
+  get options(): RegionCallOptions {
+    if (this.#whole !== undefined) return this.#whole.options;
+    const { limitMs, signal, startMs } = this;
+    const { requestTimeoutMs } = this.#config;
+    return this.remainingMs > requestTimeoutMs
+      ? { signal, timeoutMs: limitMs, sinceMs: startMs }
+      : { signal, timeoutMs: requestTimeoutMs };
+  }
+
+  /** Whether a request that is sent now would be cut off by the end of the time. */
+  get isTooLateToAsk(): boolean {
+    return false;
+  }
+
+  /** A budget that waits for locks for `waitMs`, and whose requests have the time of this one. */
+  waitingFor(waitMs: number): TimeBudget {
+    const budget = new TimeBudget(this.#clock, this.#config, waitMs, this.signal);
+    budget.#whole = waitMs < this.remainingMs ? this : undefined;
+    return budget;
   }
 
   /** Notes that another transaction is in the way; returns whether this is the first time in this operation. */

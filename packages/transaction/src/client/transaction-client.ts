@@ -271,8 +271,10 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
 
   /** `attempts` is given for the runs of a closure. */
   #begin(options: BeginOptions, attempt: number, attempts?: number): Promise<ClientTransaction<Data>> {
-    const startMs = this.#parts.runtime.clock.monotonicMs();
-    return unlessCancelled(this.#parts.timestamps.next(), options.signal).then((start) => {
+    const { config, runtime, timestamps } = this.#parts;
+    const startMs = runtime.clock.monotonicMs();
+    const budget = new TimeBudget(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
+    return unlessCancelled(timestamps.next(budget), options.signal).then((start) => {
       const transaction = new ClientTransaction(
         { start, startMs, attempt, isOneCall: attempts !== undefined, isRepeatable: attempt < (attempts ?? 1) },
         options,

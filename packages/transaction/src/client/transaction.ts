@@ -202,7 +202,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     this.#refuseFixed();
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
-    const budget = this.#budget(waitMs);
+    const budget = waitMs === undefined ? this.#budget() : this.#budget().waitingFor(waitMs);
     let value: Uint8Array | undefined;
     const lockEntry = async () => {
       await this.#parts.requireCollections(budget.signal);
@@ -425,8 +425,9 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     return error;
   }
 
-  #budget(waitMs = this.#options.timeoutMs ?? this.#parts.config.timeoutMs): TimeBudget {
-    return new TimeBudget(this.#parts.runtime.clock, this.#parts.config, waitMs, this.#options.signal);
+  #budget(): TimeBudget {
+    const { config, runtime } = this.#parts;
+    return new TimeBudget(runtime.clock, config, this.#options.timeoutMs ?? config.timeoutMs, this.#options.signal);
   }
 
   /**
@@ -506,7 +507,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   }
 
   #timestamp(): Promise<bigint> {
-    return unlessCancelled(this.#parts.timestamps.next(), this.#options.signal);
+    return unlessCancelled(this.#parts.timestamps.next(this.#budget()), this.#options.signal);
   }
 
   /** Counts from the start timestamp, as locks do. */

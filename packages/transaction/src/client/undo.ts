@@ -27,7 +27,7 @@ export async function undo(
   parts: ClientParts,
 ): Promise<void> {
   const { config, requests, resolver, runtime } = parts;
-  const { options } = new TimeBudget(runtime.clock, config, config.timeoutMs);
+  const { options } = new TimeBudget(runtime.clock, config, config.requestTimeoutMs);
   if (isPrewritten && !hasConflict) {
     const fate = await resolver.finish(start, primary, options);
     if (fate.type !== 'rolledBack') return;

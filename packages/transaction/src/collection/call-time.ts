@@ -4,7 +4,11 @@ import type { ClientParts } from '../client/client-parts.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TimeBudget, unlessCancelled } from '../client/time-budget.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
+import type { TimeLeft } from '../timestamp-source.ts';
 import type { CollectionCallOptions } from './call-options.ts';
+
+/** The time that a request is expected to need at the end of a wait for a lock. */
+const lastRequestMs = 50;
 
 /** The budget of a call whose requests all share its time. */
 export class CallTime extends TimeBudget {
@@ -14,6 +18,10 @@ export class CallTime extends TimeBudget {
 
   override get options(): RegionCallOptions {
     return { signal: this.signal, timeoutMs: this.limitMs, sinceMs: this.startMs };
+  }
+
+  override get isTooLateToAsk(): boolean {
+    return this.remainingMs <= Math.min(lastRequestMs, this.limitMs / 10);
   }
 }
 
@@ -68,11 +76,11 @@ async function withinGivenTime<Result>(
 const graceMs = 50;
 
 /** A timestamp that is later than the call. */
-export function freshTimestamp(parts: ClientParts, { signal }: Pick<TimeBudget, 'signal'>): Promise<bigint> {
-  return unlessCancelled(parts.timestamps.next(), signal);
+export function freshTimestamp(parts: ClientParts, time: TimeLeft): Promise<bigint> {
+  return unlessCancelled(parts.timestamps.next(time), time.signal);
 }
 
 /** A reader of the cluster as it is now. */
-export async function freshReader(parts: ClientParts, time: Pick<TimeBudget, 'signal'>): Promise<SnapshotReader> {
+export async function freshReader(parts: ClientParts, time: TimeLeft): Promise<SnapshotReader> {
   return new SnapshotReader(await freshTimestamp(parts, time), parts);
 }

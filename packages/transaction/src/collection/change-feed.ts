@@ -45,7 +45,7 @@ export class ChangeFeed {
   async read(after: bigint): Promise<ChangeBatch> {
     const { signal } = this.#closing;
     signal.throwIfAborted();
-    const reader = await freshReader(this.#parts, { signal: undefined });
+    const reader = await freshReader(this.#parts, { signal: undefined, remainingMs: 0 });
     if (after < (await this.#parts.historyStart())) {
       throw new TransactionError('snapshotExpired', 'the history of changes is gone');
     }

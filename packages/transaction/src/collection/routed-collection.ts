@@ -247,6 +247,8 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     let pair = await step((time) => readEntry(parts, key, time));
     for (let conflicts = 0; whole.remainingMs > 0; conflicts += 1) {
       const next = await change(pair && this.#shape.decode(key, pair.value));
+      // A write that the end of the time cuts off would have an unknown outcome.
+      if (conflicts > 0 && whole.isTooLateToAsk) break;
       const content =
         next === undefined ? undefined : contentOf(await this.#shape.storedValue(next as Value, undefined));
       const write = {
@@ -265,6 +267,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
       await parts.runtime.timers.sleep(
         retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, parts.runtime.random),
       );
+      if (whole.isTooLateToAsk) break;
       pair = await step((time) => readEntry(parts, key, time));
     }
     throw new TransactionError('conflict', 'update: others kept changing the key until the time was over');

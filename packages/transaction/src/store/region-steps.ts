@@ -40,6 +40,11 @@ const safePointUnknown = errorpb.Error.create({
   serverIsBusy: { reason: 'safe point unknown' },
 });
 
+const callerHasGone = errorpb.Error.create({
+  message: 'the request has waited for its keys for longer than its caller does',
+  serverIsBusy: { reason: 'deadline is exceeded' },
+});
+
 interface RegionStepsOptions {
   readonly storage: RegionStorage;
   readonly runtime: Runtime;
@@ -129,9 +134,11 @@ export class RegionSteps {
     const prepared = preparing instanceof Promise ? await preparing : preparing;
     if (prepared.type === 'refused') return refuse(prepared.error);
     const latched = this.latches.acquire(keys);
+    const queuedAtMs = latched instanceof Promise ? this.runtime.clock.monotonicMs() : undefined;
     const held = latched instanceof Promise ? await latched : latched;
     let settled: Promise<void> | undefined;
     try {
+      if (queuedAtMs !== undefined && this.#hasCallerGone(context, queuedAtMs)) return refuse(callerHasGone);
       const readying = change.whenLatched?.(held);
       const obstacle = readying && (await readying);
       if (obstacle !== undefined) return refuse(obstacle);
@@ -169,6 +176,11 @@ export class RegionSteps {
     } finally {
       releaseAfter(settled, held);
     }
+  }
+
+  /** A line of steps whose callers have given up would keep those who still wait from being served in time. */
+  #hasCallerGone({ maxExecutionDurationMs = 0 }: kvrpcpb.Context, queuedAtMs: number): boolean {
+    return maxExecutionDurationMs > 0 && this.runtime.clock.monotonicMs() - queuedAtMs > maxExecutionDurationMs;
   }
 
   /** Searches long histories for commits; returns a view of the region as it is afterwards. */

@@ -43,6 +43,6 @@ test("a collection's call that runs out of time names its whole limit, not the r
   const call = createTransactionClient(options).collection('ships').getMany(['a'], { timeoutMs: 700 });
   await expect(cluster.run(call)).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'the call was not done within 700 ms',
+    message: 'the call was not done within 700 ms: no answer came to its request "get"',
   });
 });

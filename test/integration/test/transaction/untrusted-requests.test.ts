@@ -171,7 +171,7 @@ test('a long lock does not fail the listing of collections, and a call that it f
   await user(kvPrewrite, { mutations: puts(shop('a')), primaryLock: shop('a'), startVersion: now(), lockTtl: hourMs });
   expect(await cluster.run(db.collections())).toEqual(['bank', 'shop']);
   cluster.network.clientFaults = { drop: 0, duplicate: 0, minDelayMs: 5, maxDelayMs: 5 };
-  await expect(cluster.run(db.collection('shop').count({}, { timeoutMs: 700 }))).rejects.toThrow(/within 700 ms/);
+  await expect(cluster.run(db.collection('shop').count({}, { timeoutMs: 700 }))).rejects.toThrow(/waited for 700 ms/);
 });
 
 test('a small request cannot make the store copy a value or a primary key without bounds', async () => {

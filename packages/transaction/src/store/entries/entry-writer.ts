@@ -46,12 +46,30 @@ export class EntryWriter {
   readonly #gathering = new Map<string, Group>();
   /** The writes that wait for a latch, by region and key. */
   readonly #lines = new Map<string, Group>();
+  /** The repetitions that are under way, by region and write. */
+  readonly #repetitions = new Map<string, Promise<Response>>();
 
   constructor(steps: RegionSteps) {
     this.#steps = steps;
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
+    return request.isRepeated ? this.#repeat(request) : this.#begin(request);
+  }
+
+  /**
+   * Repetitions of one write share a step, or a slow store would get them faster than it can run them. They cannot share the answer of the first
+   * copy, whose step does not look for an earlier one.
+   */
+  #repeat(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
+    const { hasCondition, key, op, startTs } = request;
+    const name = `${placeOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
+    const answer = this.#repetitions.get(name) ?? this.#begin(request).finally(() => this.#repetitions.delete(name));
+    this.#repetitions.set(name, answer);
+    return answer;
+  }
+
+  #begin(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
     const { isRepeated, key, op, startTs: start, value } = request;
     const addsData = op !== kvrpcpb.EntryOp.DeleteEntry;
     return new Promise((resolve, reject) => {
