@@ -15,19 +15,24 @@ import {
 } from '@flotilla/scheduler';
 import { AccessList, CertificateFiles } from '@flotilla/security';
 import {
+  type ClusterAddresses,
   createSchedulerMetrics,
   createWaitNotice,
   defaultServerConfig,
   formatListenAddress,
+  type GrpcServerOptions,
   RememberedMembers,
+  registerLinkMetrics,
   registerRenewalCount,
   renewMember,
   resolveServerConfig,
   resumeMemberRenewal,
   SchedulerHost,
   type SchedulerMetrics,
+  StoreAddresses,
   startGrpcServer,
   startHttpServer,
+  watchLinks,
 } from '@flotilla/server';
 import type { SchedulerAppConfig } from './config.ts';
 import { openDataDirectory } from './data-directory.ts';
@@ -80,13 +85,16 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
       throw MemberDamage.of(doing, error) ?? toStartError(doing, error);
     }
   };
-  const runtime = await attempt('cannot use the certificates', async () => {
+  const certified = await attempt('cannot use the certificates', async () => {
     if (config.insecure) world.logger.warn(insecureWarning);
     if (config.certs === undefined) return world;
     const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, world);
     opened.push({ close: async () => certificates.close() });
     return { ...world, certificates };
   });
+  const links = watchLinks(certified);
+  opened.push(links);
+  const { clusterAddresses, runtime } = links;
   const dataDir = await attempt('cannot use the data directory', () => openDataDirectory(config.dataDir));
   const inDirectory = <T>(task: () => Promise<T>) => attempt(`cannot use the data directory ${dataDir}`, task);
   const members = await inDirectory(() => RememberedMembers.open(join(dataDir, 'MEMBERS'), runtime));
@@ -106,12 +114,15 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   registerRenewalCount(metrics.registry, members);
   const host: SchedulerHost = new SchedulerHost(contextOf(metrics, runtime));
   opened.push(host);
-  const grpc = await attempt('cannot serve gRPC', () => serveGrpc(host, config, runtime, access));
+  registerLinkMetrics(metrics.registry, runtime.links);
+  clusterAddresses.add({ known: () => members.addressesBeside(host) });
+  const grpc = await attempt('cannot serve gRPC', () => serveGrpc(host, config, { access, clusterAddresses, runtime }));
   opened.push(grpc);
   const http = await attempt('cannot serve HTTP', () => serveHttp(host, metrics, { access, config, members, runtime }));
   opened.push(http);
   const listen = formatListenAddress(grpc.address);
   const way = { address: config.advertise ?? listen, endpoints, members, runtime, signal };
+  clusterAddresses.own = way.address;
   if (damage !== undefined) {
     const onWait = createWaitNotice(
       'the scheduler keeps its damaged database until the others can do without it',
@@ -124,6 +135,7 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   opened.push(surveyOthers(host, way));
   const member = await inDirectory(() => openMember(host, { ...way, engine, config }));
   opened.push({ close: members.follow(host) });
+  opened.push(relayToStores(member, clusterAddresses, runtime));
   if (runtime.certificates !== undefined) opened.push(followUsers(member, access, runtime));
   return {
     member,
@@ -237,9 +249,26 @@ function followUsers(member: SchedulerMember, access: AccessList, runtime: Runti
   };
 }
 
-function serveGrpc({ services }: SchedulerHost, config: SchedulerAppConfig, runtime: Runtime, access: AccessList) {
+/** Lets the port relay to stores, whose addresses are looked up when a caller names an unknown one. */
+function relayToStores(member: SchedulerMember, clusterAddresses: ClusterAddresses, runtime: Runtime) {
+  const schedulerClient = new MemberSchedulerClient(member, runtime);
+  const stores = new StoreAddresses(schedulerClient, runtime);
+  clusterAddresses.add(stores);
+  return {
+    close() {
+      stores.close();
+      return schedulerClient.close();
+    },
+  };
+}
+
+function serveGrpc(
+  { services }: SchedulerHost,
+  config: SchedulerAppConfig,
+  parts: Pick<GrpcServerOptions, 'access' | 'clusterAddresses' | 'runtime'>,
+) {
   const serverConfig = resolveServerConfig({ shutdownTimeoutMs: config.shutdownTimeoutMs });
-  return startGrpcServer({ services, listen: config.listen, config: serverConfig, runtime, access });
+  return startGrpcServer({ ...parts, services, listen: config.listen, config: serverConfig });
 }
 
 function serveHttp(

@@ -2,11 +2,13 @@ import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime } from '@flotilla/runtime';
 import { AccessList } from '@flotilla/security';
 import {
+  type ClusterAddresses,
   createLocalStore,
   defaultServerConfig,
   formatListenAddress,
   RememberedMembers,
   registerCallMetrics,
+  registerLinkMetrics,
   registerSchedulerMetrics,
   SchedulerHost,
   startGrpcServer,
@@ -46,6 +48,7 @@ import { startVersionCollection } from './version-collection.ts';
 export interface RunOptions {
   readonly config: StorageNodeConfig;
   readonly runtime: Runtime;
+  readonly clusterAddresses: ClusterAddresses;
   readonly version: string;
   readonly playground?: PlaygroundLink | undefined;
   readonly withoutHttp?: boolean | undefined;
@@ -115,7 +118,7 @@ export async function startRun(options: RunOptions): Promise<NodeRun> {
 }
 
 async function start(context: StartContext): Promise<NodeRun> {
-  const { config, runtime, cleanup, healing, registry, probe, watch } = context;
+  const { clusterAddresses, config, runtime, cleanup, healing, registry, probe, watch } = context;
   const { clock, logger } = runtime;
   const observe = registerCallMetrics(registry);
   const { guard, members, steps } = await openDirectory(context);
@@ -126,10 +129,12 @@ async function start(context: StartContext): Promise<NodeRun> {
   const { maxRequestBytes } = defaultServerConfig;
   const host = new SchedulerHost({ logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe });
   registerSchedulerMetrics(registry, () => host.member?.status());
+  registerLinkMetrics(registry, runtime.links);
+  cleanup.push('relaying to members', clusterAddresses.add({ known: () => members.addressesBeside(host) }));
   const grpc = await attempt(
     'cannot serve gRPC',
     startGrpcServer({
-      ...{ services: host.services, listen: config.listen, awaitsMore: true },
+      ...{ services: host.services, listen: config.listen, awaitsMore: true, clusterAddresses },
       ...{ config: defaultServerConfig, runtime, access: context.access },
     }),
   );
@@ -138,6 +143,7 @@ async function start(context: StartContext): Promise<NodeRun> {
   cleanup.push("the ports of etcd's clients", async () => etcdPorts.close());
   const listen = formatListenAddress(grpc.address);
   const address = config.advertise ?? listen;
+  clusterAddresses.own = address;
   await refuseTwin(steps.directory, address, runtime);
   const opened: { store?: ServingStore } = {};
   const nodeConsole = new NodeConsole({ ...context, playground: context.playground });

@@ -1,6 +1,7 @@
 import { insecureWarning, portOf } from '@flotilla/program';
 import { type Runtime, untilAborted } from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
+import { watchLinks } from '@flotilla/server';
 import { collectDefaultMetrics, Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
@@ -40,11 +41,12 @@ export class NodeSupervisor {
     const { signal = new AbortController().signal, ...lasting } = options;
     const cleanup = new CleanupStack((name, error) => world.logger.error(`${name} could not be closed`, { error }));
     try {
-      const runtime = await protect(config, world, cleanup);
+      const { close, clusterAddresses, runtime } = watchLinks(await protect(config, world, cleanup));
+      cleanup.push('the links', close);
       const processMetrics = new Registry();
       collectDefaultMetrics({ register: processMetrics });
       const [probe, healing] = [new ReadinessProbe(runtime.clock), new HealingState(runtime.clock)];
-      const parts = { ...lasting, config, runtime, processMetrics, probe, healing };
+      const parts = { ...lasting, clusterAddresses, config, runtime, processMetrics, probe, healing };
       return new NodeSupervisor(parts, await startHealedRun({ ...parts, signal }), cleanup);
     } catch (error) {
       await cleanup.run();
@@ -62,7 +64,7 @@ export class NodeSupervisor {
     return this.#isRestarting;
   }
 
-  /** The runtime with the node's certificates. */
+  /** The runtime with the node's certificates and links. */
   get runtime(): Runtime {
     return this.#parts.runtime;
   }

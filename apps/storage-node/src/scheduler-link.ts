@@ -17,6 +17,7 @@ import {
 } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import {
+  type ClusterAddresses,
   defaultServerConfig,
   formatListenAddress,
   type RememberedMembers,
@@ -63,6 +64,7 @@ export interface SchedulerLinkOptions {
   readonly config: StorageNodeConfig;
   readonly directory: DataDirectory;
   readonly members: RememberedMembers;
+  readonly clusterAddresses: ClusterAddresses;
   readonly watch: DamageWatch;
   readonly guard: ClusterGuard;
   readonly runtime: Runtime;
@@ -112,6 +114,8 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
   signal.throwIfAborted();
   link = await chooseLink(isMember, { ...parts, survey });
   checkCluster(directory, link.client.clusterId);
+  const { client } = link;
+  cleanup.push('relaying to the scheduler', parts.clusterAddresses.add({ known: () => client.endpoints ?? [] }));
   cleanup.push("saving the addresses of the scheduler's members", members.follow(host, config.scheduler));
   return link;
 }
@@ -237,7 +241,7 @@ export async function openMember(options: SchedulerLinkOptions, invitation?: Inv
 /** Also serves the scheduler on its own address, where the command line and older nodes expect it, unless the node has no such port. */
 async function serveApart(options: SchedulerLinkOptions): Promise<string | undefined> {
   if (options.withoutSchedulerPort === true) return undefined;
-  const { access, cleanup, config, host, runtime } = options;
+  const { access, cleanup, clusterAddresses, config, host, runtime } = options;
   const { services } = host;
   const server = await startGrpcServer({
     services,
@@ -245,6 +249,7 @@ async function serveApart(options: SchedulerLinkOptions): Promise<string | undef
     config: defaultServerConfig,
     runtime,
     access,
+    clusterAddresses,
   });
   cleanup.push("the scheduler's server", () => server.close());
   return formatListenAddress(server.address);

@@ -10,6 +10,7 @@ import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-clie
 import type { AccessList } from '@flotilla/security';
 import {
   type CallObserver,
+  type ClusterAddresses,
   createAdminService,
   createBackupService,
   createCommandProtocol,
@@ -28,6 +29,7 @@ import {
   GrpcTransport,
   registerStoreMetrics,
   registerTransactionMetrics,
+  StoreAddresses,
 } from '@flotilla/server';
 import { maxRecordKeyBytes, openTransactionStore, type TransactionStore } from '@flotilla/transaction/store';
 import type { Registry } from 'prom-client';
@@ -42,7 +44,6 @@ import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { NodeError } from './node-error.ts';
 import { removeStore } from './remove-store.ts';
-import { StoreAddresses } from './store-addresses.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
 
 const reopenPauseMs = 500;
@@ -72,6 +73,7 @@ export interface StoreParts {
   /** The server of the node's port, which has served nothing of the store's yet. */
   readonly grpc: GrpcServer;
   readonly etcdPorts: ClientPorts;
+  readonly clusterAddresses: ClusterAddresses;
   readonly scheduler: SchedulerClient;
   /** Where the scheduler is reached now, each address as host:port. */
   readonly schedulerEndpoints: () => readonly string[];
@@ -97,6 +99,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   let suspect = (_storeId: number): void => {};
   const addresses = new StoreAddresses(scheduler, runtime);
   cleanup.push('the addresses of stores', () => addresses.close());
+  cleanup.push('relaying to stores', parts.clusterAddresses.add(addresses));
   const transport = new GrpcTransport({
     clusterId: scheduler.clusterId,
     resolve: (storeId, lookup) => addresses.resolve(storeId, lookup),
@@ -256,6 +259,7 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     tickIntervalMs: config.tickIntervalMs,
     electionTicks: config.electionTicks,
     heartbeatTicks: config.heartbeatTicks,
+    maxLeaderlessWaitMs: Math.ceil(0.7 * config.electionTicks * config.tickIntervalMs),
     logGcIntervalMs: config.logGcIntervalMs,
     logGcThreshold: config.logGcThreshold,
     logGcMaxEntries: config.logGcMaxEntries,

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
-import { RememberedMembers, SchedulerHost } from '@flotilla/server';
+import { ClusterAddresses, RememberedMembers, SchedulerHost } from '@flotilla/server';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CleanupStack } from '../src/cleanup-stack.ts';
 import { ClusterGuard } from '../src/cluster-guard.ts';
@@ -40,6 +40,7 @@ async function link(config: Partial<StorageNodeConfig>, dataDir = root): Promise
     watch: new DamageWatch(new HealingState(runtime.clock), runtime),
     runtime,
     cleanup,
+    clusterAddresses: new ClusterAddresses(),
     host: new SchedulerHost({ logger: runtime.logger, maxRequestBytes: 65_536, nowMs, observe: () => {} }),
     address: '127.0.0.1:1',
     signal: giveUp.signal,

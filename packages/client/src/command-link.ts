@@ -51,7 +51,7 @@ export interface OwnCommandLinkOptions {
   readonly address: string;
   readonly clusterId: number;
   readonly config: Pick<RawClientConfig, 'keepaliveTimeMs' | 'keepaliveTimeoutMs'>;
-  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
   readonly signal: AbortSignal;
 }
 

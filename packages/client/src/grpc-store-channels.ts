@@ -30,7 +30,7 @@ interface Channel {
 
 /** One connection to each store, found through the scheduler, made when first needed and kept. */
 export class GrpcStoreChannels implements StoreChannels {
-  readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore'>;
+  readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>;
   readonly #config: RawClientConfig;
   readonly #runtime: Runtime;
   readonly #local: LocalStore | undefined;
@@ -42,7 +42,7 @@ export class GrpcStoreChannels implements StoreChannels {
   readonly #closing = new AbortController();
 
   constructor(
-    scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore'>,
+    scheduler: Pick<SchedulerClient, 'clusterId' | 'getStore' | 'links'>,
     config: RawClientConfig,
     runtime: Runtime,
     local?: LocalStore,
@@ -50,7 +50,7 @@ export class GrpcStoreChannels implements StoreChannels {
   ) {
     this.#scheduler = scheduler;
     this.#config = config;
-    this.#runtime = runtime;
+    this.#runtime = { ...runtime, links: runtime.links ?? scheduler.links };
     this.#local = local;
     this.#prefersFrames = prefersFrames;
   }
@@ -144,11 +144,17 @@ export class GrpcStoreChannels implements StoreChannels {
 
   /** Makes a connection to a store, or waits for the one that is being made. */
   async #reach(storeId: number, signal: AbortSignal, use: 'single' | 'stream'): Promise<Channel> {
+    const address = this.#channels.get(storeId)?.connection.address;
+    if (address !== undefined && this.#runtime.links?.wayTo(address).type === 'none') {
+      // The store may have moved. But the scheduler may be silent with it, and another store can serve meanwhile.
+      this.#resolveOnce(storeId).catch(() => {});
+      throw new Error(`${address} does not answer`);
+    }
     const known = this.#doubted.has(storeId) ? undefined : this.#channels.get(storeId);
     const channel = known ?? (await untilAborted(this.#resolveOnce(storeId), signal));
     const { connection } = channel;
     if ((use === 'single' && connection.usesFrames) || connection.grpc.isReady) return channel;
-    const connecting = connection.grpc.ready().catch((error: unknown) => {
+    const connecting = connection.ready().catch((error: unknown) => {
       // The next attempt begins afresh and looks the name up again: the store may have come back elsewhere behind it.
       if (this.#channels.get(storeId) === channel) this.#open(storeId, connection.address);
       throw error;
@@ -205,9 +211,16 @@ export class GrpcStoreChannels implements StoreChannels {
     const patience = { connectTimeoutMs, keepaliveTimeMs, keepaliveTimeoutMs };
     const connection = new Connection(
       { address, clusterId, ...patience, channelOptions, runtime: this.#runtime },
-      { prefersFrames: former === undefined && this.#prefersFrames },
+      {
+        prefersFrames: former === undefined && this.#prefersFrames,
+        onRerouted: () => {
+          channel.streams?.commands.end();
+          channel.streams?.follows.close();
+          channel.streams = undefined;
+        },
+      },
     );
-    const channel = { connection, clusterId, streams: undefined };
+    const channel: Channel = { connection, clusterId, streams: undefined };
     this.#channels.set(storeId, channel);
     return channel;
   }

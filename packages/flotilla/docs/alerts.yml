@@ -55,6 +55,13 @@ groups:
           severity: critical
         annotations:
           summary: Replicas differ, and no majority says which is right. `flotilla region hash --all` finds the region.
+      - alert: FlotillaLinkDown
+        expr: flotilla_link_down{via!=""} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A process reaches another only through a third one. Check the network between the two.
       - alert: FlotillaSlowDisk
         expr: histogram_quantile(0.99, rate(flotilla_store_log_write_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -7,3 +7,5 @@ export {
   type StatusError,
   wasNeverProcessed,
 } from './grpc/grpc-channel.ts';
+export { LinkWatcher, type LinkWatcherOptions } from './link/link-watcher.ts';
+export type { OpenProbe, Probe as LinkProbe } from './link/probe.ts';

@@ -1,5 +1,5 @@
 import type { MethodDefinition } from '@flotilla/protocol';
-import { untilAborted } from '@flotilla/runtime';
+import { Deadline, untilAborted, type Way } from '@flotilla/runtime';
 import { FramedCalls } from './frame/framed-calls.ts';
 import { type CallOutcome, type ConnectionOptions, GrpcChannel, type SingleCallOptions } from './grpc/grpc-channel.ts';
 import { grpcStatus } from './grpc/grpc-status.ts';
@@ -10,6 +10,27 @@ export type FramePreference = boolean | 'atFirst';
 /** With `atFirst`, frames carry this many calls, within this time. */
 const firstCalls = 16;
 const firstMs = 2_000;
+
+/** The longest that a failed connection waits for its link to find another way. */
+const examinationMs = 1_000;
+
+/** How a `Connection` behaves. */
+export interface ConnectionBehaviour {
+  readonly prefersFrames?: FramePreference;
+  /** Called when the way to the server has changed, just before the gRPC side is replaced. Streams have to be opened again. */
+  readonly onRerouted?: () => void;
+}
+
+/** The limits of one call over a `Connection`. */
+export interface ConnectionCallOptions extends SingleCallOptions {
+  /**
+   * Makes a call over gRPC first wait for its connection, until this signal aborts or `connectTimeoutMs` have passed. So a server that is
+   * silent from the start gives `notSent` rather than `broken`.
+   */
+  readonly connectSignal?: AbortSignal;
+  /** Leaves frames aside. */
+  readonly overGrpc?: boolean;
+}
 
 /**
  * Single calls to one server. This class alone chooses their transport.
@@ -25,17 +46,20 @@ export class Connection {
   #framedCallsLeft: number;
   #framedUnderWay = 0;
   readonly #framesEndMs: number;
+  readonly #unfollow: (() => void) | undefined;
 
-  constructor(
-    options: ConnectionOptions,
-    { prefersFrames = false }: { readonly prefersFrames?: FramePreference } = {},
-  ) {
+  constructor(options: ConnectionOptions, { onRerouted, prefersFrames = false }: ConnectionBehaviour = {}) {
     this.#options = options;
     const framesMs = prefersFrames === 'atFirst' ? firstMs : Number.POSITIVE_INFINITY;
     this.#framesEndMs = options.runtime.clock.monotonicMs() + framesMs;
     this.#framedCallsLeft = prefersFrames === 'atFirst' ? firstCalls : Number.POSITIVE_INFINITY;
     const keepaliveTimeoutMs = Math.min(options.keepaliveTimeoutMs, options.connectTimeoutMs);
     this.#frames = prefersFrames ? new FramedCalls({ ...options, keepaliveTimeoutMs }) : undefined;
+    this.#unfollow = options.runtime.links?.follow(options.address, () => {
+      onRerouted?.();
+      this.#grpc?.end();
+      this.#grpc = undefined;
+    });
   }
 
   get address(): string {
@@ -58,16 +82,51 @@ export class Connection {
     return this.#grpc;
   }
 
-  /**
-   * Makes a call once. Never rejects. With `connectSignal`, a call over gRPC first waits for its connection, until that signal aborts or
-   * `connectTimeoutMs` have passed. So a server that is silent from the start gives `notSent` rather than `broken`.
-   */
+  /** Resolves when the gRPC side stands, by another way if the present one fails. Rejects as soon as it cannot be made. */
+  async ready(): Promise<void> {
+    const way = this.#way;
+    try {
+      await this.grpc.ready();
+    } catch (error) {
+      if (!(await this.#findsOtherWay(way, undefined))) throw error;
+      await this.grpc.ready();
+    }
+  }
+
+  /** Sends a call at most once, by another way if it could not leave by the present one. Never rejects. */
   async call<Request, Response>(
     method: MethodDefinition<Request, Response>,
     request: Request,
-    options: SingleCallOptions & { readonly connectSignal?: AbortSignal },
+    options: ConnectionCallOptions,
   ): Promise<CallOutcome<Response>> {
-    const framed = this.usesFrames ? await this.#callOverFrames(method, request, options) : undefined;
+    const way = this.#way;
+    const outcome = await this.#send(method, request, options);
+    if (outcome.type !== 'notSent' || !(await this.#findsOtherWay(way, options.signal))) return outcome;
+    return this.#send(method, request, options);
+  }
+
+  /** Asking for the way also keeps the link watched. */
+  get #way(): Way | undefined {
+    return this.#options.runtime.links?.wayTo(this.address);
+  }
+
+  async #findsOtherWay(failed: Way | undefined, signal: AbortSignal | undefined): Promise<boolean> {
+    const { runtime } = this.#options;
+    if (runtime.links === undefined || this.#isClosed || signal?.aborted === true) return false;
+    if (this.#way === failed) {
+      using deadline = new Deadline(runtime, { signal, timeoutMs: examinationMs });
+      await untilAborted(runtime.links.examine(this.address), deadline.signal).catch(() => {});
+    }
+    return !this.#isClosed && this.#way !== failed && this.#way?.type !== 'none';
+  }
+
+  async #send<Request, Response>(
+    method: MethodDefinition<Request, Response>,
+    request: Request,
+    options: ConnectionCallOptions,
+  ): Promise<CallOutcome<Response>> {
+    const isFramed = this.usesFrames && options.overGrpc !== true;
+    const framed = isFramed ? await this.#callOverFrames(method, request, options) : undefined;
     if (framed?.type === 'answered') return framed;
     if (framed?.type === 'refused') {
       const { code, details } = framed;
@@ -103,6 +162,7 @@ export class Connection {
   /** Takes no more calls. Those under way over gRPC end by themselves. */
   end(): void {
     this.#isClosed = true;
+    this.#unfollow?.();
     this.#leaveFrames();
     this.#grpc?.end();
   }

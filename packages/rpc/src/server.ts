@@ -30,6 +30,7 @@ export { Http2Openings, http2Preface } from './http2/http2-opening.ts';
 export type { Http2Stream } from './http2/http2-stream.ts';
 export { openListeningPort } from './port/listening-port.ts';
 export { type PortProtocol, recognise } from './port/port-protocol.ts';
+export { createRelayProtocol } from './port/relay-protocol.ts';
 export { RecentCallers, recentCallersOf } from './recent-callers.ts';
 export {
   type Call,

@@ -25,6 +25,7 @@ export { hasCode } from './error-code.ts';
 export { firstWhere } from './first-where.ts';
 export { CodedError, FlotillaError } from './flotilla-error.ts';
 export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
+export { type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
 export { firstAborted, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';

@@ -1,5 +1,6 @@
 import type { Certificates } from './certificates.ts';
 import type { Clock } from './clock.ts';
+import type { Links } from './links.ts';
 import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
 import type { Timers } from './timers.ts';
@@ -14,4 +15,6 @@ export interface Runtime {
   readonly processName?: (() => string) | undefined;
   /** With certificates, every connection of the cluster uses mutual TLS; without them, none is encrypted. */
   readonly certificates?: Certificates | undefined;
+  /** With links, a connection goes through another node while the direct way is silent. Without them a scheduler's client makes its own. */
+  readonly links?: Links | undefined;
 }

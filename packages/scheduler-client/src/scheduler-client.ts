@@ -1,4 +1,5 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
+import type { Links } from '@flotilla/runtime';
 import type { Observable } from 'rxjs';
 
 /** How the scheduler answered a bootstrap: only the first store of a cluster gets `bootstrapped`. */
@@ -36,6 +37,8 @@ export interface SchedulerClient {
    * addresses given at first may be gone. Undefined for a client that uses no network.
    */
   readonly endpoints?: readonly string[];
+  /** The links to the cluster's addresses, which clients of the stores share. They end with this client. */
+  readonly links?: Links | undefined;
   /** Records the first store and the first region together, atomically, exactly once in a cluster's life. */
   bootstrap(store: metapb.Store, region: metapb.Region, signal?: AbortSignal): Promise<BootstrapOutcome>;
   isBootstrapped(signal?: AbortSignal): Promise<boolean>;

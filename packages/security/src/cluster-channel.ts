@@ -1,6 +1,5 @@
 import { isIP } from 'node:net';
-import type { Certificates } from '@flotilla/runtime';
-import { hostOf } from '@flotilla/runtime';
+import { type Certificates, directWay, hostOf, type Way } from '@flotilla/runtime';
 import {
   type ChannelCredentials,
   Client,
@@ -9,9 +8,11 @@ import {
   experimental,
   InterceptingCall,
   type Interceptor,
+  status,
 } from '@grpc/grpc-js';
-import type { Connecting } from './cluster-socket.ts';
+import { type Connecting, encrypt } from './cluster-socket.ts';
 import { tokenHeader } from './login-token.ts';
+import { askToRelay } from './relay-request.ts';
 import { unnamedServer, wrongNameError } from './server-name.ts';
 
 /** The gRPC channel options shared by clients, stores and schedulers. */
@@ -25,17 +26,72 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
   'grpc.use_local_subchannel_pool': 1,
 });
 
-/** A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. */
-export function openClient(address: string, { certificates }: Connecting, own: ClientOptions = {}): Client {
-  const options = { ...clusterChannelOptions, ...own };
-  if (certificates === undefined) return new Client(address, credentials.createInsecure(), options);
+/**
+ * A gRPC client for one `host:port` of the cluster: encrypted, if this process has certificates, and then with its latest ones. It keeps the way
+ * that the link has now, so its owner replaces it when that changes.
+ */
+export function openClient(address: string, connecting: Connecting, own: ClientOptions = {}): Client {
+  const { certificates, links } = connecting;
+  const way = links?.wayTo(address) ?? directWay;
   const host = hostOf(address);
-  const { login } = certificates.place;
-  return new Client(address, secureCredentials(host, certificates), {
-    ...options,
-    ...(login === undefined ? {} : { interceptors: [withToken(login)] }),
-    ...(isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': unnamedServer }),
+  const login = certificates?.place.login;
+  const plain = certificates === undefined ? credentials.createInsecure() : secureCredentials(host, certificates);
+  return new Client(way.type === 'relayed' ? way.via : address, overWay(plain, address, way, connecting), {
+    ...clusterChannelOptions,
+    ...own,
+    interceptors: [
+      ...(login === undefined ? [] : [withToken(login)]),
+      ...(way.type === 'none' ? [failing(address)] : []),
+    ],
+    'grpc.default_authority': address,
+    ...(certificates && { 'grpc.ssl_target_name_override': isIP(host) === 0 ? host : unnamedServer }),
   });
+}
+
+/**
+ * Has each connection of a channel relayed if the way says so, and tracked by its link. grpc-js shows its sockets only to the connector
+ * of the credentials (`Http2SubchannelConnector.connect` in its `transport.ts`).
+ */
+function overWay(plain: ChannelCredentials, address: string, way: Way, connecting: Connecting): ChannelCredentials {
+  const { certificates, links } = connecting;
+  if (links === undefined) return plain;
+  const createConnector = plain._createSecureConnector.bind(plain);
+  plain._createSecureConnector = (...args) => {
+    const connector = createConnector(...args);
+    const connect = connector.connect.bind(connector);
+    connector.connect = async (socket) => {
+      links.track(
+        address,
+        way,
+        socket.on('error', () => {}),
+      );
+      const leading = way.type === 'relayed' ? await encrypt(socket, way.via, certificates) : socket;
+      if (way.type === 'relayed') await askToRelay(leading, address);
+      const result = await connect(leading);
+      if (result.socket !== socket)
+        links.track(
+          address,
+          way,
+          result.socket.on('error', () => {}),
+        );
+      return result;
+    };
+    return connector;
+  };
+  return plain;
+}
+
+/** Ends each call before it is sent, in the words by which grpc-js tells that. */
+function failing(address: string): Interceptor {
+  return (options, nextCall) => {
+    const call = nextCall(options);
+    return new InterceptingCall(call, {
+      start(metadata, listener, next) {
+        next(metadata, listener);
+        call.cancelWithStatus(status.UNAVAILABLE, `No connection established. Last error: ${address} does not answer`);
+      },
+    });
+  };
 }
 
 /** Sends a login's token with each call. */

@@ -1,13 +1,14 @@
 import { connect as connectInClear, isIP, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import type { Runtime } from '@flotilla/runtime';
+import { type Certificates, hostOf, portOf, type Runtime } from '@flotilla/runtime';
+import { askToRelay } from './relay-request.ts';
 import { secureContextOf } from './secure-context.ts';
 import { wrongNameError } from './server-name.ts';
 
 /** The part of the runtime that determines how connections are made. */
-export type Connecting = Pick<Runtime, 'certificates'>;
+export type Connecting = Pick<Runtime, 'certificates' | 'links'>;
 
-/** A connection to a port of the cluster for protocols that are not gRPC; `connect` is emitted when it can be used. */
+/** A direct connection to a port of the cluster for protocols that are not gRPC; `readyEvent` is emitted when it can be used. */
 export function openSocket(
   {
     host,
@@ -18,11 +19,53 @@ export function openSocket(
 ): { readonly socket: Socket; readonly readyEvent: 'connect' | 'secureConnect' } {
   if (certificates === undefined)
     return { socket: connectInClear({ host, port, allowHalfOpen, noDelay: true }), readyEvent: 'connect' };
-  const socket = connectSecurely({
-    ...{ host, port, allowHalfOpen, secureContext: secureContextOf(certificates.current) },
-    ...(isIP(host) === 0 ? { servername: host } : {}),
-    checkServerIdentity: (_name, certificate) => wrongNameError(host, certificate),
-  });
+  const socket = connectSecurely({ ...{ port, allowHalfOpen }, ...tlsOptionsOf(host, certificates) });
   socket.setNoDelay(true);
   return { socket, readyEvent: 'secureConnect' };
+}
+
+/** A connection that is being made. */
+export interface Dialled {
+  /** The TCP connection, or its first TLS session. Destroying it ends the connection at any stage. */
+  readonly transport: Socket;
+  /** Resolves with the socket that leads to the address, encrypted where there are certificates. */
+  readonly connected: Promise<Socket>;
+}
+
+/** Connects to an address of the cluster, directly or through the node at `via`. Either side may end its half of the connection first. */
+export function dial(address: string, via: string | undefined, { certificates }: Connecting): Dialled {
+  const first = via ?? address;
+  const place = { host: hostOf(first), port: portOf(first), allowHalfOpen: true };
+  const { readyEvent, socket: transport } = openSocket(place, { certificates });
+  const relay = async (): Promise<Socket> => {
+    await askToRelay(transport, address);
+    return encrypt(transport, address, certificates);
+  };
+  const ready = whenReady(transport, readyEvent);
+  return { transport, connected: via === undefined ? ready : ready.then(relay) };
+}
+
+/** Begins TLS with the server at `address`, over a connection that leads there. Without certificates the connection stays as it is. */
+export async function encrypt(socket: Socket, address: string, certificates?: Certificates): Promise<Socket> {
+  if (certificates === undefined) return socket;
+  return whenReady(connectSecurely({ socket, ...tlsOptionsOf(hostOf(address), certificates) }), 'secureConnect');
+}
+
+function tlsOptionsOf(host: string, certificates: Certificates) {
+  return {
+    host,
+    secureContext: secureContextOf(certificates.current),
+    ...(isIP(host) === 0 ? { servername: host } : {}),
+    checkServerIdentity: (_name: string, certificate: Parameters<typeof wrongNameError>[1]) =>
+      wrongNameError(host, certificate),
+  };
+}
+
+/** Leaves a listener for errors on the socket, so that a late one does not end the process. */
+function whenReady(socket: Socket, readyEvent: string): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    socket.once(readyEvent, () => resolve(socket));
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('the connection ended before it was made')));
+  });
 }

@@ -1,12 +1,19 @@
 import type { Socket } from 'node:net';
 import { type ListenAddress, parseListenAddress } from '@flotilla/rpc';
 import type { GrpcService, PortProtocol } from '@flotilla/rpc/server';
-import { createCallProtocol, Http2Openings, http2Preface, openListeningPort } from '@flotilla/rpc/server';
+import {
+  createCallProtocol,
+  createRelayProtocol,
+  Http2Openings,
+  http2Preface,
+  openListeningPort,
+} from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import { AccessList, type Identity } from '@flotilla/security';
 import { CallGuard } from './access/call-guard.ts';
 import type { ServerConfig } from './config.ts';
 import { OfferedMethods, peerOf } from './offered-methods.ts';
+import type { ClusterAddresses } from './transport/cluster-addresses.ts';
 
 /** A gRPC server that listens. */
 export interface GrpcServer {
@@ -54,6 +61,8 @@ export interface GrpcServerOptions extends ServedOnPort {
    * An answer that a method is unknown would be taken for that of an older version.
    */
   readonly awaitsMore?: boolean;
+  /** With these, the port relays connections to the cluster's other processes. */
+  readonly clusterAddresses?: ClusterAddresses | undefined;
 }
 
 /**
@@ -87,6 +96,10 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   };
   const methodsFor = methods.overFrames.bind(methods);
   const protocols = [http2, createCallProtocol({ config, runtime, methodsFor, isWhole: () => isWhole })];
+  const { clusterAddresses } = options;
+  if (clusterAddresses !== undefined) {
+    protocols.push(createRelayProtocol({ isOfCluster: (address) => clusterAddresses.includes(address), runtime }));
+  }
   const serve = (more: ServedOnPort): void => {
     for (const service of more.services) methods.add(service);
     protocols.push(...(more.protocols ?? []));

@@ -52,6 +52,7 @@ export {
   startHttpServer,
 } from './http-server.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
+export { registerLinkMetrics } from './metrics/link-metrics.ts';
 export {
   createSchedulerMetrics,
   registerSchedulerMetrics,
@@ -89,7 +90,10 @@ export { createRawBatchService } from './store/raw-batch-service.ts';
 export type { LocalStream } from './store/served-streams.ts';
 export { createTinyKvService, type TinyKvServiceOptions } from './store/tinykv-service.ts';
 export { createTransactionService } from './store/transaction-service.ts';
+export { ClusterAddresses } from './transport/cluster-addresses.ts';
 export { GrpcTransport, type GrpcTransportOptions } from './transport/grpc-transport.ts';
 export { createRaftProtocol, type RaftProtocolOptions } from './transport/raft-protocol.ts';
 export { SnapshotSendError, type SnapshotSendErrorCode } from './transport/snapshot-sender.ts';
+export { StoreAddresses } from './transport/store-addresses.ts';
 export type { StoreResolver } from './transport/transport-stream.ts';
+export { watchLinks } from './transport/watch-links.ts';

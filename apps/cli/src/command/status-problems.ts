@@ -1,9 +1,19 @@
 import { metapb } from '@flotilla/protocol';
+import { describeDownLinks } from '@flotilla/scheduler-client';
 import { grouped } from '../load/progress.ts';
 import type { ClusterOverview, RegionOverview } from './cluster-overview.ts';
 
-/** What is wrong with the replicas of a cluster, each as a sentence with the next step. */
-export function problemsOf({ regions, stores }: ClusterOverview, maxReplicas: number): string[] {
+/** What is wrong with the replicas and the links of a cluster, each as a sentence with the next step. */
+export function problemsOf(overview: ClusterOverview, maxReplicas: number): string[] {
+  const links = overview.stores.map(({ report }) => ({
+    ...report.store,
+    downLinks: report.type === 'answered' ? (report.status.links?.down ?? []) : undefined,
+  }));
+  const linkProblems = describeDownLinks(links).map(({ todo, what }) => `${what}. ${todo}`);
+  return [...replicaProblemsOf(overview, maxReplicas), ...linkProblems];
+}
+
+function replicaProblemsOf({ regions, stores }: ClusterOverview, maxReplicas: number): string[] {
   const votersOf = ({ peers }: RegionOverview) => peers.filter(({ peer }) => peer.role !== metapb.PeerRole.Learner);
   const silent = stores.filter(({ report }) => report.type === 'silent').map(({ report }) => report.store.id);
   const answering = (region: RegionOverview): number =>

@@ -112,7 +112,7 @@ function jsonOf(overview: ClusterOverview): object {
       ...(report.type === 'answered' && report.status.metrics !== undefined
         ? { metrics: storeMetricsJson(report.status.metrics) }
         : {}),
-      ...(report.type === 'answered' ? { damage: report.status.damage } : {}),
+      ...(report.type === 'answered' ? { damage: report.status.damage, downLinks: report.status.links?.down } : {}),
     })),
     regions: overview.regions.map(({ region, leader, peers }) => ({
       id: region.id,

@@ -13,6 +13,7 @@ export interface RememberedStore {
   readonly inconsistencies: number;
   /** `undefined` for a store of an earlier version. */
   readonly damage?: flotillapb.DamageReport | undefined;
+  readonly downLinks?: readonly flotillapb.DownLink[] | undefined;
 }
 
 const nothing: RememberedStore = { refusal: undefined, latest: undefined, inconsistencies: 0 };
@@ -78,13 +79,14 @@ export class StoreMemory {
     const outcome = await askHistory(this.#access, storeId, this.#requestOf(storeId), this.#call);
     const known = this.#stores.get(storeId) ?? nothing;
     if (outcome.type === 'answered') {
-      const { damage, traffic, inconsistencies } = outcome.response;
+      const { damage, links, traffic, inconsistencies } = outcome.response;
       this.#onTraffic(traffic);
       this.#stores.set(storeId, {
         refusal: undefined,
         latest: traffic.at(-1) ?? known.latest,
         inconsistencies,
         damage,
+        downLinks: links?.down,
       });
       return;
     }

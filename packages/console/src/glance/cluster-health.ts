@@ -1,5 +1,5 @@
 import type { flotillapb } from '@flotilla/protocol';
-import { describeLostMajority, type LostMajority } from '@flotilla/scheduler-client';
+import { describeDownLinks, describeLostMajority, type LostMajority } from '@flotilla/scheduler-client';
 import type { Finding, Health, StoreGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import { damageFindings } from './damage-findings.ts';
@@ -19,6 +19,8 @@ export interface ClusterCondition {
   readonly inconsistentStores: readonly number[];
   /** What stores know of damage to their data, by store id. */
   readonly damage: ReadonlyMap<number, flotillapb.DamageReport>;
+  /** The addresses that stores do not reach directly, by store id. */
+  readonly downLinks?: ReadonlyMap<number, readonly flotillapb.DownLink[]> | undefined;
   /** Unix time in milliseconds. */
   readonly nowMs: number;
 }
@@ -36,6 +38,7 @@ export function judgeHealth(condition: ClusterCondition): Health {
     ...schedulerFindings(condition),
     ...[...condition.damage].flatMap(([storeId, report]) => damageFindings(storeId, report, condition.nowMs)),
     ...condition.stores.filter(({ id }) => !replaced.includes(id)).flatMap(storeFindings),
+    ...linkFindings(condition),
     ...dataFindings(condition),
     ...replicaFindings(condition),
     ...(weakening === undefined ? [] : [weakening]),
@@ -100,6 +103,13 @@ function storeFindings(store: StoreGlance): Finding[] {
     });
   }
   return findings;
+}
+
+function linkFindings({ downLinks, stores }: ClusterCondition): Finding[] {
+  const reports = stores.map(({ address, id, state }) => {
+    return { id, address, downLinks: state === 'silent' ? undefined : (downLinks?.get(id) ?? []) };
+  });
+  return describeDownLinks(reports).map((finding) => ({ severity: 'warning', ...finding }));
 }
 
 function dataFindings({ inconsistentStores }: ClusterCondition): Finding[] {

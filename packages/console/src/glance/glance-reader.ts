@@ -61,6 +61,7 @@ export class GlanceReader {
       damage: new Map(
         [...this.#memory.stores].flatMap(([storeId, { damage }]) => (damage ? [[storeId, damage] as const] : [])),
       ),
+      downLinks: new Map([...this.#memory.stores].map(([storeId, { downLinks = [] }]) => [storeId, downLinks])),
       nowMs: atMs,
     });
     return { clusterId: this.#access.cluster.clusterId, atMs, health, stores, regionCount: regions?.length ?? 0 };

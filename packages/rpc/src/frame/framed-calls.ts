@@ -24,7 +24,7 @@ export interface FramedCallsOptions {
   readonly clusterId: number | undefined;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
 /** How one call is made. */

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
-import type { Runtime } from '@flotilla/runtime';
-import { openSocket } from '@flotilla/security';
+import { Deadline, directWay, type Runtime, untilAborted, whenAborted } from '@flotilla/runtime';
+import { dial } from '@flotilla/security';
+import { formatListenAddress } from '../port/listen-address.ts';
 import { emptyFrame, FrameReader, textFrame } from './frame.ts';
 
 /** What a connection is opened with. */
@@ -15,7 +16,7 @@ export interface FramedConnectionOptions {
   /** How often the other side is asked for a sign, and how long the sign may take before the connection counts as lost. */
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
-  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
   readonly signal: AbortSignal;
 }
 
@@ -38,19 +39,47 @@ const maxReasonBytes = 4_096;
  *
  * @throws when nobody can be reached, the other side refuses, or the signal aborts.
  */
-export function openFramedConnection(
+export async function openFramedConnection(
   options: FramedConnectionOptions,
   events: FramedConnectionEvents,
 ): Promise<FramedConnection | undefined> {
-  const { clusterId, host, keepaliveTimeoutMs, opening, port, runtime, signal } = options;
+  const { keepaliveTimeoutMs: timeoutMs, runtime, signal } = options;
+  const address = formatListenAddress(options);
+  const way = runtime.links?.wayTo(address) ?? directWay;
+  if (way.type === 'none') throw new Error(`${address} does not answer`);
+  using deadline = new Deadline(
+    runtime,
+    { signal, timeoutMs },
+    { timeout: () => new Error('the store did not answer') },
+  );
+  const { connected, transport } = dial(address, way.type === 'relayed' ? way.via : undefined, runtime);
+  runtime.links?.track(address, way, transport);
+  try {
+    const socket = await untilAborted(connected, deadline.signal);
+    if (socket !== transport) runtime.links?.track(address, way, socket);
+    // A connection that its link has cut says nothing of the server's version.
+    const isCut = (): boolean => (runtime.links?.wayTo(address) ?? way) !== way;
+    const connection = await greet(socket, { ...options, signal: deadline.signal }, events);
+    if (connection === undefined && isCut()) throw new Error(`${address} has stopped answering`);
+    return connection;
+  } catch (error) {
+    transport.destroy();
+    throw error;
+  }
+}
+
+function greet(
+  socket: Socket,
+  options: FramedConnectionOptions,
+  events: FramedConnectionEvents,
+): Promise<FramedConnection | undefined> {
+  const { clusterId, opening, runtime, signal } = options;
   return new Promise((resolve, reject) => {
-    const { socket, readyEvent } = openSocket({ host, port, allowHalfOpen: true }, runtime);
     let head: Buffer = Buffer.alloc(0);
+    let unlisten = (): void => {};
     const settle = (act: () => void): void => {
-      timer.cancel();
-      signal.removeEventListener('abort', onAbort);
-      socket.removeAllListeners();
-      socket.on('error', () => {});
+      unlisten();
+      socket.off('error', end).off('end', onEnd).off('close', onEnd).removeAllListeners('data');
       act();
     };
     const fail = (cause: unknown): void => {
@@ -59,25 +88,17 @@ export function openFramedConnection(
         reject(cause);
       });
     };
-    const onAbort = (): void => fail(signal.reason);
-    const timer = runtime.timers.after(keepaliveTimeoutMs, () => fail(new Error('the store did not answer')));
-    if (signal.aborted) return onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
     const useOther = (): void => {
       settle(() => {
         socket.destroy();
         resolve(undefined);
       });
     };
-    let isConnected = false;
-    socket.on(readyEvent, () => {
-      isConnected = true;
-    });
     // A server that does not know the opening may say nothing before it ends the connection.
-    const end = (cause: unknown): void => (isConnected && head.length === 0 ? useOther() : fail(cause));
-    socket.on('error', end);
-    socket.on('end', () => end(new Error('the store ended the connection')));
-    socket.on('close', () => end(new Error('the store ended the connection')));
+    const end = (cause: unknown): void => (head.length === 0 ? useOther() : fail(cause));
+    const onEnd = (): void => end(new Error('the store ended the connection'));
+    socket.on('error', end).on('end', onEnd).on('close', onEnd);
+    unlisten = whenAborted(signal, () => fail(signal.reason));
     socket.write(opening);
     socket.write(textFrame(String(clusterId)));
     socket.on('data', (chunk) => {

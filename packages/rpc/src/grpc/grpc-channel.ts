@@ -34,7 +34,7 @@ export interface ConnectionOptions {
   readonly keepaliveTimeoutMs: number;
   /** Further options of grpc-js. */
   readonly channelOptions: ClientOptions;
-  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'timers'>;
+  readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
 /** The limits of one call. */
@@ -119,6 +119,7 @@ export class GrpcChannel {
 
   #connect(): Promise<void> {
     const { address, connectTimeoutMs, runtime } = this.#options;
+    if (runtime.links?.wayTo(address).type === 'none') return Promise.reject(new Error(`${address} does not answer`));
     const channel = this.client.getChannel();
     return new Promise((resolve, reject) => {
       let isOver = false;
@@ -160,5 +161,6 @@ function outcomeOf(cause: StatusError): CallOutcome<never> {
 export function wasNeverProcessed({ code, details }: StatusError): boolean {
   if (code === grpcStatus.INTERNAL) return details.startsWith('Failed to start HTTP/2 stream');
   if (code !== grpcStatus.UNAVAILABLE) return false;
-  return details === 'Stream refused by server' || details.startsWith('No connection established');
+  const isUnsent = details === 'Channel closed before call started' || details.startsWith('No connection established');
+  return isUnsent || details === 'Stream refused by server';
 }

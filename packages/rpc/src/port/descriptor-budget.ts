@@ -91,7 +91,7 @@ export class DescriptorBudget {
 }
 
 /** What a socket of TLS has in common with the socket below it. */
-function endsOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
+export function endsOf({ localAddress, localPort, remoteAddress, remotePort }: Socket): string {
   return `${localAddress} ${localPort} ${remoteAddress} ${remotePort}`;
 }
 

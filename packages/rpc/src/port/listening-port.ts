@@ -13,9 +13,10 @@ import {
 } from '@flotilla/security';
 import { http2Preface } from '../http2/http2-opening.ts';
 import { firstRequestMs } from '../limits.ts';
-import { descriptorBudget } from './descriptor-budget.ts';
+import { descriptorBudget, endsOf } from './descriptor-budget.ts';
 import { formatListenAddress, type ListenAddress } from './listen-address.ts';
 import { type PortProtocol, recognise } from './port-protocol.ts';
+import { relayedOpening } from './relay-protocol.ts';
 import { listenError } from './server-error.ts';
 
 /** The protocols that connections are dispatched to, after TLS where it is required. */
@@ -110,6 +111,8 @@ class Reception {
   readonly #audit: Audit;
   readonly #secure: SecureConnections | undefined;
   readonly #outside: Served;
+  /** The connections that other nodes have relayed, each by its `endsOf`. */
+  readonly #relayed = new Set<string>();
 
   constructor(options: ListeningPortOptions) {
     this.#options = options;
@@ -131,7 +134,30 @@ class Reception {
 
   accept(socket: Socket): void {
     const { clock, logger } = this.#options.runtime;
-    if (descriptorBudget().admit(socket, logger, clock)) this.#greet(socket, this.#outside);
+    if (!descriptorBudget().admit(socket, logger, clock)) return;
+    const outside = this.#outside;
+    const relayed: PortProtocol = {
+      name: 'relayed',
+      opening: relayedOpening,
+      serve: () => this.#acceptRelayed(socket),
+    };
+    this.#greet(socket, {
+      // Protocols may be added while a connection is still silent.
+      get protocols() {
+        return [...outside.protocols, relayed];
+      },
+      serveOther: outside.serveOther,
+    });
+  }
+
+  /** Answers a relay, and then treats the connection as a new one of the relay's caller. */
+  #acceptRelayed(socket: Socket): void {
+    const ends = endsOf(socket);
+    this.#relayed.add(ends);
+    socket.once('close', () => this.#relayed.delete(ends));
+    socket.read(relayedOpening.length);
+    this.#greet(socket, this.#outside);
+    socket.write(relayedOpening);
   }
 
   /** Ends the connections that no protocol has taken over. */
@@ -166,7 +192,7 @@ class Reception {
   }
 
   /** Reads a connection's first bytes, puts them back, and hands it on. */
-  #greet(socket: Socket, { protocols, serveOther }: Served, identity?: Identity): void {
+  #greet(socket: Socket, served: Served, identity?: Identity): void {
     let head: Buffer = Buffer.alloc(0);
     const timer = this.#options.runtime.timers.after(firstRequestMs, () => socket.destroy());
     const leave = (): void => {
@@ -180,10 +206,14 @@ class Reception {
       const chunk = socket.read() as Buffer | null;
       if (chunk === null) return;
       head = head.length === 0 ? chunk : Buffer.concat([head, chunk]);
-      const protocol = recognise(head, protocols);
+      const protocol = recognise(head, served.protocols);
       if (protocol === undefined) return;
       leave();
-      const serve = protocol === 'none' ? serveOther : serveOf(protocol, identity);
+      if (protocol !== 'none' && protocol.isForFirstHop === true && this.#relayed.has(endsOf(socket))) {
+        socket.on('error', ignore).destroy();
+        return;
+      }
+      const serve = protocol === 'none' ? served.serveOther : serveOf(protocol, identity);
       if (serve === undefined) {
         if (protocol !== 'none') {
           const reason = `${protocol.name}: for nodes of the cluster`;

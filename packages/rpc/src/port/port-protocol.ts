@@ -11,6 +11,8 @@ export interface PortProtocol {
   readonly isForNodes?: boolean;
   /** Whether the protocol carries clients' data alone, and so is not served on a spare place (`descriptor-budget.ts`). */
   readonly isForClients?: boolean;
+  /** Whether the protocol is refused on a connection that another node has relayed. */
+  readonly isForFirstHop?: boolean;
   /** Takes over a connection, from its first byte on; `identity` is the client's, on a port with certificates. */
   serve(socket: Socket, identity?: Identity): void;
   /**

@@ -1,7 +1,7 @@
 import { type MethodDefinition, type metapb, schedulerpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { FramePreference } from '@flotilla/rpc/client';
-import type { Runtime } from '@flotilla/runtime';
+import type { Links, Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import type { BootstrapOutcome, RegionWithLeader, SchedulerClient } from '../scheduler-client.ts';
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
@@ -103,6 +103,10 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   get endpoints(): readonly string[] {
     return this.#connection.endpoints;
+  }
+
+  get links(): Links {
+    return this.#connection.links;
   }
 
   get regionHeartbeatResponses(): Observable<schedulerpb.RegionHeartbeatResponse> {

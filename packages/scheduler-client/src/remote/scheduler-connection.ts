@@ -1,6 +1,6 @@
 import { type MethodDefinition, schedulerpb } from '@flotilla/protocol';
-import { Connection, type FramePreference } from '@flotilla/rpc/client';
-import { backoffMs, Deadline, type Runtime } from '@flotilla/runtime';
+import { Connection, type FramePreference, LinkWatcher } from '@flotilla/rpc/client';
+import { backoffMs, Deadline, type Links, type Runtime } from '@flotilla/runtime';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { memberRefusal } from '../leader-hint.ts';
 import { memberAddress } from '../member-address.ts';
@@ -44,6 +44,9 @@ const mostElectionPauseMs = 200;
  * unreachable or names a successor. The member list is learned from the members, and refreshed in the background.
  */
 export class SchedulerConnection {
+  /** Those of the runtime, or else this connection's own. */
+  readonly links: Links;
+  readonly #ownLinks: LinkWatcher | undefined;
   readonly #endpoints: SchedulerEndpoints;
   /** By endpoint. */
   readonly #connections = new Map<string, Connection>();
@@ -67,7 +70,9 @@ export class SchedulerConnection {
     { prefersFrames = false }: { readonly prefersFrames?: FramePreference | undefined } = {},
   ) {
     this.#endpoints = new SchedulerEndpoints(endpoints);
-    this.#runtime = runtime;
+    this.links = runtime.links ?? new LinkWatcher({ relays: () => this.#endpoints.candidates, runtime });
+    this.#ownLinks = this.links === runtime.links ? undefined : (this.links as LinkWatcher);
+    this.#runtime = { ...runtime, links: this.links };
     this.#config = config;
     this.#prefersFrames = prefersFrames;
   }
@@ -240,6 +245,7 @@ export class SchedulerConnection {
     if (this.isClosed) return;
     this.#closing.abort();
     for (const connection of this.#connections.values()) connection.close();
+    this.#ownLinks?.close();
   }
 
   async #sendToLeader<Request, Response extends Answer>(
@@ -283,7 +289,8 @@ export class SchedulerConnection {
     const waitForReady = options.waitForReady === true && !this.#endpoints.hasSeveral;
     const wasFramed = connection.usesFrames && !overGrpc;
     this.#underWay += 1;
-    const outcome = await (overGrpc ? connection.grpc : connection).call(method, request, {
+    const outcome = await connection.call(method, request, {
+      overGrpc,
       signal,
       timeoutMs: this.#timeoutMs(options),
       waitForReady,

@@ -36,7 +36,7 @@ export class GrpcMemberNetwork implements MemberNetwork {
   readonly #framesRetryAtMs = new Map<string, number>();
   #isClosed = false;
 
-  constructor(runtime: Pick<Runtime, 'certificates' | 'clock'> & Partial<Pick<Runtime, 'timers'>>) {
+  constructor(runtime: Pick<Runtime, 'certificates' | 'clock' | 'links'> & Partial<Pick<Runtime, 'timers'>>) {
     this.#runtime = { ...runtime, timers: runtime.timers ?? createSystemTimers() };
   }
 

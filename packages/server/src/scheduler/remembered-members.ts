@@ -67,6 +67,11 @@ export class RememberedMembers {
     return this.#record;
   }
 
+  /** The recorded addresses, with those that the host's member knows now, its own included. */
+  addressesBeside({ member }: SchedulerHost): string[] {
+    return [...this.#record.addresses, ...memberAddresses(member?.members ?? [])];
+  }
+
   /** Changes the record durably. Calls must not overlap. */
   async update(changes: Partial<MembersRecord>): Promise<void> {
     const record = { ...this.#record, ...changes };

@@ -28,6 +28,7 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
   const { runtime, config, observe } = options;
   const { storeStatus: status, regionHash: hash, storeHistory } = flotillapb.Admin;
   const history = options.history ?? (() => flotillapb.StoreHistoryResponse.create({}));
+  const links = () => ({ down: (runtime.links?.down ?? []).map(({ address, via = '' }) => ({ address, via })) });
   const context = {
     clusterId: options.store.clusterId,
     logger: runtime.logger,
@@ -42,9 +43,12 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeHistory: undecoded(storeHistory),
     },
     implementation: {
-      storeStatus: serveUnary(status, context, async () => storeStatus(options)),
+      storeStatus: serveUnary(status, context, async () => ({ ...storeStatus(options), links: links() })),
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
-      storeHistory: serveUnary(storeHistory, context, async (request) => history(request)),
+      storeHistory: serveUnary(storeHistory, context, async (request) => ({
+        ...history(request),
+        links: links(),
+      })),
     },
   };
 }

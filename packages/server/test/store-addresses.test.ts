@@ -1,7 +1,7 @@
 import { metapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
-import { StoreAddresses } from '../src/store-addresses.ts';
+import { StoreAddresses } from '../src/transport/store-addresses.ts';
 
 const { signal } = new AbortController();
 const storeAt = (address: string) => metapb.Store.create({ id: 4, address });

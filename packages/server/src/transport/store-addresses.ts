@@ -1,3 +1,4 @@
+import { metapb } from '@flotilla/protocol';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 
@@ -24,15 +25,25 @@ export class StoreAddresses {
     this.#runtime = runtime;
   }
 
-  /** Fetches all addresses now, and again every `intervalMs` until `close`. Never rejects. */
-  async follow(intervalMs: number): Promise<void> {
-    const { signal } = this.#closing;
+  /** The addresses as they were last heard of. */
+  readonly known = (): string[] => [...this.#known.values()].filter((address) => address !== undefined);
+
+  /** Fetches all addresses. Never rejects. */
+  readonly refresh = async (): Promise<void> => {
     try {
-      for (const { address, id } of await this.#scheduler.getAllStores(signal)) this.#remember(id, address);
+      for (const store of await this.#scheduler.getAllStores(this.#closing.signal)) {
+        this.#remember(store.id, store.state === metapb.StoreState.Tombstone ? undefined : store.address);
+      }
     } catch (error) {
       this.#runtime.logger.debug('the addresses of the stores could not be refreshed', { error });
     }
-    if (!signal.aborted) this.#nextRefresh = this.#runtime.timers.after(intervalMs, () => void this.follow(intervalMs));
+  };
+
+  /** Fetches all addresses now, and again every `intervalMs` until `close`. Never rejects. */
+  async follow(intervalMs: number): Promise<void> {
+    await this.refresh();
+    if (this.#closing.signal.aborted) return;
+    this.#nextRefresh = this.#runtime.timers.after(intervalMs, () => void this.follow(intervalMs));
   }
 
   /** The address that the scheduler names, or the last known one if the scheduler fails or is slow. */

@@ -1,0 +1,31 @@
+/**
+ * The times by which links are watched, in milliseconds. They are counted in ticks, so that a pause of this process counts as one tick
+ * and is not blamed on the others.
+ */
+export const linkTiming = Object.freeze({
+  tickMs: 100,
+  /** A ping is sent when something was written and nothing was read for this long; and otherwise at the second interval. */
+  unansweredMs: 200,
+  pingIntervalMs: 1_000,
+  /** When a ping has waited this long, the other ways are tried. */
+  doubtMs: 400,
+  /** After another way has answered, the present one has this long still: the address may only have woken from a pause. */
+  graceMs: 200,
+  /** When a ping has waited this long and no way answers, the connections are given up. */
+  silenceMs: 1_400,
+  /** The three times above grow by this many recent round trips, so that a busy machine is not taken for a broken link. */
+  roundTrips: Object.freeze({ doubt: 2, grace: 2, silence: 6 }),
+  recentRoundTrips: 10,
+  /** The longest that another way is waited for. */
+  trialMs: 5_000,
+  /** The pauses between searches for a way. Each search costs the relays a connection. */
+  search: Object.freeze({ backoffInitialMs: 300, backoffMaxMs: 4_000 }),
+  /** How often the direct way is tried while there is no way at all. */
+  silentRetryMs: 500,
+  /** The direct way is taken again when it has answered this many pings in a row, in time. */
+  answersToReturn: 3,
+  /** The relayed connections are then left this long, for the calls that they carry. */
+  lingerMs: 30_000,
+  /** A link without connections is forgotten after this long. A server that takes no pings is asked again after as long. */
+  unusedMs: 30_000,
+});

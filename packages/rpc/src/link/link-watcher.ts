@@ -1,0 +1,139 @@
+import {
+  createSystemTimers,
+  type DownLink,
+  directWay,
+  isDialable,
+  type LinkSocket,
+  type Links,
+  type Runtime,
+  type TimerHandle,
+  type Timers,
+  type Way,
+} from '@flotilla/runtime';
+import { linkTiming } from './link-timing.ts';
+import { type OpenProbe, SocketProbe } from './probe.ts';
+import { WatchedLink } from './watched-link.ts';
+import { viaOf } from './way-search.ts';
+
+/** The dependencies of a `LinkWatcher`. */
+export interface LinkWatcherOptions {
+  /** The addresses of the cluster's other nodes, as far as they are known now. Addresses in use are added to these. */
+  readonly relays: () => Iterable<string>;
+  /** The address of this process, if it is a server. It can neither relay for itself nor vouch for the network. */
+  readonly ownAddress?: (() => string | undefined) | undefined;
+  readonly runtime: Pick<Runtime, 'certificates' | 'logger' | 'random'>;
+  /** Defaults to timers that do not keep the process alive. */
+  readonly timers?: Timers | undefined;
+  /** Defaults to probes over real connections. */
+  readonly openProbe?: OpenProbe | undefined;
+}
+
+/** The most nodes that are asked at once to relay to one address. */
+const mostRelays = 4;
+
+/** Watches the links that a process uses, and leads their connections through another node while the direct way is silent. */
+export class LinkWatcher implements Links {
+  readonly #options: LinkWatcherOptions;
+  readonly #links = new Map<string, WatchedLink>();
+  readonly #listeners = new Map<string, Set<() => void>>();
+  #ticks: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(options: LinkWatcherOptions) {
+    this.#options = options;
+  }
+
+  get down(): readonly DownLink[] {
+    const down = [...this.#links].filter(([, { way }]) => way.type !== 'direct');
+    return down.map(([address, { way }]) => ({ address, via: viaOf(way) }));
+  }
+
+  wayTo(address: string): Way {
+    return this.#linkTo(address)?.use() ?? directWay;
+  }
+
+  track(address: string, way: Way, socket: LinkSocket): void {
+    this.#linkTo(address)?.track(way, socket);
+  }
+
+  follow(address: string, listener: () => void): () => void {
+    const listeners = this.#listeners.get(address) ?? new Set();
+    this.#listeners.set(address, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(address);
+    };
+  }
+
+  async examine(address: string): Promise<void> {
+    await this.#linkTo(address)?.examine();
+  }
+
+  /** Ends the probes. The connections are their owners' to end, and new ones are direct. */
+  close(): void {
+    this.#isClosed = true;
+    for (const address of this.#links.keys()) this.#forget(address);
+  }
+
+  #linkTo(address: string): WatchedLink | undefined {
+    const known = this.#links.get(address);
+    if (known !== undefined || this.#isClosed || !isDialable(address)) return known;
+    const { openProbe, runtime, timers = createSystemTimers({ unref: true }) } = this.#options;
+    const link = new WatchedLink({
+      address,
+      openProbe: openProbe ?? ((to, via, onChange) => new SocketProbe(to, via, runtime, onChange)),
+      relays: () => this.#relaysTo(address),
+      onChange: (way) => {
+        this.#log(address, way);
+        this.#tell(address);
+      },
+    });
+    this.#links.set(address, link);
+    this.#ticks ??= timers.every(linkTiming.tickMs, () => this.#tick());
+    return link;
+  }
+
+  #tick(): void {
+    for (const [address, link] of this.#links) {
+      link.tick();
+      if (!link.isUnused) continue;
+      this.#forget(address);
+      if (link.way.type !== 'direct') this.#tell(address);
+    }
+  }
+
+  #forget(address: string): void {
+    this.#links.get(address)?.close();
+    this.#links.delete(address);
+    if (this.#links.size > 0) return;
+    this.#ticks?.cancel();
+    this.#ticks = undefined;
+  }
+
+  /** Nodes whose own link is down come last. Chance orders the others, which spreads the load and lets each round ask other nodes. */
+  #relaysTo(address: string): string[] {
+    const { ownAddress, relays, runtime } = this.#options;
+    const isOther = (via: string): boolean => via !== address && via !== ownAddress?.() && isDialable(via);
+    const others = [...new Set([...relays(), ...this.#links.keys()])].filter(isOther);
+    const ranked = others.map((via) => {
+      return { via, rank: Number(this.#links.get(via)?.isSound === false) + runtime.random.fraction() };
+    });
+    ranked.sort((one, other) => one.rank - other.rank);
+    return ranked.slice(0, mostRelays).map(({ via }) => via);
+  }
+
+  #tell(address: string): void {
+    for (const listener of [...(this.#listeners.get(address) ?? [])]) listener();
+  }
+
+  #log(address: string, way: Way): void {
+    const { logger } = this.#options.runtime;
+    if (way.type === 'relayed')
+      logger.warn('an address does not answer directly, and is reached through another node', {
+        address,
+        via: way.via,
+      });
+    else if (way.type === 'none')
+      logger.warn('an address answers neither directly nor through another node', { address });
+    else logger.info('an address is connected to directly again', { address });
+  }
+}

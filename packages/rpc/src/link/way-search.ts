@@ -1,0 +1,70 @@
+import { backoffMs, directWay, type Way } from '@flotilla/runtime';
+import { linkTiming } from './link-timing.ts';
+import type { TimedProbe } from './timed-probe.ts';
+
+/** Probes of the ways that a link does not use now. They are opened in rounds, with growing pauses. */
+export class WaySearch {
+  readonly #open: (way: Way) => TimedProbe;
+  #trials: TimedProbe[] = [];
+  #rounds = 0;
+  #pauseMs = 0;
+
+  constructor(open: (way: Way) => TimedProbe) {
+    this.#open = open;
+  }
+
+  /** A way that has answered; the direct one before others. */
+  get found(): TimedProbe | undefined {
+    const answered = this.#trials.filter(({ state }) => state === 'answered');
+    return answered.find(({ way }) => way.type === 'direct') ?? answered[0];
+  }
+
+  /** The latest trial of the direct way. */
+  get direct(): TimedProbe | undefined {
+    return this.#trials.findLast(({ way }) => way.type === 'direct');
+  }
+
+  get isWaiting(): boolean {
+    return this.#trials.some(({ state }) => state === 'waiting');
+  }
+
+  get hasHeardRelay(): boolean {
+    return this.#trials.some(({ hasHeardRelay }) => hasHeardRelay);
+  }
+
+  /** Tries the ways, unless the pause after the last round still lasts. */
+  tryWhenDue(ways: () => readonly Way[]): void {
+    if (this.#pauseMs > 0) return;
+    this.#rounds += 1;
+    this.#pauseMs = backoffMs(this.#rounds, linkTiming.search);
+    // A relay that has not answered yet is not asked twice.
+    const isAsked = (way: Way): boolean =>
+      this.#trials.some((trial) => trial.state === 'waiting' && viaOf(trial.way) === viaOf(way));
+    for (const way of ways()) if (way.type === 'direct' || !isAsked(way)) this.#trials.push(this.#open(way));
+  }
+
+  tryDirect(): void {
+    this.#trials.push(this.#open(directWay));
+  }
+
+  tick(): void {
+    this.#pauseMs -= linkTiming.tickMs;
+    for (const trial of this.#trials) trial.ageMs += linkTiming.tickMs;
+    for (const trial of this.#trials.filter(({ ageMs }) => ageMs >= linkTiming.trialMs)) this.drop(trial);
+  }
+
+  drop(trial: TimedProbe): void {
+    trial.close();
+    this.#trials = this.#trials.filter((other) => other !== trial);
+  }
+
+  /** Closes all trials but `kept`. */
+  close(kept?: TimedProbe): void {
+    for (const trial of this.#trials.splice(0)) if (trial !== kept) trial.close();
+  }
+}
+
+/** The node that a way leads through. */
+export function viaOf(way: Way): string | undefined {
+  return way.type === 'relayed' ? way.via : undefined;
+}

@@ -1,0 +1,38 @@
+/**
+ * How this process connects to an address of its cluster.
+ *
+ * - `direct`: as usual.
+ * - `relayed`: through the node at `via`, because the address does not answer directly.
+ * - `none`: not at all. The address is silent while other nodes answer, so that a connection fails at once instead of waiting.
+ */
+export type Way = { readonly type: 'direct' | 'none' } | { readonly type: 'relayed'; readonly via: string };
+
+/** What is seen of a connection: its traffic, and its end. */
+export interface LinkSocket {
+  readonly bytesRead: number;
+  readonly bytesWritten: number;
+  readonly destroyed: boolean;
+  destroy(error?: Error): unknown;
+}
+
+/** An address that does not answer directly. `via` is the node that relays, if one does. */
+export interface DownLink {
+  readonly address: string;
+  readonly via?: string | undefined;
+}
+
+/** The links from this process to the addresses of its cluster. A link is watched for as long as it is used. */
+export interface Links {
+  /** The way for a new connection. It stays the same object until the way changes. */
+  wayTo(address: string): Way;
+  /** Hands over a connection that was made by `way`. The connection is destroyed when that way is given up. */
+  track(address: string, way: Way, socket: LinkSocket): void;
+  /** Calls `listener` when the way changes, before connections are destroyed. The returned function unsubscribes. */
+  follow(address: string, listener: () => void): () => void;
+  /** Examines a link whose connection has failed. Resolves when another way was taken, or none is to be expected now. */
+  examine(address: string): Promise<void>;
+  readonly down: readonly DownLink[];
+}
+
+/** The way that every link begins with. */
+export const directWay: Way = Object.freeze({ type: 'direct' });
