@@ -5,6 +5,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { createSystemRuntime, type Runtime, silentLogger } from '@flotilla/runtime';
 import { pairEvents, parseHistory } from '@flotilla/test-harness';
+import { runBusy } from './availability/busy-run.ts';
+import { busyUsage, parseBusyOptions, parsePartitionsOptions, partitionsUsage } from './availability/options.ts';
+import { runPartitions } from './availability/partitions-run.ts';
 import { ChaosRun } from './chaos-run.ts';
 import { reportRun } from './judge/report.ts';
 import { writeSummary } from './judge/summary-file.ts';
@@ -33,6 +36,8 @@ const say = (line: string): void => {
 
 const [first, ...others] = process.argv.slice(2);
 if (first === 'slow-store') await subcommand(parseSlowStoreOptions(others), slowStoreUsage, runSlowStore);
+else if (first === 'partitions') await partitions(others);
+else if (first === 'busy') await subcommand(parseBusyOptions(others), busyUsage, runBusy);
 else if (first === 'life') await subcommand(parseLifeOptions(others), lifeUsage, runLife);
 else if (first === 'large-requests')
   await subcommand(parseLargeRequestsOptions(others), largeRequestsUsage, runLargeRequests);
@@ -46,6 +51,21 @@ async function chaos(args: readonly string[]): Promise<void> {
   if (parsed.type === 'help') process.stdout.write(usage);
   else if (parsed.type === 'invalid') refuse(parsed.complaints);
   else await start(parsed.options);
+}
+
+async function partitions(args: readonly string[]): Promise<void> {
+  const options = parsePartitionsOptions(args);
+  if (options === 'help' || 'complaint' in options || isInside()) {
+    if (isInside()) process.on('message', () => process.exit(130)).on('disconnect', () => process.exit(130));
+    await subcommand(options, partitionsUsage, runPartitions);
+    // The channel to the process outside would keep this one alive.
+    if (isInside()) process.exit();
+    return;
+  }
+  const isolation = findIsolation();
+  if ('launcher' in isolation) return runIsolated(isolation.launcher);
+  say(`skipped: partitions need network namespaces, and so root: ${isolation.problem}`);
+  process.exitCode = 69;
 }
 
 /** Runs a subcommand, which has options of its own. */
@@ -78,7 +98,11 @@ async function start(options: ChaosOptions): Promise<void> {
   if (isInside()) return runHere(options, undefined);
   const isolation = findIsolation();
   if ('problem' in isolation) return runHere(options, isolation.problem);
-  const child = runInside(isolation.launcher);
+  return runIsolated(isolation.launcher);
+}
+
+async function runIsolated(launcher: readonly string[]): Promise<void> {
+  const child = runInside(launcher);
   // A terminal tells the process inside itself; a signal to this one alone has to be passed on.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => child.send('stop', () => {}));
   process.exitCode = await new Promise<number>((done) => {

@@ -108,6 +108,12 @@ function chaos() {
   return harm('chaos', 'main.js', '--minutes', '1.75', '--history', join(root, '.reports', 'chaos.ndjson'));
 }
 
+/** The limit only asks that every kind of call is served while the fault lasts. The gaps themselves are measured by hand. */
+function partitions() {
+  const faults = ['--faults', 'link,one-node,stopped', '--seconds', '7', '--limit-ms', '6500'];
+  return harm('partitions', 'main.js', 'partitions', '--tls', '--without-etcd', ...faults);
+}
+
 async function quickTests() {
   const projects = projectsWith('test').filter(hasQuickTests);
   const isSimulation = ({ name }) => name === '@flotilla/sim';
@@ -131,7 +137,11 @@ async function thoroughTests() {
   const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
   await step('damaged files', () => harm('damage', join('damage', 'main.js'), ...damageSeries));
   if (process.platform === 'win32') process.stdout.write('\nskipped: chaos needs POSIX signals\n');
-  else await step('chaos', chaos);
+  else {
+    await step('chaos', chaos);
+    await step('partitions', partitions);
+    await step('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8'));
+  }
   await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
 }
 

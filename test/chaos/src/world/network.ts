@@ -66,6 +66,22 @@ export class Network {
     };
   }
 
+  /** Drops the packets of all connections to a member's port, as a firewall does, until the returned function is called. */
+  closePort(member: NetworkMember, port: number): () => void {
+    const rule = ['to', this.addressOf(member), 'ipproto', 'tcp', 'dport', String(port), 'blackhole'];
+    runCommand('ip', 'rule', 'add', ...rule);
+    return () => runCommand('ip', 'rule', 'del', ...rule);
+  }
+
+  /** Drops so many of a hundred packets to and from a member, until the returned function is called. Needs `nft`. */
+  lose(member: NetworkMember, percent: number): () => void {
+    const rules = ['saddr', 'daddr'].map(
+      (end) => `ip ${end} ${this.addressOf(member)} numgen random mod 100 < ${percent} drop;`,
+    );
+    runCommand('nft', `table ip loss { chain passing { type filter hook forward priority 0; ${rules.join(' ')} }; }`);
+    return () => runCommand('nft', 'delete table ip loss');
+  }
+
   #join(member: NetworkMember): void {
     const [name, number] = [this.#nameOf(member), this.#numberOf(member)];
     const here = `to-${number}`;
