@@ -7,6 +7,7 @@ import { fileMutants } from './mutants/file-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
 import { hostileMutants } from './mutants/hostile-mutants.ts';
 import { levelMutants } from './mutants/level-mutants.ts';
+import { livenessMutants } from './mutants/liveness-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
@@ -36,6 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...memberMutants,
   ...clientMutants,
   ...recoveryMutants,
+  ...livenessMutants,
 ];
 
 /** @throws {RangeError} when there is no mutant `id`. */

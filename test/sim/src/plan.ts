@@ -54,6 +54,8 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The same beside a user of another collection, who sends arbitrary values. */
   hostile: ['transfers'],
+  /** Faults of links and processors that freeze as they are, beside which a majority has to serve. */
+  liveness: [],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
   scheduling: [],
   /** Real stores under the real scheduler, which repairs, balances and merges. The profile draws a plan of its own. */
@@ -138,6 +140,7 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
   return {
     ...defaultRaftStoreConfig,
     tickIntervalMs: scaled(100),
+    maxLeaderlessWaitMs: scaled(700),
     regionHeartbeatIntervalMs: scaled(1_000),
     storeHeartbeatIntervalMs: scaled(5_000),
     logGcIntervalMs: scaled(random.integer(500, 3_000)),

@@ -4,6 +4,7 @@ import { drawCollectionsPlan, simulateCollections } from './collections/collecti
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
+import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
@@ -38,6 +39,9 @@ const hostileProfile = 'hostile';
 /** The profile whose seeds play an operator's actions. */
 const lifeProfile = 'life';
 
+/** The profile whose faults freeze. */
+const livenessProfile = 'liveness';
+
 /** Every tenth seed of the default profile plays a turnover too, so that a run without options has long-lived clients. */
 function addsTurnover(seed: number, profile: string): boolean {
   return profile === 'swarm' && seed % 10 === 0;
@@ -47,6 +51,7 @@ function addsTurnover(seed: number, profile: string): boolean {
 export function describeSeed(seed: number, profile: string): string {
   if (profile === turnoverProfile) return describeTurnover(seed);
   if (profile === lifeProfile) return `an operator's actions, beginning with "${firstActionOf(seed)}"`;
+  if (profile === livenessProfile) return 'faults of links and processors, which freeze beside a majority';
   if (profile === schedulingProfile) return 'the scheduler over models of stores';
   if (profile === membersProfile) return 'the members of a replicated scheduler';
   if (profile === recoveryProfile) return setbackOf(seed).description;
@@ -62,6 +67,7 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === balancingProfile) return simulateBalancing(drawBalancingPlan(seed), { keepsHistory });
   if (profile === turnoverProfile) return simulateTurnover(seed);
   if (profile === lifeProfile) return simulateLife(seed);
+  if (profile === livenessProfile) return simulateLiveness(seed);
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);

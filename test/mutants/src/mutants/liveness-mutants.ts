@@ -1,0 +1,39 @@
+import type { Mutant } from '../mutant.ts';
+
+const profile = 'liveness';
+const link = 'rpc/link/watched-link';
+
+/** Bugs by which a majority that is alive does not serve. */
+export const livenessMutants: readonly Mutant[] = [
+  {
+    id: 'never-relayed',
+    description: 'no other node is asked to relay while the direct way is silent',
+    profile,
+    edits: [{ module: link, find: 'search.tryWhenDue(() => this.#otherWays());', replace: '' }],
+  },
+  {
+    id: 'silent-address-awaited',
+    description: 'an address that nobody reaches is waited for until the deadline of each call',
+    profile,
+    edits: [{ module: link, find: 'isSilent && search.hasHeardRelay', replace: 'false' }],
+  },
+  {
+    id: 'only-relay-not-asked',
+    description:
+      'the relay in use is not asked whether it is alive, so that a client with a single relay waits for a silent address',
+    profile,
+    edits: [{ module: link, find: '.relays().map(', replace: '.relays().filter((via) => via !== this.#way.via).map(' }],
+  },
+  {
+    id: 'silent-connection-kept',
+    description: 'the connections of a way that was given up stay open, with their calls',
+    profile,
+    edits: [{ module: 'rpc/link/link-traffic', find: 'socket.destroy(reason);', replace: ';' }],
+  },
+  {
+    id: 'former-leader-keeps-callers',
+    description: 'a leader that has lost its quorum leaves its pending commands without an answer',
+    profile,
+    edits: [{ module: 'raftstore/peer/periodic-duties', find: 'maxLeaderlessWaitMs === 0', replace: 'true' }],
+  },
+];

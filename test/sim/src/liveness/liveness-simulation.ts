@@ -1,0 +1,205 @@
+// The other profiles heal every fault before they ask for progress, which would hide a cluster that serves only when all is well. Here the
+// faults freeze as they are, and a majority has to serve beside them. The idea is that of TigerBeetle's liveness mode.
+
+import { createCoordinationMachine } from '@flotilla/coordination';
+import { defaultRaftStoreConfig } from '@flotilla/raftstore';
+import type { Random } from '@flotilla/runtime';
+import { describeVerdict, isPassed, RaftMessageChecker, TestCluster, type TestNode } from '@flotilla/test-harness';
+import { EventTrace } from '../event-trace.ts';
+import type { SimulationOutcome } from '../simulation.ts';
+import { describeFailure, ViolationError } from '../violation-error.ts';
+import { addressOf, Mesh, MeshHost } from './mesh.ts';
+import { overMesh } from './mesh-channels.ts';
+import { SteadyCallers } from './steady-callers.ts';
+
+/** The default timing, and the wait that a storage node gives a former leader's callers. */
+const config = {
+  ...defaultRaftStoreConfig,
+  maxLeaderlessWaitMs: 700,
+  regionHeartbeatIntervalMs: 300,
+  allowBlankSecondVoter: true,
+};
+/** Every kind of call has to succeed within this time after the freeze, although several faults and slow nodes may add up. */
+const servedWithinMs = 15_000;
+/** And each has to succeed again within this time after all were served. */
+const servedAgainWithinMs = 10_000;
+const client = 'client:1';
+/** A slow node runs once in so many milliseconds at most. */
+const longestSliceMs = 250;
+
+/** Plays one seed of the profile `liveness`. A violation becomes part of the outcome; the promise does not reject. */
+export async function simulateLiveness(seed: number): Promise<SimulationOutcome> {
+  const machines = [createCoordinationMachine()];
+  const cluster = new TestCluster({ seed, config, machines, syncMs: { min: 0.1, max: 4 }, sweepsExpiredKeys: true });
+  const trace = new EventTrace(() => cluster.world.nowMs);
+  const simulation = new LivenessSimulation(cluster, trace);
+  const message = await simulation.play().then(() => undefined, describeFailure);
+  return {
+    seed,
+    traceHash: trace.hash,
+    virtualMs: cluster.world.nowMs,
+    operations: simulation.callers?.successes ?? 0,
+    regions: cluster.scheduler.isBootstrapped() ? cluster.scheduler.regions().length : 0,
+    failure: message === undefined ? undefined : { message, tail: trace.tail() },
+    history: undefined,
+    elleHistory: undefined,
+  };
+}
+
+class LivenessSimulation {
+  callers: SteadyCallers | undefined;
+  readonly #cluster: TestCluster;
+  readonly #trace: EventTrace;
+  readonly #random: Random;
+  readonly #mesh = new Mesh();
+  readonly #messages = new RaftMessageChecker();
+  readonly #slices = new Map<TestNode, { cancel(): void }>();
+
+  constructor(cluster: TestCluster, trace: EventTrace) {
+    this.#cluster = cluster;
+    this.#trace = trace;
+    this.#random = cluster.world.random.fork('liveness');
+  }
+
+  async play(): Promise<void> {
+    const cluster = this.#cluster;
+    await cluster.grow(this.#random.fraction() < 0.7 ? 3 : 5);
+    const hosts = this.#connect();
+    const callers = this.callers as SteadyCallers;
+    await this.#awaitService(servedWithinMs, 'before any fault');
+    for (let faults = this.#random.integer(1, 7); faults > 0; faults -= 1) {
+      this.#makeFault();
+      await cluster.run(Promise.race([cluster.clock.timers.sleep(this.#random.integer(0, 1_500)), callers.ended]));
+    }
+    this.#freeze();
+    await this.#awaitService(servedWithinMs, 'after the faults froze');
+    await this.#awaitService(servedAgainWithinMs, 'again');
+    if (!isPassed(this.#messages.verdict())) throw new ViolationError(describeVerdict(this.#messages.verdict()));
+    const failed = cluster.nodes.find(({ fatal }) => fatal !== undefined);
+    if (failed !== undefined) throw new ViolationError(`${failed.name} stopped: ${failed.fatal?.message}`);
+    await cluster.run(callers.close(), 600_000);
+    for (const timer of this.#slices.values()) timer.cancel();
+    for (const { links } of hosts) links.close();
+    await cluster.close();
+  }
+
+  /** Puts the stores and a client into the mesh. */
+  #connect(): MeshHost[] {
+    const cluster = this.#cluster;
+    const addresses = cluster.nodes.map(({ storeId }) => addressOf(storeId));
+    const hostOf = ({ runtime, storeId }: TestNode) => new MeshHost(this.#mesh, addressOf(storeId), addresses, runtime);
+    const hosts = new Map(cluster.nodes.map((node) => [node.storeId, hostOf(node)]));
+    cluster.network.filter = (message, from) => {
+      this.#messages.note(message);
+      const [host, to] = [hosts.get(from) as MeshHost, message.toPeer?.storeId ?? 0];
+      const socket = host.connect(addressOf(to), () => cluster.nodeOf(from)?.store?.suspect(to));
+      if (socket === undefined) return false;
+      socket.bytesWritten += 1;
+      return host.carries(addressOf(to), socket);
+    };
+    const runtime = cluster.world.createRuntime('client');
+    const own = new MeshHost(this.#mesh, client, addresses, runtime);
+    const { channels, schedulerClient } = cluster.transactionClientOptions('client', {
+      runtime,
+      through: (inner) => overMesh(inner, own, runtime),
+    });
+    this.callers = new SteadyCallers({ channels, runtime, schedulerClient });
+    return [...hosts.values(), own];
+  }
+
+  #makeFault(): void {
+    const { nodes } = this.#cluster;
+    const random = this.#random;
+    const regions = this.#cluster.scheduler.regions();
+    // Faults of a leader are the ones that callers notice.
+    const leader = this.#cluster.leader(regions[random.integer(0, regions.length)]?.region.id);
+    const node = (random.fraction() < 0.6 ? leader : undefined) ?? (nodes[random.integer(0, nodes.length)] as TestNode);
+    const address = addressOf(node.storeId);
+    const others = nodes.filter((other) => other !== node).map(({ storeId }) => addressOf(storeId));
+    const other = others[random.integer(0, others.length)] as string;
+    const set = (peers: readonly string[], isOpen: boolean, isBothWays = true): void => {
+      for (const peer of peers) this.#mesh.set(peer, address, isOpen);
+      for (const peer of isBothWays ? peers : []) this.#mesh.set(address, peer, isOpen);
+    };
+    const faults: Record<string, () => void> = {
+      [`loses its link to ${other}`]: () => set([other], false),
+      'loses its link to the client': () => set([client], false),
+      'is reached by the client alone': () => set(others, false),
+      'is isolated': () => set([...others, client], false),
+      'takes no connections': () => set([...others, client], false, false),
+      'is stopped': () => this.#setStopped(node, true),
+      'is slow': () => this.#slowDown(node),
+      'has all its links again': () => set([...others, client], true),
+    };
+    const [name, make] = Object.entries(faults)[random.integer(0, Object.keys(faults).length)] as [string, () => void];
+    this.#trace.note(`${address} ${name}`);
+    make();
+  }
+
+  #setStopped(node: TestNode, isStopped: boolean): void {
+    if (isStopped) this.#mesh.stopped.add(addressOf(node.storeId));
+    else this.#mesh.stopped.delete(addressOf(node.storeId));
+    this.#run(node, true);
+  }
+
+  #run(node: TestNode, hasTurn: boolean): void {
+    if (hasTurn && !this.#mesh.stopped.has(addressOf(node.storeId))) this.#cluster.resume(node);
+    else this.#cluster.pause(node);
+  }
+
+  /** A slow processor: the node runs for a moment, and then waits for its next turn. */
+  #slowDown(node: TestNode): void {
+    const { timers } = this.#cluster.clock;
+    const turn = (isRunning: boolean): void => {
+      this.#run(node, isRunning);
+      const lengthMs = isRunning ? 10 : this.#random.integer(1, longestSliceMs);
+      this.#slices.set(
+        node,
+        timers.after(lengthMs, () => turn(!isRunning)),
+      );
+    };
+    this.#mesh.slow.set(addressOf(node.storeId), longestSliceMs);
+    if (!this.#slices.has(node)) turn(false);
+  }
+
+  /**
+   * Chooses a hub, and a majority that runs and has links to the hub. All other faults stay, and the client is left the hub alone. A connection
+   * is relayed once only, so a node that the hub does not reach must not lead: it takes nobody's connections from now on.
+   */
+  #freeze(): void {
+    const mesh = this.#mesh;
+    const ranked = this.#cluster.nodes.map((node) => ({ node, rank: this.#random.fraction() }));
+    const nodes = ranked.sort((one, other) => one.rank - other.rank).map(({ node }) => node);
+    const addresses = nodes.map(({ storeId }) => addressOf(storeId));
+    const hub = addresses[0] as string;
+    for (const [at, node] of nodes.entries()) {
+      const address = addresses[at] as string;
+      mesh.set(client, address, address === hub);
+      if (2 * at < nodes.length) {
+        this.#setStopped(node, false);
+        mesh.set(hub, address, true);
+        mesh.set(address, hub, true);
+      } else if (!mesh.isOpen(hub, address)) for (const from of addresses) mesh.set(from, address, false);
+    }
+    this.#trace.note(
+      `the faults freeze; the client reaches ${hub}, of ${addresses.slice(0, (nodes.length + 1) / 2).join(', ')}`,
+    );
+  }
+
+  /** Waits until a call of every kind that began from now on has succeeded. */
+  async #awaitService(limitMs: number, when: string): Promise<void> {
+    const { clock, world } = this.#cluster;
+    const callers = this.callers as SteadyCallers;
+    const fromMs = world.nowMs;
+    for (;;) {
+      const [kind] = [...callers.servedAtMs].find(([, atMs]) => atMs < fromMs) ?? [];
+      if (kind === undefined) break;
+      if (world.nowMs > fromMs + limitMs) {
+        const reason = callers.failures.get(kind) ?? 'its call still waits';
+        throw new ViolationError(`liveness: ${kind} was not served within ${limitMs} ms ${when}: ${reason}`);
+      }
+      await this.#cluster.run(Promise.race([clock.timers.sleep(100), callers.ended]));
+    }
+    this.#trace.note(`every kind was served ${when}, after ${Math.round(world.nowMs - fromMs)} ms`);
+  }
+}
