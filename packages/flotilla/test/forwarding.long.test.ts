@@ -82,8 +82,13 @@ async function useEveryKindOfCall(db: Database): Promise<void> {
 }
 
 test('a client that reaches one node only, behind a proxy, is served while the other addresses are silent', async () => {
-  const proxy = await behindProxy(await startCluster(), (socket) => socket.resume());
-  await useEveryKindOfCall(closedAfterTest(await connect(proxy, { timeoutMs })));
+  const openings: string[] = [];
+  const deadEnd = (socket: Socket) => socket.once('data', (chunk) => openings.push(String(chunk))).resume();
+  const db = closedAfterTest(await connect(await behindProxy(await startCluster(), deadEnd), { timeoutMs }));
+  await useEveryKindOfCall(db);
+  await db.ready({ replicas: 3 });
+  // Where packets are dropped, a connection that gRPC has begun would keep the process alive for minutes.
+  expect(openings.filter((opening) => opening.startsWith('PRI * HTTP/2'))).toEqual([]);
 });
 
 test("relayed calls are encrypted to their target, and have their caller's permissions and not the relay's", async () => {

@@ -29,7 +29,7 @@ export interface Links {
   track(address: string, way: Way, socket: LinkSocket): void;
   /** Calls `listener` when the way changes, before connections are destroyed. The returned function unsubscribes. */
   follow(address: string, listener: () => void): () => void;
-  /** Examines a link whose connection has failed. Resolves when another way was taken, or none is to be expected now. */
+  /** Examines a link now. Resolves when its way has answered, another was taken, or none is to be expected. Rejects if the links end first. */
   examine(address: string): Promise<void>;
   readonly down: readonly DownLink[];
 }

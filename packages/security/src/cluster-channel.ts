@@ -59,6 +59,13 @@ function overWay(plain: ChannelCredentials, address: string, way: Way, connectin
   plain._createSecureConnector = (...args) => {
     const connector = createConnector(...args);
     const connect = connector.connect.bind(connector);
+    const waitForReady = connector.waitForReady.bind(connector);
+    // grpc-js cannot end a connection that is being made. To a silent address that takes minutes, in which the process cannot exit.
+    connector.waitForReady = async () => {
+      if (way.type === 'direct') await links.examine(address);
+      if (way.type === 'none' || links.wayTo(address) !== way) throw new Error(`${address} does not answer`);
+      await waitForReady();
+    };
     connector.connect = async (socket) => {
       links.track(
         address,

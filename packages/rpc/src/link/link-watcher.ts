@@ -65,7 +65,9 @@ export class LinkWatcher implements Links {
   }
 
   async examine(address: string): Promise<void> {
-    await this.#linkTo(address)?.examine();
+    const link = this.#linkTo(address);
+    await link?.examine();
+    if (link !== undefined && this.#isClosed) throw new Error('the client was closed');
   }
 
   /** Ends the probes. The connections are their owners' to end, and new ones are direct. */
