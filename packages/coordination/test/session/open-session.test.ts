@@ -341,6 +341,15 @@ describe('openSession', () => {
     await expect(run(openSession(backend, { ttlMs, runtime, signal }))).rejects.toBeInstanceOf(CancelledError);
   });
 
+  it('asks again for a lease whose grant was lost, but not without end', async () => {
+    const { server, open } = build();
+    const lost = () => new BackendError('outcomeUnknown', 'the connection was given up');
+    server.failures.push(lost());
+    expect((await open()).isAlive).toBe(true);
+    server.failures.push(lost(), lost(), lost());
+    await expect(open()).rejects.toMatchObject({ code: 'connection' });
+  });
+
   it('gives a dead session when the answer took longer than the lease', async () => {
     const { server, backend, runtime, run } = build();
     server.answerMs = 500;

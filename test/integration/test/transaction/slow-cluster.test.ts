@@ -10,15 +10,19 @@ function slowDown({ nodes }: TestCluster, syncMs: number): void {
     node.raftDisk.faults = { sync: () => node.runtime.timers.sleep(syncMs).then(() => undefined) };
 }
 
-test("a commit has the caller's time, however long one request takes", async () => {
+test("a transaction's requests have the caller's time, however long the store stands still", async () => {
   await using cluster = await TestCluster.start(1);
   const db = cluster.createTransactionClient('client');
-  await cluster.run(db.collection('ships').put('Fram', 0));
-  slowDown(cluster, 7_000);
-  const writes = [{ type: 'put', key: 'Fram', value: 1 } as const];
-  await cluster.run(db.collection('ships').batch(writes, { timeoutMs }), timeoutMs);
-  slowDown(cluster, 0);
-  expect(await cluster.run(db.collection('ships').get('Fram'))).toBe(1);
+  const ships = db.collection<number>('ships');
+  await cluster.run(ships.put('Fram', 0));
+  cluster.pause(cluster.nodes[0]!);
+  const raised = db.transaction(async (tx) => tx.in(ships).put('Fram', (await tx.in(ships).get('Fram'))! + 1), {
+    timeoutMs,
+  });
+  await cluster.run(Promise.race([raised, cluster.clock.timers.sleep(30_000)]));
+  cluster.resume(cluster.nodes[0]!);
+  await cluster.run(raised);
+  expect(await cluster.run(ships.get('Fram'))).toBe(1);
 });
 
 test("a scheduler that is unavailable is asked again for the caller's time, and no longer", async () => {
