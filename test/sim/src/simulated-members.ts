@@ -51,8 +51,8 @@ export class SimulatedMembers {
         this.#carry(machine, life, to, (member) => member.receive(clusterId, messages)),
     };
     const name = machine.address;
-    // A member that no longer leads has ids and time left to give out, and new leaders often begin a window of time.
-    const config = { idBatchSize: 50, timestampWindowMs: 500 };
+    // A member that no longer leads has ids left to give out. A short window of time is renewed often, and only a long one outlasts an election.
+    const config = { idBatchSize: 50, timestampWindowMs: this.world.seed % 2 === 0 ? 10_000 : 500 };
     const options = { engine, runtime, config, name, address: name, network, invitation, looksAfterRegions: false };
     SchedulerMember.open(options).then(
       (member) => {
