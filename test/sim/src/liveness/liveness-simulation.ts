@@ -163,8 +163,8 @@ class LivenessSimulation {
   }
 
   /**
-   * Chooses a hub, and a majority that runs and has links to the hub. All other faults stay, and the client is left the hub alone. A connection
-   * is relayed once only, so a node that the hub does not reach must not lead: it takes nobody's connections from now on.
+   * Chooses a hub, and a majority that runs and has links to the hub. All other faults stay, and of the majority the client reaches the hub alone. A connection
+   * is relayed once only, so a node that the hub does not reach must not lead: it takes no node's connections from now on.
    */
   #freeze(): void {
     const mesh = this.#mesh;
@@ -174,8 +174,8 @@ class LivenessSimulation {
     const hub = addresses[0] as string;
     for (const [at, node] of nodes.entries()) {
       const address = addresses[at] as string;
-      mesh.set(client, address, address === hub);
       if (2 * at < nodes.length) {
+        mesh.set(client, address, address === hub);
         this.#setStopped(node, false);
         mesh.set(hub, address, true);
         mesh.set(address, hub, true);
