@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { type MethodDefinition, metapb, schedulerpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
@@ -138,11 +138,16 @@ describe('the scheduler goes and comes back', () => {
   });
 });
 
-/** Listens in the scheduler's place until somebody has connected, and hangs up. */
+/** Listens in the scheduler's place, and hangs up on everybody until a connection of gRPC has come. A link's probe may come before it. */
 async function hangUpOnce(port: number): Promise<void> {
-  const listener = createServer().listen(port, '127.0.0.1');
-  const [socket] = (await once(listener, 'connection')) as [Socket];
-  socket.destroy();
+  const listener = createServer((socket) => {
+    socket.on('error', () => {});
+    socket.once('data', (opening) => {
+      socket.destroy();
+      if (String(opening).startsWith('PRI')) listener.emit('hungUp');
+    });
+  });
+  await once(listener.listen(port, '127.0.0.1'), 'hungUp');
   await new Promise((resolve) => listener.close(resolve));
 }
 
