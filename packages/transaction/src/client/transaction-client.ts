@@ -67,6 +67,7 @@ export interface TransactionClient<Data> {
   snapshot(options?: SnapshotOptions): Promise<ReadView<Data>>;
   /**
    * Forgets versions that are older than `lifetimeMs`, unless a live transaction may read them. Storage nodes do so by themselves.
+   * The call waits up to an hour for each region; `signal` ends it earlier.
    */
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult>;
   /** Waits for what goes on in the background, then ends the connections. */

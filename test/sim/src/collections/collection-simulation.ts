@@ -172,7 +172,7 @@ export class CollectionUsers implements SimulationExtension {
     if (random.fraction() < 0.1) life.dieAfter(random.integer(1, 8));
     const collects = seed % 3 !== 1 && random.fraction() < 0.15;
     const acting = collects
-      ? life.client.collect(random.integer(0, 2_000)).catch(() => {})
+      ? collectOrGiveUp(life.client, random.integer(0, 2_000), cluster)
       : this.#workload.act(itemsOf(life.client), random);
     if (await Promise.race([acting.then(() => false), life.died.then(() => true)])) this.#beginLife(cluster);
   }
@@ -210,6 +210,18 @@ export class CollectionUsers implements SimulationExtension {
     const complaint = (failed && describeVerdict(failed)) ?? this.#oddities[0] ?? this.#answers.violation;
     if (complaint !== undefined) throw new ViolationError(complaint);
   }
+}
+
+/** A garbage collection waits up to an hour for a region without a majority, and faults are healed only when the users have stopped. */
+async function collectOrGiveUp(
+  client: WholeTransactionClient<Uint8Array>,
+  lifetimeMs: number,
+  { clock }: TestCluster,
+): Promise<void> {
+  const patience = new AbortController();
+  const timer = clock.timers.after(limitMs, () => patience.abort());
+  await client.collect(lifetimeMs, patience.signal).catch(() => {});
+  timer.cancel();
 }
 
 function itemsOf(client: WholeTransactionClient<Uint8Array>): KeyCollection<string> {
