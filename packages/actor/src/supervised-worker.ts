@@ -30,6 +30,8 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   #results: Result[] = [];
   #host: TaskHost<Task> | undefined;
   #epoch = 0;
+  /** Whether there is no host for want of tasks, so that the next task has to start one. */
+  #isDormant: boolean;
   #isReady = false;
   #isRunning = false;
   #isPumpDeferred = false;
@@ -38,8 +40,9 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   #failed = 0;
   #retried = 0;
   #replaced = 0;
-  /** The one timer that is armed: start deadline, task deadline, or restart. */
+  /** The one timer that is armed: start deadline, task deadline, restart, or the end of an idle host. */
   #timer: TimerHandle | undefined;
+  /** Resolves when the former host is gone. */
   #killing: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
   #onQuiet: (() => void) | undefined;
@@ -55,7 +58,8 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     this.#options = options;
     this.#runsOn = runsOn;
     this.#startHost = startHost;
-    this.#start();
+    this.#isDormant = options.idleMs !== undefined;
+    if (!this.#isDormant) this.#start();
   }
 
   get name(): string {
@@ -123,10 +127,18 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
 
   /** Gives the host its next task when it is free for one. */
   #pump(): void {
+    if (this.#isDormant && this.pending > 0) {
+      this.#isDormant = false;
+      this.#restartAfter(0);
+    }
     while (this.#isReady && !this.#isRunning && this.#closing === undefined && this.#host !== undefined) {
       this.#current ??= this.#queue.shift();
       const entry = this.#current;
-      if (entry === undefined) return;
+      if (entry === undefined) {
+        this.#awaitIdleness(this.#host);
+        return;
+      }
+      this.#disarm();
       entry.attempts += 1;
       this.#results = [];
       try {
@@ -138,6 +150,25 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
       this.#isRunning = true;
       if (this.#options.deadlineMs !== undefined) this.#armDeadline(this.#options.deadlineMs, 'deadlineExceeded');
     }
+  }
+
+  #awaitIdleness(host: TaskHost<Task>): void {
+    const { idleMs, timers } = this.#options;
+    if (idleMs === undefined) return;
+    this.#timer ??= timers.after(idleMs, () => {
+      this.#forgetHost();
+      this.#isDormant = true;
+      this.#killing = this.#closeHost(host);
+    });
+  }
+
+  /** Hears the present host no more. */
+  #forgetHost(): void {
+    this.#disarm();
+    this.#epoch += 1;
+    this.#host = undefined;
+    this.#isReady = false;
+    this.#isRunning = false;
   }
 
   #complete(): void {
@@ -158,12 +189,9 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
   /** Ends the present host and, unless the worker is being closed, arms the start of the next. */
   #replace(code: TaskFailureCode, cause: unknown): void {
     const { logger, maxAttempts = 3 } = this.#options;
-    this.#disarm();
-    this.#epoch += 1;
-    this.#killing = this.#host?.kill() ?? Promise.resolve();
-    this.#host = undefined;
-    this.#isReady = false;
-    this.#isRunning = false;
+    const host = this.#host;
+    this.#forgetHost();
+    this.#killing = host?.kill() ?? Promise.resolve();
     this.#failuresInARow += 1;
     const entry = this.#takeCharged(code);
     const isFinal = entry !== undefined && (entry.attempts >= maxAttempts || this.#closing !== undefined);
@@ -194,7 +222,14 @@ export class SupervisedWorker<Task, Result> implements TaskWorker<Task> {
     // The old host must have let go of its files before the new one opens them.
     void this.#killing.then(() => {
       if (epoch !== this.#epoch || this.#closing !== undefined) return;
-      this.#timer = this.#options.timers.after(pauseMs, () => this.#start());
+      this.#timer = this.#options.timers.after(pauseMs, () => {
+        try {
+          this.#start();
+        } catch (cause) {
+          // The system may refuse a thread at any time, as under a limit on processes.
+          this.#replace('startFailed', cause);
+        }
+      });
     });
   }
 

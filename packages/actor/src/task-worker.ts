@@ -38,7 +38,7 @@ export interface TaskWorkerStats {
   readonly isRunning: boolean;
   /** Where the handler runs: on a thread of its own, or in its owner's thread. */
   readonly runsOn?: 'thread' | 'inline' | undefined;
-  /** The `threadId` of the worker's thread; absent before the thread has started, and while it is being replaced. */
+  /** The `threadId` of the worker's thread; absent while there is no thread, as when the worker is idle or being replaced. */
   readonly threadId?: number | undefined;
 }
 
@@ -102,6 +102,11 @@ export interface TaskWorkerOptions<Task, Result> {
   readonly maxAttempts?: number;
   /** The longest an attempt may take before its handler is replaced; by default without limit. */
   readonly deadlineMs?: number;
+  /**
+   * With this, the handler is created for the first task, is closed after so long without one, and is created again for the next. By
+   * default the handler lives as long as the worker.
+   */
+  readonly idleMs?: number | undefined;
   /** The wait before the first replacement; it doubles with each further failure in a row; by default 50. */
   readonly restartBackoffMs?: number;
   /** The longest wait before a replacement; by default 5,000. */

@@ -18,7 +18,7 @@ export interface ThreadWorkerOptions<Task, Result> extends TaskWorkerOptions<Tas
  * Spawns a worker that handles its tasks on a thread of its own. A thread whose handler throws, that ends, or that
  * overruns the task deadline is replaced after a back-off, and its task is attempted again on the next.
  *
- * The process stays alive until the worker is closed.
+ * The thread keeps the process alive: until the worker is closed, or has been idle for `idleMs`.
  */
 export function spawnThreadWorker<Task, Result>(options: ThreadWorkerOptions<Task, Result>): TaskWorker<Task> {
   return new SupervisedWorker<Task, Result>(options, (events) => new ThreadHost(options, events), 'thread');

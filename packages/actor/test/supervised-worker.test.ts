@@ -1,6 +1,6 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SupervisedWorker } from '../src/supervised-worker.ts';
 import type { TaskHost, TaskHostEvents } from '../src/task-host.ts';
 import type { TaskFailure, TaskFailureCode, TaskWorkerOptions } from '../src/task-worker.ts';
@@ -76,6 +76,67 @@ describe('SupervisedWorker', () => {
     host(-1).events.onFailed('threadExited', undefined);
     await world.advance(1_000);
     expect(host(-1).startedAtMs - before).toBe(10);
+  });
+
+  it('with idleMs has a host only from a task until so long after the last', async () => {
+    const { world, worker, hosts, host } = setUp({ idleMs: 100, deadlineMs: 1_000 });
+    await world.advance(1_000);
+    expect(hosts).toEqual([]);
+    worker.schedule(1);
+    await world.advance(1);
+    const close = vi.spyOn(host(0), 'close');
+    host(0).events.onReady();
+    host(0).events.onDone();
+    await world.advance(99);
+    worker.schedule(2);
+    await world.advance(500);
+    host(0).events.onDone();
+    await world.advance(99);
+    expect(close).not.toHaveBeenCalled();
+    await world.advance(1);
+    expect(close).toHaveBeenCalledOnce();
+    host(0).events.onFailed('threadExited', undefined);
+    await world.advance(60_000);
+    expect(hosts.map(({ ran }) => ran)).toEqual([[1, 2]]);
+    expect(worker.stats).toMatchObject({ done: 2, failed: 0, replaced: 0 });
+  });
+
+  it('starts the next host, and closes, only when the idle host has let go of its files', async () => {
+    const { world, worker, hosts, host } = setUp({ idleMs: 100 });
+    let letGo = (): void => {};
+    const runAndRest = async (): Promise<void> => {
+      await world.advance(1);
+      host(-1).close = () => new Promise((resolve) => (letGo = resolve));
+      host(-1).events.onReady();
+      host(-1).events.onDone();
+      await world.advance(100);
+    };
+    worker.schedule(1);
+    await runAndRest();
+    worker.schedule(2);
+    await world.advance(1_000);
+    expect(hosts).toHaveLength(1);
+    letGo();
+    await runAndRest();
+    expect(hosts.map(({ ran }) => ran)).toEqual([[1], [2]]);
+    const closed = vi.fn();
+    void worker.close().then(closed);
+    await world.advance(1_000);
+    expect(closed).not.toHaveBeenCalled();
+    letGo();
+    await world.advance(1);
+    expect(closed).toHaveBeenCalled();
+  });
+
+  it('fails a task by name when the system refuses to start a host for it', async () => {
+    const { world, worker, hosts, failures } = setUp({ idleMs: 100 });
+    const cause = new Error('EAGAIN');
+    hosts.push = () => {
+      throw cause;
+    };
+    worker.schedule(1);
+    await world.advance(1_000);
+    expect(failures).toEqual([{ task: 1, code: 'startFailed', attempts: 3, cause }]);
   });
 
   it('counts what becomes of tasks and handlers', async () => {

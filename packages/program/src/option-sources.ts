@@ -6,6 +6,8 @@ import type { ProgramDescription } from './program-description.ts';
 export interface OptionSources {
   /** Values of flags, by option key; `true` for one without an argument. */
   readonly flags: Readonly<Record<string, string | true | undefined>>;
+  /** Where values among `flags` were given, by option key, if not as flags. */
+  readonly origins?: Readonly<Record<string, string>> | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Name and content of the configuration file, if one was named. */
   readonly file?: { readonly path: string; readonly content: string } | undefined;
@@ -40,7 +42,7 @@ export function configFromSources<Config extends object>(
     const variable = sources.environment[option.environment];
     if (flag !== undefined) {
       given[option.key] = typedValue(option, flag);
-      origins.set(option.key, option.flag);
+      origins.set(option.key, sources.origins?.[option.key] ?? option.flag);
     } else if (variable !== undefined && variable !== '') {
       given[option.key] = typedValue(option, variable);
       origins.set(option.key, `environment variable ${option.environment}`);

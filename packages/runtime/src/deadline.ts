@@ -43,6 +43,7 @@ export class Deadline<Reason = unknown> implements Disposable {
   readonly #startMs: number;
   #end: { readonly by: DeadlineEnd; readonly reason: Reason } | undefined;
   #controller: AbortController | undefined;
+  #listeners: Set<(reason: Reason) => void> | undefined;
   #releases: (() => void)[] | undefined;
   #isDisposed = false;
 
@@ -72,7 +73,7 @@ export class Deadline<Reason = unknown> implements Disposable {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
       if (this.#end !== undefined) this.#controller.abort(this.#end.reason);
-      else if (!this.#isDisposed) this.#arm();
+      else this.#arm();
     }
     return this.#controller.signal;
   }
@@ -88,6 +89,21 @@ export class Deadline<Reason = unknown> implements Disposable {
     return this.#end?.by;
   }
 
+  /**
+   * Calls `listener` at the end, at once if that has passed. The returned function removes the listener, and the last removal takes the
+   * timer away. This costs much less than `signal`, and needs no disposal.
+   */
+  onEnd(listener: (reason: Reason) => void): () => void {
+    this.#arm();
+    this.#listeners ??= new Set();
+    if (this.#end === undefined) this.#listeners.add(listener);
+    else listener(this.#end.reason);
+    return () => {
+      this.#listeners?.delete(listener);
+      if (this.#listeners?.size === 0 && this.#controller === undefined) this.#disarm();
+    };
+  }
+
   /** Ends the call now, unless it has ended; without a reason, as if its caller had given up. */
   end(reason: Reason = this.#cancelled(new DOMException('the call was ended', 'AbortError'))): void {
     this.#finish('other', reason);
@@ -96,7 +112,7 @@ export class Deadline<Reason = unknown> implements Disposable {
   /** Takes the timer and the listeners away. Only `end` ends the deadline afterwards. */
   dispose(): void {
     this.#isDisposed = true;
-    if (this.#releases !== undefined) for (const release of this.#releases.splice(0)) release();
+    this.#disarm();
   }
 
   [Symbol.dispose](): void {
@@ -111,6 +127,7 @@ export class Deadline<Reason = unknown> implements Disposable {
   }
 
   #arm(): void {
+    if (this.#isDisposed || this.#releases !== undefined) return;
     this.#checkSignals();
     if (this.#end !== undefined) return;
     const { signal, others = [] } = this.#limits;
@@ -118,6 +135,11 @@ export class Deadline<Reason = unknown> implements Disposable {
     if (!Number.isFinite(this.limitMs)) return;
     const timer = this.#runtime.timers.after(this.remainingMs, () => this.#timeOut());
     this.#releases.push(() => timer.cancel());
+  }
+
+  #disarm(): void {
+    if (this.#releases !== undefined) for (const release of this.#releases) release();
+    this.#releases = undefined;
   }
 
   #checkSignals(): void {
@@ -140,5 +162,6 @@ export class Deadline<Reason = unknown> implements Disposable {
     this.#end = { by, reason };
     this.dispose();
     this.#controller?.abort(reason);
+    for (const listener of this.#listeners ?? []) listener(reason);
   }
 }

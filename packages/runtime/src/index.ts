@@ -1,7 +1,7 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
 export { type BackoffBounds, backoffMs, retryPauseMs } from './backoff.ts';
 export { ByteRing } from './byte-ring.ts';
-export type { CertificatePlace, CertificateSet, Certificates } from './certificates.ts';
+export type { CertificatePlace, CertificateSet, Certificates, PeerCertificates, TlsLimits } from './certificates.ts';
 export {
   type CheckedFile,
   type CheckedRecord,
@@ -28,6 +28,7 @@ export { hostOf, isDialable, isLoopback, portOf } from './host-port.ts';
 export { type DownLink, directWay, type LinkSocket, type Links, type Way } from './links.ts';
 export type { LogFields, Logger, LogLevel } from './logger.ts';
 export { createMemoryLogger, type LogLine, type MemoryLogger } from './memory-logger.ts';
+export { notLoadedError } from './not-loaded-error.ts';
 export { firstAborted, onceAborted, untilAborted, whenAborted } from './once-aborted.ts';
 export { type KnownOptions, type OptionCheck, optionCheck } from './option-check.ts';
 export { namesIfThere, readIfThere } from './optional-files.ts';
@@ -37,6 +38,7 @@ export type { Random } from './random.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
 export { createSeededRandom } from './seeded-random.ts';
+export { withSharedBeat } from './shared-beat.ts';
 export { silentLogger } from './silent-logger.ts';
 export { SimulatedClock } from './simulated-clock.ts';
 export { type SimulatedRuntime, SimulatedWorld } from './simulated-world.ts';
@@ -44,7 +46,7 @@ export { sleepOn } from './sleep.ts';
 export { createSystemRuntime, type SystemRuntimeOptions } from './system-runtime.ts';
 export { createSystemTimers } from './system-timers.ts';
 export { ThreadClock } from './thread-clock.ts';
-export { nextTurn, type TimerHandle, type Timers } from './timers.ts';
+export { keepProcessAlive, nextTurn, type TimerHandle, type Timers } from './timers.ts';
 export { TransientMap } from './transient-map.ts';
 export { utf8BytesOf, utf8TextOf } from './utf8-text.ts';
 export { type FileWrite, FileWriteError, isStandardOutput, isStream, writeWholeFile } from './whole-file.ts';

@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { systemClock } from './clock.ts';
 import type { Logger } from './logger.ts';
 import type { Random } from './random.ts';
+import { realTimers } from './real-timers.ts';
 import type { Runtime } from './runtime.ts';
 import { createSeededRandom } from './seeded-random.ts';
 import { createSystemTimers } from './system-timers.ts';
@@ -16,11 +17,11 @@ export interface SystemRuntimeOptions {
   readonly unref?: boolean;
 }
 
-/** The runtime of this process: its clock, timers and logger, and random numbers from one seed. */
+/** The runtime of this process: its clock, timers and logger, and random numbers from one seed. Fake timers do not stop it. */
 export function createSystemRuntime(options: SystemRuntimeOptions): Runtime {
   return {
     clock: systemClock,
-    timers: createSystemTimers({ unref: options.unref ?? false }),
+    timers: createSystemTimers({ unref: options.unref ?? false, source: realTimers }),
     random: options.seed === undefined ? systemRandom() : createSeededRandom(options.seed),
     logger: options.logger,
     processName: () => `${hostname()}:${process.pid}`,

@@ -1,6 +1,8 @@
 /** A timer that has been armed; cancelling one that has fired, or twice, does nothing. */
 export interface TimerHandle {
   cancel(): void;
+  /** Says whether this timer alone keeps the process alive. Simulated timers have no process. */
+  keepAlive?(isKept: boolean): void;
 }
 
 /** Arms timers and defers work. Everything that runs later in Flotilla runs through one of these. */
@@ -13,6 +15,13 @@ export interface Timers {
   defer(callback: () => void): void;
   /** Resolves after `delayMs`; rejects with the signal's reason when it aborts first. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
+}
+
+/** Keeps the process alive until the returned timer is cancelled, also where other timers do not. */
+export function keepProcessAlive(timers: Pick<Timers, 'every'>): TimerHandle {
+  const timer = timers.every(2 ** 31 - 1, () => {});
+  timer.keepAlive?.(true);
+  return timer;
 }
 
 /** Resolves in a later turn of the event loop, so that long work lets other work run. */

@@ -38,6 +38,18 @@ describe('Deadline', () => {
     ['other', 'cancelled for AbortError: the call was ended', ({ deadline }: Scene) => deadline.end()],
     ['other', 'enough', ({ deadline }: Scene) => deadline.end('enough')],
   ])('ended by %s with "%s"', (by, reason, end) => {
+    it('tells the listeners that have stayed, and later ones at once', async () => {
+      const scene = setUp();
+      const [left, stayed, late] = [vi.fn(), vi.fn(), vi.fn()];
+      scene.deadline.onEnd(left)();
+      expect(listenersOf(scene.caller, scene.other)).toBe(0);
+      scene.deadline.onEnd(stayed);
+      await scene.world.advance(99);
+      await end(scene);
+      scene.deadline.onEnd(late);
+      expect([left, stayed, late].map(({ mock }) => mock.calls)).toEqual([[], [[reason]], [[reason]]]);
+    });
+
     it.each([true, false])('keeps that end and leaves no listener; signal read before: %s', async (isArmed) => {
       const scene = setUp();
       const { deadline, world, caller, other } = scene;

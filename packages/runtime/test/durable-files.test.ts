@@ -2,16 +2,15 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } from '../src/durable-files.ts';
 
 /** The real file system, with a record of its syncs and renames, which a test can make fail. */
-const disk = vi.hoisted(() => ({
+const disk = {
   root: '',
   steps: [] as string[],
   failureOf: (_step: string): string | undefined => undefined,
-}));
+};
 
-vi.mock('node:fs/promises', async (importOriginal) => {
+vi.doMock('node:fs/promises', async (importOriginal) => {
   const real = await importOriginal<typeof import('node:fs/promises')>();
   const nameOf = (path: string) =>
     (relative(disk.root, path) || '.').replaceAll('\\', '/').replace(/\.\w+\.tmp$/, '.tmp');
@@ -34,6 +33,13 @@ vi.mock('node:fs/promises', async (importOriginal) => {
     },
   };
 });
+// Test files share their modules. This file needs a copy of its own, whichever files run before and after it.
+vi.resetModules();
+const { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } = await import(
+  '../src/durable-files.ts'
+);
+vi.doUnmock('node:fs/promises');
+vi.resetModules();
 
 const inside = (...names: string[]) => join(disk.root, ...names);
 const platform = process.platform;
