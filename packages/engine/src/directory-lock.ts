@@ -57,6 +57,20 @@ export async function lockDirectory(path: string, commands: readonly string[] = 
   }
 }
 
+/**
+ * Whether a database's directory is locked at this moment. The directory is left without a lock file if it has none, because the oldest
+ * scheduler refuses a directory with that file.
+ */
+export async function isDirectoryLocked(path: string): Promise<boolean> {
+  if (!existsSync(join(path, lockFile))) return isLockedByLevel(path);
+  try {
+    (await lockDirectory(path))();
+    return false;
+  } catch (error) {
+    return hasCode(error, 'engineLocked');
+  }
+}
+
 function openLockFile(path: string): number {
   const locking = openLocksPlatforms.includes(process.platform) ? openLocked | constants.O_NONBLOCK : 0;
   try {

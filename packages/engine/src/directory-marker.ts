@@ -18,7 +18,7 @@ export interface DirectoryFormats {
 }
 
 /** The directory of a storage node, which `open()` writes too. */
-export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 4 };
+export const nodeFormats: DirectoryFormats = { markerName: 'FLOTILLA', oldest: 2, firstChecked: 4, latest: 5 };
 
 /** The directory that earlier versions of `open()` wrote. It is read only to be taken over. */
 export const embeddedFormats: DirectoryFormats = { markerName: 'COORDINATION', oldest: 1, firstChecked: 3, latest: 3 };

@@ -23,6 +23,8 @@ export interface ScanOptions extends KeyRange {
 /** Which pairs an iteration passes, and from which side. */
 export interface IterateOptions extends KeyRange {
   readonly reverse?: boolean | undefined;
+  /** Lets later arrays show later writes. An engine then spares those writes the work of keeping what they replace. */
+  readonly mayChange?: boolean | undefined;
 }
 
 /**

@@ -4,7 +4,7 @@ export { ClassicLevelEngine, type ClassicLevelOptions, openClassicLevelEngine } 
 export { CorruptedRecordError, type RecordDamage, type RecordKind } from './corrupted-record-error.ts';
 export { isDatabaseFile } from './database-files.ts';
 export { checkDatabaseMark, databaseFormatVersion, isBlank, restoreDatabaseMark } from './database-mark.ts';
-export { lockDirectory, type Unlock } from './directory-lock.ts';
+export { isDirectoryLocked, lockDirectory, type Unlock } from './directory-lock.ts';
 export {
   type DirectoryFormats,
   type DirectoryMarker,

@@ -25,8 +25,11 @@ const regionStateSuffix = 0x01;
 const regionKeyLength = 11;
 const entryKeyLength = 19;
 
-/** The column families of the kv database. */
-export const columnFamilies = ['default', 'write', 'lock'] as const;
+/**
+ * The column families of the kv database. `history` has the replaced versions of transactions' keys. Versions before directory format 5 do not
+ * know it, so it stays empty until every store does, and an empty one appears in nothing that stores exchange.
+ */
+export const columnFamilies = ['default', 'write', 'lock', 'history'] as const;
 /** The name of a column family. */
 export type ColumnFamily = (typeof columnFamilies)[number];
 
@@ -126,6 +129,7 @@ const dataPrefixes: Readonly<Record<ColumnFamily, Uint8Array>> = {
   default: new TextEncoder().encode('default_'),
   write: new TextEncoder().encode('write_'),
   lock: new TextEncoder().encode('lock_'),
+  history: new TextEncoder().encode('history_'),
 };
 
 /** `columnFamily _ key`: where a user's key lives in the kv database. */

@@ -1,4 +1,7 @@
+import { notLoadedError } from '@flotilla/runtime';
+import { crc32c } from '@node-rs/crc32';
 import { ClassicLevel } from 'classic-level';
+import { EngineError } from './engine-error.ts';
 
 /** Options of LevelDB. A database has the options of the user who opened it first. */
 export interface LevelOptions {
@@ -13,8 +16,20 @@ export type ByteLevel = ClassicLevel<Uint8Array, Uint8Array>;
 
 /** A database opens by itself in the turn after it is made, so that it is made with all options. */
 export async function openLevel(path: string, options: Partial<LevelOptions>): Promise<ByteLevel> {
+  requireAddons();
   const encodings = { keyEncoding: 'view', valueEncoding: 'view' } as const;
   const level: ByteLevel = new ClassicLevel(path, { ...encodings, ...options, multithreading: true });
   await level.open();
   return level;
+}
+
+/** The package loads its addons at their first use. One that is missing has to fail the opening, and not a write. */
+function requireAddons(): void {
+  try {
+    if (typeof ClassicLevel !== 'function') throw new Error('classic-level is empty');
+    crc32c('');
+  } catch (cause) {
+    const { message } = notLoadedError("the storage engine's native addon", cause);
+    throw new EngineError('engineIo', message, undefined, { cause });
+  }
 }

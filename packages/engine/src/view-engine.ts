@@ -38,7 +38,7 @@ export abstract class ViewEngine implements Engine {
   abstract get(key: Uint8Array): Promise<Uint8Array | undefined>;
   abstract write(batch: WriteBatch, options: WriteOptions): Promise<void>;
   abstract close(): Promise<void>;
-  /** The database as it is now, for readers of some ranges; until `closeView`. */
+  /** The database as it is now, for readers of some ranges; until `closeView`, which may be called again. */
   protected abstract openView(ranges: readonly KeyRange[]): LevelView;
   protected abstract closeView(view: LevelView): void;
 
@@ -59,7 +59,12 @@ export abstract class ViewEngine implements Engine {
   async *iterate(options: IterateOptions, batchSize?: number): AsyncIterable<KeyValue[]> {
     const view = this.openView([options]);
     try {
-      yield* view.iterateOnce(options, batchSize);
+      if (options.mayChange !== true) return yield* view.iterateOnce(options, batchSize);
+      for await (const pairs of view.iterate(options, batchSize)) {
+        // Only now, because another thread's view learns of the pending writes with its first read.
+        this.closeView(view);
+        yield pairs;
+      }
     } finally {
       this.closeView(view);
     }

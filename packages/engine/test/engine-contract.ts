@@ -178,6 +178,17 @@ export function describeEngine(underTest: EngineUnderTest): void {
         expect(seen).toEqual(['a', 'c']);
       }));
 
+    test('an iteration that may change has the writes before it, and each key once', () =>
+      withEngine(async (engine) => {
+        await put(engine, ['a', '1'], ['c', '3'], ['e', '5']);
+        const seen: string[] = [];
+        for await (const batch of engine.iterate({ start: text('a'), mayChange: true }, 1)) {
+          seen.push(...keysOf(batch));
+          await put(engine, ['a', '2'], ['c', '4']);
+        }
+        expect(seen).toEqual(['a', 'c', 'e']);
+      }));
+
     test('a snapshot stays as it was taken, until it is closed', () =>
       withEngine(async (engine) => {
         await put(engine, ['a', '1']);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { expect, test } from 'vitest';
 import { acceptLevelDamage, DamageError, openClassicLevelEngine } from '../src/index.ts';
+import { removeChecksums, withChecksum } from '../src/integrity/value-checksums.ts';
 import { fillDatabase, flipNear, keyOf, openForTest, refusedKeys, scratch } from './damaged-database.ts';
 
 async function storedValue(path: string, key: Uint8Array, replacement?: Uint8Array): Promise<Uint8Array | undefined> {
@@ -11,6 +12,23 @@ async function storedValue(path: string, key: Uint8Array, replacement?: Uint8Arr
   if (replacement !== undefined) await level.put(key, replacement);
   return level.get(key).finally(() => level.close());
 }
+
+test('a page is verified as a whole, and a wrong bit in any of its pairs is found', () => {
+  const sizes = [0, 3, 5_000, ...Array.from({ length: 30 }, () => 3_000), 1];
+  const plain = sizes.map((size, at) => [randomBytes(1 + at), randomBytes(size)] as const);
+  const page = () =>
+    plain.map(([key, value]): [Buffer, Buffer] => [Buffer.from(key), Buffer.from(withChecksum(key, value))]);
+  const whole = page();
+  expect(removeChecksums(whole)).toBeUndefined();
+  expect(Buffer.concat(whole.flat()).equals(Buffer.concat(plain.flat()))).toBe(true);
+  for (const at of sizes.keys()) {
+    for (const part of [0, 1]) {
+      const pairs = page();
+      pairs[at]![part]![0]! ^= 4;
+      expect(removeChecksums(pairs)).toBe(pairs[at]![0]);
+    }
+  }
+});
 
 test('a database is converted once, and has its checksums from then on, also if the file that says so is lost', async () => {
   const path = await scratch();

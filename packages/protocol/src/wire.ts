@@ -68,7 +68,7 @@ export interface Codec<T, Whole = T> {
    */
   decode(bytes: Uint8Array): Whole;
   /** Reads a message that ends at the position `end` of the reader. Throws whatever the reader throws too. */
-  decodeFrom(reader: Reader, end: number, earlier?: Whole): Whole;
+  decodeFrom(reader: Reader, end: number, earlier?: T): Whole;
 }
 
 /** The codec of a message that has gained fields with defaults since its first release, or that holds such a message. */

@@ -1,10 +1,13 @@
 // Collections keep their entries as transactional keys that begin with eight reserved bytes, which no text has:
 //
 //   an entry              RESERVED 'c' name 0xff key       the name is UTF-8, which has no byte 0xff
+//   its indexes' catalog  RESERVED 'c' name 0xfe           just before the entries, so mostly in the same region
+//   a row of an index     RESERVED 'd' name 0xff …
+//   unfinished index work RESERVED 'd' 0xff name
 //   a lock's fence        RESERVED 'f' name
 //
 // So locks, splits, backups and the collection of old versions treat them as any transactional key. Other scans skip them.
-import { compareKeys, prefixEnd } from './key-range.ts';
+import { compareKeys, prefixEnd, successorOf } from './key-range.ts';
 
 /** The first transactional key that is reserved for collections. */
 export const reservedStart: Uint8Array = Uint8Array.of(0xff, 0xfe, 0x46, 0x4c, 0x54, 0xc0, 0x11, 0xec);
@@ -13,12 +16,20 @@ export const reservedStart: Uint8Array = Uint8Array.of(0xff, 0xfe, 0x46, 0x4c, 0
 export const reservedEnd: Uint8Array = prefixEnd(reservedStart);
 
 const entryLetter = 'c'.charCodeAt(0);
+const indexLetter = 'd'.charCodeAt(0);
 const fenceLetter = 'f'.charCodeAt(0);
 const nameEnd = 0xff;
+const catalogEnd = 0xfe;
 const nameStart = reservedStart.length + 1;
 
 /** The prefix of the entries of all collections. */
 export const entriesPrefix: Uint8Array = Uint8Array.of(...reservedStart, entryLetter);
+
+/** The first key behind all those for which `isEntryKey` holds. */
+export const entriesEnd: Uint8Array = Uint8Array.of(...reservedStart, indexLetter + 1);
+
+/** The prefix of the records of unfinished work on indexes. The collection's name follows. */
+export const indexJobsPrefix: Uint8Array = Uint8Array.of(...reservedStart, indexLetter, nameEnd);
 
 /** Whether a transactional key is reserved for collections. */
 export function isReservedKey(key: Uint8Array): boolean {
@@ -31,9 +42,10 @@ export function isReservedRange(start: Uint8Array, end: Uint8Array): boolean {
   return isReservedKey(start) && end.length > 0 && compareKeys(end, reservedEnd) <= 0;
 }
 
-/** Whether a transactional key is an entry of a collection. */
+/** Whether a transactional key is an entry of a collection, or a record of its indexes. Both have versions and may expire. */
 export function isEntryKey(key: Uint8Array): boolean {
-  return key[reservedStart.length] === entryLetter && isReservedKey(key);
+  const letter = key[reservedStart.length];
+  return (letter === entryLetter || letter === indexLetter) && isReservedKey(key);
 }
 
 /** The prefix of a collection's entries. */
@@ -43,9 +55,42 @@ export function collectionPrefix(name: string): Uint8Array {
 
 /** The collection of an entry, and the entry's key within it; `undefined` for any other key. */
 export function splitEntryKey(key: Uint8Array): { readonly name: string; readonly key: Uint8Array } | undefined {
-  const end = isEntryKey(key) ? key.indexOf(nameEnd, nameStart) : -1;
+  const end = key[reservedStart.length] === entryLetter && isReservedKey(key) ? key.indexOf(nameEnd, nameStart) : -1;
   if (end < 0) return undefined;
   return { name: Buffer.from(key.subarray(nameStart, end)).toString(), key: key.subarray(end + 1) };
+}
+
+/** The key of the record that lists a collection's indexes. */
+export function indexCatalogKey(name: string): Uint8Array {
+  return Buffer.concat([entriesPrefix, Buffer.from(name), Uint8Array.of(catalogEnd)]);
+}
+
+/** The prefix of the rows of all indexes of a collection. */
+export function indexRowsPrefix(name: string): Uint8Array {
+  return Buffer.concat([reservedStart, Uint8Array.of(indexLetter), Buffer.from(name), Uint8Array.of(nameEnd)]);
+}
+
+/** The key of the record that exists while an index of the collection is being built or removed. */
+export function indexJobKey(name: string): Uint8Array {
+  return Buffer.concat([indexJobsPrefix, Buffer.from(name)]);
+}
+
+/** The collection to whose indexes all keys of a range belong; `undefined` for any other range. */
+export function collectionOfIndexRange(start: Uint8Array, end: Uint8Array): string | undefined {
+  if (!isEntryKey(start)) return undefined;
+  const nameUpTo = (to: number, from = nameStart) => Buffer.from(start.subarray(from, to)).toString();
+  const isOnly = (key: Uint8Array) => compareKeys(key, start) === 0 && compareKeys(end, successorOf(key)) <= 0;
+  const separator = start.indexOf(nameEnd, nameStart);
+  if (start[reservedStart.length] === entryLetter) {
+    const name = separator < 0 ? nameUpTo(-1) : undefined;
+    return name !== undefined && isOnly(indexCatalogKey(name)) ? name : undefined;
+  }
+  if (separator < 0) return undefined;
+  const isJob = separator === nameStart;
+  const name = isJob ? nameUpTo(start.length, nameStart + 1) : nameUpTo(separator);
+  if (isJob) return isOnly(indexJobKey(name)) ? name : undefined;
+  const rows = indexRowsPrefix(name);
+  return compareKeys(rows, start) <= 0 && compareKeys(end, prefixEnd(rows)) <= 0 ? name : undefined;
 }
 
 /** The key that holds the highest fencing token with which a transaction was committed under a lock. */

@@ -1,7 +1,13 @@
 export {
+  collectionOfIndexRange,
   collectionPrefix,
+  entriesEnd,
   entriesPrefix,
   fenceKey,
+  indexCatalogKey,
+  indexJobKey,
+  indexJobsPrefix,
+  indexRowsPrefix,
   isEntryKey,
   isReservedKey,
   isReservedRange,

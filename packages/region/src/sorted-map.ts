@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { notLoadedError } from '@flotilla/runtime';
 import type { default as SortedBTree } from 'sorted-btree';
 
 /** A B-tree. Only for `require` does the library's type have the same name under every module resolution. */
@@ -11,9 +12,17 @@ let library: typeof SortedBTree | undefined;
 
 /** An empty map in the order of `compare`. The first call loads the library, which most clients never need. */
 export function createSortedMap<Key, Value>(compare: (left: Key, right: Key) => number): SortedMap<Key, Value> {
-  // A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
-  library ??= createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree;
+  library ??= loadLibrary();
   return new library.default<Key, Value>(undefined, compare);
+}
+
+function loadLibrary(): typeof SortedBTree {
+  try {
+    // A default import of this CommonJS package is the class under vitest and its module under Node; `require` is the module always.
+    return createRequire(import.meta.url)('sorted-btree') as typeof SortedBTree;
+  } catch (cause) {
+    throw notLoadedError('the library sorted-btree', cause);
+  }
 }
 
 /** A sorted map whose keys are the `keyText` of byte strings, which V8 compares faster than the bytes. */

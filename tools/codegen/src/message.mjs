@@ -174,6 +174,9 @@ export function renderMessage(protobuf, type, packageName, protoNameOf, laterFie
   // `create` too: from a literal of constants V8 would go on making objects of an outdated shape once a field has held a large number.
   const given = fields.map((field) => `${field.name}: ${createdValue(field)}`);
   const codec = hasGrown ? `GrownCodec<${name}, Whole${name}>` : `Codec<${name}>`;
+  const begun = hasGrown
+    ? `earlier !== undefined && ${name}.isWhole(earlier) ? earlier : ${name}.create(earlier)`
+    : `earlier ?? ${name}.create()`;
   const unused = fields.length === 0;
   return `export interface ${name} {\n${fields.map(memberOf).join('\n')}\n}
 
@@ -195,7 +198,7 @@ ${fields.map(encodeField).join('\n')}
     return decodeWhole(${name}, '${packageName}.${name}', bytes);
   },
   decodeFrom(reader, end, earlier) {
-    const message = (earlier ?? ${name}.create()) as { ${mutable.join('; ')} };
+    const message = (${begun}) as { ${mutable.join('; ')} };
     while (reader.pos < end) {
       const tag = reader.tag();
       switch (tag) {

@@ -1,12 +1,13 @@
 import { successorOf } from '@flotilla/region';
 import { hasCode } from '@flotilla/runtime';
+import { emptiedAtClose } from '../emptied-iterator.ts';
 import { rangeOfKey } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
 import type { Level, LevelBatch, LevelIterator, LevelIteratorOptions } from '../level.ts';
 import type { ByteLevel } from '../open-level.ts';
 import { ReusedBatches } from '../reused-batches.ts';
 import { DamageError } from './damage.ts';
-import { damagedValue, withChecksum, withoutChecksum } from './value-checksums.ts';
+import { damagedValue, removeChecksums, withChecksum, withoutChecksum } from './value-checksums.ts';
 
 /** Decides whether what LevelDB has read may be served. */
 export interface ReadGuard {
@@ -37,7 +38,7 @@ const noBytes = new Uint8Array(0);
 /** LevelDB, with reads that throw a {@link DamageError} rather than return what is damaged. */
 export class CheckedLevel implements Level {
   readonly location: string | undefined;
-  readonly #level: Level;
+  readonly #level: ByteLevel;
   readonly #batches: ReusedBatches;
   readonly #guard: ReadGuard;
   readonly #hasChecksums: boolean;
@@ -69,7 +70,7 @@ export class CheckedLevel implements Level {
   }
 
   iterator(options: LevelIteratorOptions): LevelIterator {
-    const iterator = this.#level.iterator(options);
+    const iterator = emptiedAtClose(this.#level.iterator(options));
     const whole = { start: options.gte ?? noBytes, end: options.lt };
     return {
       close: () => iterator.close(),
@@ -77,13 +78,8 @@ export class CheckedLevel implements Level {
         const pairs = await iterator.nextv(size).catch((error) => this.#explain([whole], error));
         if (options.values === false) return pairs.map(([key]): Pair => [key, noBytes]);
         if (this.#guard.isWary) this.#guard.check(passedPart(whole, options.reverse, pairs.at(-1)));
-        if (!this.#hasChecksums) return pairs;
-        for (const pair of pairs) {
-          const value = withoutChecksum(pair[0], pair[1]);
-          if (value === undefined)
-            throw this.#guard.wrongValue(pair[0], passedPart(whole, options.reverse, pairs.at(-1)));
-          pair[1] = value;
-        }
+        const wrong = this.#hasChecksums ? removeChecksums(pairs) : undefined;
+        if (wrong !== undefined) throw this.#guard.wrongValue(wrong, passedPart(whole, options.reverse, pairs.at(-1)));
         return pairs;
       },
     };

@@ -9,6 +9,11 @@ const checksumBytes = 4;
 const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 /** Reading `buffer` is a call into V8's runtime. */
 const scratchMemory = scratch.buffer;
+const scratchWords = new DataView(scratchMemory);
+/** The CRC32C of any bytes that end with their own. */
+const residue = 0x4867_4bc7;
+/** Copying a longer pair costs more than a call of its own. */
+const maxGatheredBytes = 4096;
 
 /** The value as it is stored. The bytes are valid until the next call. */
 export function withChecksum(key: Uint8Array, value: Uint8Array): Uint8Array {
@@ -27,6 +32,37 @@ export function withoutChecksum(key: Uint8Array, stored: Uint8Array): Uint8Array
   let checksum = 0;
   for (let at = stored.length - 1; at >= length; at -= 1) checksum = (checksum << 8) | (stored[at] as number);
   return checksum >>> 0 === crc32c(value, crc32c(key)) ? value : undefined;
+}
+
+/**
+ * Verifies a page of stored pairs, with one call into the addon for many, and cuts the checksums off their values. Returns the first key
+ * whose value does not match; the page is of no use then.
+ *
+ * Bytes that end with their own checksum always leave the CRC in the same state. The first four bytes of each key are changed so that they
+ * undo that state. The pairs in a row then have the checksum of one whole pair, and a wrong pair spoils it as surely as its own.
+ */
+export function removeChecksums(pairs: readonly [Uint8Array, Uint8Array][]): Uint8Array | undefined {
+  let [length, isWhole] = [0, true];
+  const verifyGathered = (): void => {
+    isWhole &&= crc32c(new Uint8Array(scratchMemory, 0, length), residue) === residue;
+    length = 0;
+  };
+  for (const [key, stored] of pairs) {
+    const bytes = key.length + stored.length;
+    if (bytes > maxGatheredBytes || stored.length < checksumBytes) {
+      isWhole &&= withoutChecksum(key, stored) !== undefined;
+      continue;
+    }
+    if (length + bytes > scratch.length) verifyGathered();
+    scratch.set(key, length);
+    scratch.set(stored, length + key.length);
+    scratchWords.setInt32(length, scratchWords.getInt32(length, true) ^ residue, true);
+    length += bytes;
+  }
+  verifyGathered();
+  if (!isWhole) return pairs.find(([key, stored]) => withoutChecksum(key, stored) === undefined)?.[0];
+  for (const pair of pairs) pair[1] = pair[1].subarray(0, pair[1].length - checksumBytes);
+  return undefined;
 }
 
 /** The damage of a value that does not match its checksum although no table is to blame. */
