@@ -1,4 +1,4 @@
-import { onceAborted, type Timers } from '@flotilla/runtime';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import type { AttemptFailure } from './store-channels.ts';
 
 /** When an attempt is given up. */
@@ -7,29 +7,24 @@ export interface AttemptLimits {
   readonly timeoutMs: number | undefined;
 }
 
+const errors = { timeout: (): unknown => new Error('the store did not answer in time') };
+
 /**
  * Waits for the outcome of an attempt, and gives the attempt up at its limits. `begin` arranges for `hear` to be called later. It returns
  * the function that gives up, which answers `false` if the request was never sent.
  */
 export function withinLimits<Outcome>(
-  timers: Timers,
-  { signal, timeoutMs }: AttemptLimits,
+  runtime: Pick<Runtime, 'clock' | 'timers'>,
+  limits: AttemptLimits,
   begin: (hear: (outcome: Outcome) => void) => () => boolean | undefined,
 ): Promise<Outcome | AttemptFailure> {
   return new Promise((resolve) => {
-    const end = (outcome: Outcome | AttemptFailure): void => {
-      timer?.cancel();
-      signal.removeEventListener('abort', giveUp);
+    const deadline = new Deadline(runtime, limits, errors);
+    const abandon = begin((outcome) => {
+      deadline.dispose();
       resolve(outcome);
-    };
-    const abandon = begin(end);
-    const giveUp = (): void => {
-      const cause = signal.reason ?? new Error('the store did not answer in time');
-      end({ type: abandon() === false ? 'notSent' : 'broken', cause });
-    };
-    const timer = timeoutMs === undefined ? undefined : timers.after(timeoutMs, giveUp);
-    if (signal.aborted) giveUp();
-    else onceAborted(signal, giveUp);
+    });
+    deadline.onEnd((cause) => resolve({ type: abandon() === false ? 'notSent' : 'broken', cause }));
   });
 }
 

@@ -1,5 +1,5 @@
 import { asBuffer, commandMethods, type flotillapb, type MethodDefinition } from '@flotilla/protocol';
-import { type Timers, TransientMap } from '@flotilla/runtime';
+import { type Runtime, TransientMap } from '@flotilla/runtime';
 import { type Client, type Metadata, status } from '@grpc/grpc-js';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import { failedOutcome } from './call-failure.ts';
@@ -31,7 +31,7 @@ const batchBytes = 1024 * 1024;
 export class CommandStream implements OpenCommands<PendingCommand> {
   readonly #client: Client;
   readonly #metadata: Metadata;
-  readonly #timers: Timers;
+  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #openOwn: OpenOwnLink | undefined;
   /** In the order of sending. */
   readonly #pending = new TransientMap<number, PendingCommand>();
@@ -45,10 +45,10 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #isUnsupported = false;
   #isClosed = false;
 
-  constructor(client: Client, metadata: Metadata, timers: Timers, openOwn?: OpenOwnLink) {
+  constructor(client: Client, metadata: Metadata, runtime: Pick<Runtime, 'clock' | 'timers'>, openOwn?: OpenOwnLink) {
     this.#client = client;
     this.#metadata = metadata;
-    this.#timers = timers;
+    this.#runtime = runtime;
     this.#openOwn = openOwn;
   }
 
@@ -69,7 +69,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   ): Promise<CommandOutcome<Response>> | undefined {
     if (!this.takes(method)) return undefined;
     if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
-    return withinLimits<CommandOutcome<Response>>(this.#timers, limits, (hear) => {
+    return withinLimits<CommandOutcome<Response>>(this.#runtime, limits, (hear) => {
       const pending = this.start(method, request, hear);
       return () => this.giveUp(pending);
     });
@@ -122,7 +122,7 @@ export class CommandStream implements OpenCommands<PendingCommand> {
   #scheduleFlush(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    this.#timers.defer(() => {
+    this.#runtime.timers.defer(() => {
       this.#isFlushDue = false;
       this.#flush();
     });

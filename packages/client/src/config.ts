@@ -93,7 +93,6 @@ export const testRawClientConfig: RawClientConfig = Object.freeze({
   connectTimeoutMs: 500,
   retryInitialMs: 1,
   retryMaxMs: 10,
-  maxAttempts: 200,
   scanPagePairs: 4,
   regionsPerLookup: 2,
   batchConcurrency: 4,

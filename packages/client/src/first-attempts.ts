@@ -155,7 +155,7 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
 
   finish(limits: AttemptLimits): CommandOutcome<Response> | Promise<CommandOutcome<Response>> {
     if (this.#outcome !== undefined) return this.#outcome;
-    return withinLimits<CommandOutcome<Response>>(this.#parts.runtime.timers, limits, (hear) => {
+    return withinLimits<CommandOutcome<Response>>(this.#parts.runtime, limits, (hear) => {
       this.#passOn = hear;
       return () => this.#commands?.giveUp(this.#pending);
     });
@@ -165,7 +165,8 @@ class Attempt<Request, Response extends RegionResponse, Result> implements First
     const { located, peer } = this;
     const { region } = located;
     const { id: regionId, regionEpoch } = region;
-    const maxExecutionDurationMs = toWaitField(this.#options.timeoutMs ?? this.#parts.config.requestTimeoutMs);
+    const { sinceMs = this.startMs, timeoutMs = this.#parts.config.requestTimeoutMs } = this.#options;
+    const maxExecutionDurationMs = toWaitField(timeoutMs - (this.startMs - sinceMs));
     const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer, maxExecutionDurationMs });
     return this.#request.build(context, region);
   }

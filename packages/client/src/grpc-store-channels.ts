@@ -63,7 +63,7 @@ export class GrpcStoreChannels implements StoreChannels {
     timeoutMs?: number,
   ): Promise<AttemptOutcome<Response>> {
     if (storeId === this.#local?.storeId) {
-      const outcome = attemptLocally(this.#local, method, request, { signal, timeoutMs, timers: this.#runtime.timers });
+      const outcome = attemptLocally(this.#local, method, request, { signal, timeoutMs }, this.#runtime);
       if (outcome !== undefined) return outcome;
     }
     let channel: Channel;
@@ -231,7 +231,7 @@ export class GrpcStoreChannels implements StoreChannels {
     const { timers } = this.#runtime;
     const own = { address, clusterId: this.#scheduler.clusterId, config: this.#config, runtime: this.#runtime };
     channel.streams = {
-      commands: new CommandStream(grpc.client, grpc.headers, timers, (events, signal) =>
+      commands: new CommandStream(grpc.client, grpc.headers, this.#runtime, (events, signal) =>
         openOwnCommandLink({ ...own, signal }, events),
       ),
       follows: new FollowStream(grpc.client, grpc.headers, timers),

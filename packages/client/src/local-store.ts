@@ -1,5 +1,5 @@
 import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
-import type { Timers } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
@@ -53,12 +53,13 @@ export function attemptLocally<Request, Response>(
   store: LocalStore,
   method: MethodDefinition<Request, Response>,
   request: Request,
-  limits: AttemptLimits & { readonly timers: Timers },
+  limits: AttemptLimits,
+  runtime: Pick<Runtime, 'clock' | 'timers'>,
 ): Promise<AttemptOutcome<Response>> | undefined {
   if (limits.signal.aborted) return Promise.resolve({ type: 'notSent', cause: limits.signal.reason });
   const answer = store.call(method.path, request);
   if (answer === undefined) return undefined;
-  return withinLimits<AttemptOutcome<Response>>(limits.timers, limits, (hear) => {
+  return withinLimits<AttemptOutcome<Response>>(runtime, limits, (hear) => {
     followLocalCall(answer, hear);
     return () => true;
   });

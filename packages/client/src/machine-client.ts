@@ -1,8 +1,8 @@
 import { flotillapb } from '@flotilla/protocol';
 import { copyBytes, type Runtime } from '@flotilla/runtime';
-import type { CallOptions } from './call-deadline.ts';
 import { ClosedError } from './client-error.ts';
 import { type RawClientConfig, type ReadPreference, resolveRawClientConfig } from './config.ts';
+import type { RegionCallOptions } from './region-request.ts';
 import { RegionStream } from './region-stream.ts';
 import { ReplicaChoice } from './replica-choice.ts';
 import { type ClusterReach, createRouting, type Routing } from './routing.ts';
@@ -18,7 +18,7 @@ export interface MachineClientOptions extends ClusterReach {
 }
 
 /** The options of a call of a machine. */
-export interface MachineCallOptions extends CallOptions {
+export interface MachineCallOptions extends RegionCallOptions {
   /** Whether the call changes nothing: then it is not logged, and may be sent again. */
   readonly isRead?: boolean | undefined;
   /** Of a read: whether any replica may answer. The answer is as fresh as the leader's. */

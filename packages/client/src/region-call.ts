@@ -1,5 +1,5 @@
 import { kvrpcpb, type metapb } from '@flotilla/protocol';
-import { type Runtime, retryPauseMs } from '@flotilla/runtime';
+import { keepProcessAlive, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, toWaitField } from './attempt-limits.ts';
 import { CallDeadline, timeIsOver } from './call-deadline.ts';
 import { isTooLarge, reasonOf, refusedError } from './call-failure.ts';
@@ -29,6 +29,7 @@ import {
   reportUnknownOutcome,
 } from './region-request.ts';
 import { ReplicaChoice } from './replica-choice.ts';
+import { pauseBeforeRetry } from './retry-pause.ts';
 import type { AttemptOutcome, StoreChannels } from './store-channels.ts';
 
 /** The dependencies of calls. */
@@ -57,9 +58,6 @@ interface AskedPeer extends CachedRegion {
 
 /** A store that is alone has a failed disk when it leaves a write without an answer for this long after the write's deadline. */
 const hungDiskMs = 60_000;
-
-/** The longest pause between the attempts of a call's first second. */
-const earlyPauseMs = 125;
 
 const noOptions: RegionCallOptions = {};
 const answerOf = <Response>(response: Response, _request: unknown, region: metapb.Region) => ({ response, region });
@@ -130,9 +128,14 @@ export class RegionCaller {
   ): Promise<RegionAnswer<Response>> {
     const deadline = new CallDeadline(this.#options, options, options.sinceMs ?? first?.startMs);
     this.#underWay.add(deadline);
+    // A store of this process does not keep the process alive. The timer of the call's deadline does, or else this one.
+    const { localStore, runtime } = this.#options;
+    const isUntimed = localStore !== undefined && !Number.isFinite(deadline.limitMs);
+    const keeper = isUntimed ? keepProcessAlive(runtime.timers) : undefined;
     try {
       return await this.#repeat(request, deadline, first);
     } finally {
+      keeper?.cancel();
       this.#underWay.delete(deadline);
       this.#awaited.delete(deadline);
       deadline.dispose();
@@ -164,7 +167,7 @@ export class RegionCaller {
       }
       // Learning better twice in a row is normal, as after a split; a longer row is stores that disagree.
       if (round.isAtOnce && attempt - pauses < 3) continue;
-      await this.#pause(pauses, deadline);
+      await pauseBeforeRetry(pauses, deadline, this.#options);
       pauses += 1;
     }
     throw doubt ?? ended(request.name, deadline, last);
@@ -318,15 +321,6 @@ export class RegionCaller {
         return later(request.isWrite ? new OutcomeUnknownError(text, { cause: refusal }) : refusal);
     }
   }
-
-  /** Waits, longer each time; ends early, without an error, at the deadline. */
-  async #pause(pauses: number, deadline: CallDeadline): Promise<void> {
-    const { runtime, config } = this.#options;
-    // An election takes a second or two, and a pause of the same length would double the wait.
-    const retryMaxMs = Math.min(config.retryMaxMs, Math.max(config.retryInitialMs, earlyPauseMs, deadline.spentMs / 8));
-    const delayMs = retryPauseMs(pauses + 1, { retryInitialMs: config.retryInitialMs, retryMaxMs }, runtime.random);
-    await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
-  }
 }
 
 type RequestKind = Pick<RegionRequest<never, never>, 'isWrite' | 'onUnknownOutcome'>;
@@ -350,7 +344,8 @@ function brokenError(
     return deadline.ended ?? new UnavailableError(`${request.name}: store ${storeId} did not answer`, { cause });
   }
   const text = `${request.name}: sent to store ${storeId}, whose answer never came; it may or may not have been applied`;
-  return new OutcomeUnknownError(text, { cause: deadline.ended ?? cause });
+  const { ended: end } = deadline;
+  return new OutcomeUnknownError(end === undefined ? text : `${text} (${end.message})`, { cause: end ?? cause });
 }
 
 /** The error for a call that has run out of time or attempts. The last failure is preferred, as it says what the call has waited for. */
@@ -360,6 +355,8 @@ function ended(name: string, deadline: CallDeadline, last: ClientError | undefin
   if (!(reason instanceof DeadlineExceededError)) return reason;
   if (last === undefined)
     return new DeadlineExceededError(`${reason.message}: no answer came to its request "${name}"`);
-  last.message += `; ${reason.message}`;
-  return last;
+  // A new error, because the stack of the old one, which is what Node prints, would not name the time.
+  const text = `${last.message}; ${reason.message}`;
+  if (last instanceof RegionRefusalError) return new RegionRefusalError(text, last.regionError);
+  return new UnavailableError(text, last.cause === undefined ? undefined : { cause: last.cause });
 }

@@ -1,5 +1,5 @@
 import { type errorpb, kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
-import { onceAborted, type Runtime, retryPauseMs } from '@flotilla/runtime';
+import { onceAborted, type Runtime } from '@flotilla/runtime';
 import { CallDeadline } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import {
@@ -15,6 +15,7 @@ import { type CachedRegion, firstChoice } from './region-cache.ts';
 import type { RegionDirectory } from './region-directory.ts';
 import { describeRefusal, hasNoMoreSubscriptions, learnFromRefusal } from './region-refusal.ts';
 import type { ReplicaChoice } from './replica-choice.ts';
+import { pauseBeforeRetry } from './retry-pause.ts';
 import type { StoreChannels, StoreStream, StreamEvent } from './store-channels.ts';
 
 /** A stream that a region's replica serves, and how it is asked for. */
@@ -126,7 +127,7 @@ export class RegionStream<Request, Response extends Answer> {
   }
 
   async #first(): Promise<Response | undefined> {
-    const { config, runtime } = this.#options;
+    const { config } = this.#options;
     const deadline = new CallDeadline(this.#options);
     this.#opening = deadline;
     try {
@@ -136,8 +137,7 @@ export class RegionStream<Request, Response extends Answer> {
         if (outcome.type === 'opened') return outcome.answer;
         last = outcome.error;
         if (outcome.isAtOnce && attempt < 3) continue;
-        const delayMs = retryPauseMs(attempt + 1, config, runtime.random);
-        await runtime.timers.sleep(delayMs, deadline.signal).catch(() => {});
+        await pauseBeforeRetry(attempt, deadline, this.#options);
       }
       throw this.#failure ?? last ?? deadline.ended ?? new UnavailableError(`${this.#request.name}: never tried`);
     } finally {

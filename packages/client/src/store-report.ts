@@ -1,4 +1,5 @@
 import { flotillapb, type metapb } from '@flotilla/protocol';
+import { askByAnyWay } from '@flotilla/rpc/client';
 import { CallDeadline, type CallOptions } from './call-deadline.ts';
 import { refusedError } from './call-failure.ts';
 import { DeniedError, UnavailableError } from './client-error.ts';
@@ -10,20 +11,28 @@ export type StoreReport =
   | { readonly type: 'silent'; readonly store: metapb.Store; readonly reason: string };
 
 /**
- * Asks every store that the scheduler knows, all at once, each for at most `attemptTimeoutMs`.
+ * Asks every store that the scheduler knows, all at once, each for at most `attemptTimeoutMs` by one way.
  *
  * @throws {ClientError} with code `unavailable`, `cancelled` or `deadlineExceeded` when the scheduler cannot be asked.
  */
 export async function fetchStoreReports(parts: StoreCallParts, options: CallOptions): Promise<readonly StoreReport[]> {
   const { channels, config, schedulerClient } = parts;
+  const runtime = { ...parts.runtime, links: parts.runtime.links ?? schedulerClient.links };
   using deadline = new CallDeadline(parts, options);
   const { signal } = deadline;
   try {
     const stores = await schedulerClient.getAllStores(signal);
     return await Promise.all(
       stores.map(async (store): Promise<StoreReport> => {
-        const method = flotillapb.Admin.storeStatus;
-        const outcome = await channels.attempt(store.id, method, {}, signal, config.attemptTimeoutMs);
+        const outcome = await askByAnyWay(
+          {
+            address: store.address,
+            ask: () => channels.attempt(store.id, flotillapb.Admin.storeStatus, {}, signal, config.attemptTimeoutMs),
+            isAnswer: ({ type }) => type === 'answered' || type === 'refused',
+            signal,
+          },
+          runtime,
+        );
         if (outcome.type === 'answered') return { type: 'answered', store, status: outcome.response };
         const refusal = outcome.type === 'refused' ? refusedError('status', outcome) : undefined;
         // What one store does not tell this caller, none does.

@@ -31,8 +31,10 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
   /** Adds a call; returns the place that `delete` takes. */
   add(call: Call): WaitingPlace<Call> {
     const place: WaitingPlace<Call> = { call, older: this.#newest, newer: undefined };
-    if (this.#newest === undefined) this.#oldest = place;
-    else this.#newest.newer = place;
+    if (this.#newest === undefined) {
+      this.#oldest = place;
+      this.#timer?.keepAlive?.(true);
+    } else this.#newest.newer = place;
     this.#newest = place;
     this.#timer ??= this.#runtime.timers.after(this.#timeoutMs, () => this.#expire());
     return place;
@@ -49,6 +51,8 @@ export class WaitingCalls<Call extends { readonly startMs: number }> {
     place.call = undefined;
     place.older = undefined;
     place.newer = undefined;
+    // The timer stays for the next call, and must not delay the end of a script.
+    if (this.#oldest === undefined) this.#timer?.keepAlive?.(false);
   }
 
   close(): void {

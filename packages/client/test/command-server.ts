@@ -29,7 +29,7 @@ export async function start(offersCommands = true) {
     );
   });
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  const stream = new CommandStream(client, new Metadata(), runtime.timers);
+  const stream = new CommandStream(client, new Metadata(), runtime);
   onTestFinished(() => {
     stream.close();
     client.close();

@@ -118,6 +118,14 @@ describe('what a failure means', () => {
     await expect(client.get(bytes('a'))).rejects.toMatchObject({ code: 'unavailable' });
   });
 
+  it('names the last failure and the time, also in the stack that Node prints', async () => {
+    const { client, cluster } = await startTestCluster();
+    await client.put(bytes('a'), bytes('1'));
+    cluster.moveLeader(1, undefined);
+    const stack = expect.stringMatching(/notLeader; .* within 500 ms/);
+    await expect(client.get(bytes('a'), { timeoutMs: 500 })).rejects.toMatchObject({ code: 'regionError', stack });
+  });
+
   it('says no for certain when the scheduler cannot be asked', async () => {
     const { client, cluster } = await startTestCluster({ maxAttempts: 6 });
     cluster.isSchedulerDown = true;
@@ -152,7 +160,7 @@ describe('what a failure means', () => {
   });
 
   it('reads again from another peer when a store hangs', async () => {
-    const { client, cluster } = await startTestCluster();
+    const { client, cluster } = await startTestCluster({ attemptTimeoutMs: 100 });
     await client.put(bytes('a'), bytes('1'));
     cluster.misbehave = (storeId) => (storeId === 1 ? { type: 'hang' } : undefined);
     cluster.moveLeader(1, 2);

@@ -12,7 +12,8 @@ export async function startTestCluster(
   const client = createRawClient({
     schedulerClient: cluster.schedulerClient(),
     runtime,
-    config: { ...testRawClientConfig, ...config },
+    // Tests count attempts, so only a test that asks for it may have one given up.
+    config: { ...testRawClientConfig, attemptTimeoutMs: 60_000, connectTimeoutMs: 60_000, ...config },
   });
   onTestFinished(async () => {
     await client.close();

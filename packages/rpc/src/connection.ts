@@ -53,8 +53,7 @@ export class Connection {
     const framesMs = prefersFrames === 'atFirst' ? firstMs : Number.POSITIVE_INFINITY;
     this.#framesEndMs = options.runtime.clock.monotonicMs() + framesMs;
     this.#framedCallsLeft = prefersFrames === 'atFirst' ? firstCalls : Number.POSITIVE_INFINITY;
-    const keepaliveTimeoutMs = Math.min(options.keepaliveTimeoutMs, options.connectTimeoutMs);
-    this.#frames = prefersFrames ? new FramedCalls({ ...options, keepaliveTimeoutMs }) : undefined;
+    if (prefersFrames) this.resumeFrames();
     this.#unfollow = options.runtime.links?.follow(options.address, () => {
       onRerouted?.();
       this.#grpc?.end();
@@ -157,6 +156,13 @@ export class Connection {
     if (this.#grpc === undefined || this.#grpc.isReady) return;
     this.#grpc.end();
     this.#grpc = undefined;
+  }
+
+  /** Has calls go over frames again after those have failed. */
+  resumeFrames(): void {
+    if (this.#isClosed) return;
+    const keepaliveTimeoutMs = Math.min(this.#options.keepaliveTimeoutMs, this.#options.connectTimeoutMs);
+    this.#frames ??= new FramedCalls({ ...this.#options, keepaliveTimeoutMs });
   }
 
   /** Takes no more calls. Those under way over gRPC end by themselves. */

@@ -1,5 +1,6 @@
 import { type LinkSocket, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
+import { askByAnyWay } from '../src/link/ask-by-any-way.ts';
 import { LinkWatcher } from '../src/link/link-watcher.ts';
 import type { OpenProbe, ProbeState } from '../src/link/probe.ts';
 
@@ -214,4 +215,14 @@ test('a link that nobody uses is forgotten, with its relay', async () => {
   links.wayTo(a);
   await world.advance(31_000);
   expect([links.down, changes]).toEqual([[], 2]);
+});
+
+test('a question waits for a slow relay before it takes its address for silent', async () => {
+  const { links, network, runtime, world } = start([b]);
+  network.refusing.add(`me ${a}`);
+  network.delayMs = 1_200;
+  const question = { address: a, ask: async () => links.wayTo(a).type, isAnswer: (way: string) => way === 'relayed' };
+  const asked = askByAnyWay(question, { ...runtime, links });
+  await world.advance(5_000);
+  expect(await asked).toBe('relayed');
 });

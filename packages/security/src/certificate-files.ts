@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import {
   type CertificatePlace,
   type CertificateSet,
@@ -6,7 +7,7 @@ import {
   type Runtime,
   type TimerHandle,
 } from '@flotilla/runtime';
-import { type CheckedSet, readCertificates } from './read-certificates.ts';
+import { type CheckedSet, pathsOf, readCertificates } from './read-certificates.ts';
 
 /** How often the files are looked at. */
 const lookEveryMs = 2_000;
@@ -26,6 +27,8 @@ export class CertificateFiles implements Certificates {
   readonly #listeners = new Set<(current: CertificateSet) => void>();
   readonly #looking: TimerHandle;
   #current: CheckedSet;
+  /** The stamp that the files had before they were last read. */
+  #stamp: string | undefined;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   /** Why the files could not be used when they were last looked at, and how often in a row that was so. */
   #failure = { reason: '', times: 0 };
@@ -34,7 +37,7 @@ export class CertificateFiles implements Certificates {
     this.place = place;
     this.#current = current;
     this.#world = world;
-    this.#looking = createSystemTimers({ unref: true }).every(lookEveryMs, () => void this.refresh());
+    this.#looking = createSystemTimers({ unref: true }).every(lookEveryMs, () => void this.#look());
     this.#warn();
   }
 
@@ -78,6 +81,15 @@ export class CertificateFiles implements Certificates {
     this.#looking.cancel();
   }
 
+  /** Reading and checking the files costs far more than asking whether they have changed. */
+  async #look(): Promise<void> {
+    const stamp = await stampOf(pathsOf(this.place), this.#world.clock.wallMs());
+    const isSettled = this.daysLeft > fewDays && this.#failure.times === 0;
+    if (isSettled && stamp !== undefined && stamp === this.#stamp) return;
+    this.#stamp = stamp;
+    await this.refresh();
+  }
+
   #use(next: CheckedSet): void {
     this.#current = next;
     this.#warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -97,6 +109,16 @@ export class CertificateFiles implements Certificates {
 /** The runtime with the certificates of a place, if there is one. @throws {CertificateError} */
 export async function withCertificates(runtime: Runtime, place: CertificatePlace | undefined): Promise<Runtime> {
   return place === undefined ? runtime : { ...runtime, certificates: await CertificateFiles.open(place, runtime) };
+}
+
+/**
+ * A text that changes whenever one of the files does. It is `undefined` for a missing file, and for one that has just changed: the times
+ * of files are too coarse to show a second change.
+ */
+async function stampOf(paths: readonly string[], nowMs: number): Promise<string | undefined> {
+  const all = await Promise.all(paths.map((path) => stat(path))).catch(() => undefined);
+  if (all === undefined || all.some(({ ctimeMs }) => ctimeMs > nowMs - lookEveryMs)) return undefined;
+  return all.map(({ ctimeMs, ino, mtimeMs, size }) => [ino, size, ctimeMs, mtimeMs]).join();
 }
 
 function isSame(one: CertificateSet, other: CertificateSet): boolean {

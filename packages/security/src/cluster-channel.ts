@@ -1,11 +1,9 @@
-import { isIP } from 'node:net';
-import { type Certificates, directWay, hostOf, type Way } from '@flotilla/runtime';
+import { type Certificates, directWay, type Way } from '@flotilla/runtime';
 import {
   type ChannelCredentials,
   Client,
   type ClientOptions,
   credentials,
-  experimental,
   InterceptingCall,
   type Interceptor,
   status,
@@ -13,7 +11,7 @@ import {
 import { type Connecting, encrypt } from './cluster-socket.ts';
 import { tokenHeader } from './login-token.ts';
 import { askToRelay } from './relay-request.ts';
-import { unnamedServer, wrongNameError } from './server-name.ts';
+import { secureContextOf } from './secure-context.ts';
 
 /** The gRPC channel options shared by clients, stores and schedulers. */
 export const clusterChannelOptions: ClientOptions = Object.freeze({
@@ -33,10 +31,19 @@ export const clusterChannelOptions: ClientOptions = Object.freeze({
 export function openClient(address: string, connecting: Connecting, own: ClientOptions = {}): Client {
   const { certificates, links } = connecting;
   const way = links?.wayTo(address) ?? directWay;
-  const host = hostOf(address);
   const login = certificates?.place.login;
-  const plain = certificates === undefined ? credentials.createInsecure() : secureCredentials(host, certificates);
-  return new Client(way.type === 'relayed' ? way.via : address, overWay(plain, address, way, connecting), {
+  const plain =
+    certificates === undefined
+      ? credentials.createInsecure()
+      : credentials.createFromSecureContext(secureContextOf(certificates));
+  // The state of a channel does not tell this: a closed channel may leave `SHUTDOWN` again.
+  let isClosed = false;
+  const adapted = withConnectors(plain, (connector) => {
+    if (certificates !== undefined) encryptAsOthers(connector, address, certificates);
+    leadOverWay(connector, address, way, connecting);
+    haltOnceClosed(connector, () => isClosed);
+  });
+  const client = new Client(way.type === 'relayed' ? way.via : address, adapted, {
     ...clusterChannelOptions,
     ...own,
     interceptors: [
@@ -44,48 +51,81 @@ export function openClient(address: string, connecting: Connecting, own: ClientO
       ...(way.type === 'none' ? [failing(address)] : []),
     ],
     'grpc.default_authority': address,
-    ...(certificates && { 'grpc.ssl_target_name_override': isIP(host) === 0 ? host : unnamedServer }),
   });
+  // A subclass would load grpc-js with this module.
+  const close = client.close.bind(client);
+  client.close = () => {
+    isClosed = true;
+    close();
+  };
+  return client;
 }
 
+/** What makes the connections of a channel. */
+type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
+
 /**
- * Has each connection of a channel relayed if the way says so, and tracked by its link. grpc-js shows its sockets only to the connector
- * of the credentials (`Http2SubchannelConnector.connect` in its `transport.ts`).
+ * Has `adapt` change each connector of the credentials. grpc-js shows its sockets to nobody else (`Http2SubchannelConnector.connect` in its
+ * `transport.ts`), and has no channel option for them. The method is an abstract one of the exported class, by which credentials are written.
  */
-function overWay(plain: ChannelCredentials, address: string, way: Way, connecting: Connecting): ChannelCredentials {
-  const { certificates, links } = connecting;
-  if (links === undefined) return plain;
+function withConnectors(plain: ChannelCredentials, adapt: (connector: Connector) => void): ChannelCredentials {
   const createConnector = plain._createSecureConnector.bind(plain);
   plain._createSecureConnector = (...args) => {
     const connector = createConnector(...args);
-    const connect = connector.connect.bind(connector);
-    const waitForReady = connector.waitForReady.bind(connector);
-    // grpc-js cannot end a connection that is being made. To a silent address that takes minutes, in which the process cannot exit.
-    connector.waitForReady = async () => {
-      if (way.type === 'direct') await links.examine(address);
-      if (way.type === 'none' || links.wayTo(address) !== way) throw new Error(`${address} does not answer`);
-      await waitForReady();
-    };
-    connector.connect = async (socket) => {
-      links.track(
-        address,
-        way,
-        socket.on('error', () => {}),
-      );
-      const leading = way.type === 'relayed' ? await encrypt(socket, way.via, certificates) : socket;
-      if (way.type === 'relayed') await askToRelay(leading, address);
-      const result = await connect(leading);
-      if (result.socket !== socket)
-        links.track(
-          address,
-          way,
-          result.socket.on('error', () => {}),
-        );
-      return result;
-    };
+    adapt(connector);
     return connector;
   };
   return plain;
+}
+
+/** Has each connection encrypted as all others of the process are: with the latest certificates, and within the same limits. */
+function encryptAsOthers(connector: Connector, address: string, certificates: Certificates): void {
+  connector.connect = async (socket) => ({
+    socket: await encrypt(socket, address, certificates, ['h2']),
+    secure: true,
+  });
+}
+
+/** Has each connection relayed if the way says so, and tracked by its link. */
+function leadOverWay(connector: Connector, address: string, way: Way, { certificates, links }: Connecting): void {
+  if (links === undefined) return;
+  const connect = connector.connect.bind(connector);
+  const waitForReady = connector.waitForReady.bind(connector);
+  // grpc-js cannot end a connection that is being made. To a silent address that takes minutes, in which the process cannot exit.
+  connector.waitForReady = async () => {
+    if (way.type === 'direct') await links.examine(address);
+    if (way.type === 'none' || links.wayTo(address) !== way) throw new Error(`${address} does not answer`);
+    await waitForReady();
+  };
+  connector.connect = async (socket) => {
+    links.track(
+      address,
+      way,
+      socket.on('error', () => {}),
+    );
+    const leading = way.type === 'relayed' ? await encrypt(socket, way.via, certificates) : socket;
+    if (way.type === 'relayed') await askToRelay(leading, address);
+    const result = await connect(leading);
+    if (result.socket !== socket)
+      links.track(
+        address,
+        way,
+        result.socket.on('error', () => {}),
+      );
+    return result;
+  };
+}
+
+/**
+ * grpc-js goes on connecting for a channel that was closed during its pause after a failure (`Subchannel.unref`), or before its address was
+ * resolved. Such an attempt is left waiting, and is collected with its channel. After a failure grpc-js would try again, for ever.
+ */
+function haltOnceClosed(connector: Connector, isClosed: () => boolean): void {
+  const waitForReady = connector.waitForReady.bind(connector);
+  connector.waitForReady = async () => {
+    if (!isClosed()) await waitForReady();
+    if (isClosed()) await new Promise(() => {});
+  };
 }
 
 /** Ends each call before it is sent, in the words by which grpc-js tells that. */
@@ -110,52 +150,4 @@ function withToken(token: string): Interceptor {
         next(metadata, listener);
       },
     });
-}
-
-/** gRPC asks for certificates and authorities apart; both come from one set, so that they always fit. */
-function secureCredentials(host: string, certificates: Certificates): ChannelCredentials {
-  const provider = new LatestCertificates(certificates);
-  return experimental.createCertificateProviderChannelCredentials(provider, provider, {
-    checkServerIdentity: (_name, certificate) => wrongNameError(host, certificate),
-  });
-}
-
-type Provider = experimental.CertificateProvider;
-type AuthorityListener = Parameters<Provider['addCaCertificateListener']>[0];
-type IdentityListener = Parameters<Provider['addIdentityCertificateListener']>[0];
-
-/** Hands each set of certificates on to gRPC, whole. */
-class LatestCertificates implements Provider {
-  readonly #certificates: Certificates;
-  readonly #following = new Map<unknown, () => void>();
-
-  constructor(certificates: Certificates) {
-    this.#certificates = certificates;
-  }
-
-  addCaCertificateListener(listener: AuthorityListener): void {
-    this.#follow(listener, ({ authorities }) => listener({ caCertificate: authorities }));
-  }
-
-  removeCaCertificateListener(listener: AuthorityListener): void {
-    this.#leave(listener);
-  }
-
-  addIdentityCertificateListener(listener: IdentityListener): void {
-    this.#follow(listener, ({ certificate, key }) => listener({ certificate, privateKey: key }));
-  }
-
-  removeIdentityCertificateListener(listener: IdentityListener): void {
-    this.#leave(listener);
-  }
-
-  #follow(listener: unknown, tell: Parameters<Certificates['follow']>[0]): void {
-    this.#following.set(listener, this.#certificates.follow(tell));
-    tell(this.#certificates.current);
-  }
-
-  #leave(listener: unknown): void {
-    this.#following.get(listener)?.();
-    this.#following.delete(listener);
-  }
 }

@@ -45,19 +45,29 @@ export function dial(address: string, via: string | undefined, { certificates }:
   return { transport, connected: via === undefined ? ready : ready.then(relay) };
 }
 
-/** Begins TLS with the server at `address`, over a connection that leads there. Without certificates the connection stays as it is. */
-export async function encrypt(socket: Socket, address: string, certificates?: Certificates): Promise<Socket> {
+/**
+ * Begins TLS with the server at `address`, over a connection that leads there, and offers the application `protocols`. Without certificates
+ * the connection stays as it is.
+ */
+export async function encrypt(
+  socket: Socket,
+  address: string,
+  certificates?: Certificates,
+  protocols?: string[],
+): Promise<Socket> {
   if (certificates === undefined) return socket;
-  return whenReady(connectSecurely({ socket, ...tlsOptionsOf(hostOf(address), certificates) }), 'secureConnect');
+  if (socket.destroyed) throw new Error('the connection ended before it was encrypted');
+  const options = { socket, ...tlsOptionsOf(hostOf(address), certificates), ALPNProtocols: protocols };
+  return whenReady(connectSecurely(options), 'secureConnect');
 }
 
 function tlsOptionsOf(host: string, certificates: Certificates) {
   return {
     host,
-    secureContext: secureContextOf(certificates.current),
+    secureContext: secureContextOf(certificates),
     ...(isIP(host) === 0 ? { servername: host } : {}),
     checkServerIdentity: (_name: string, certificate: Parameters<typeof wrongNameError>[1]) =>
-      wrongNameError(host, certificate),
+      wrongNameError(host, certificate, certificates),
   };
 }
 

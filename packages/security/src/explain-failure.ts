@@ -23,7 +23,7 @@ export function explainFailure(
   const port = portOf(address);
   return new Promise((resolve) => {
     const socket = connect({
-      ...{ host, port, secureContext: secureContextOf(certificates.current) },
+      ...{ host, port, secureContext: secureContextOf(certificates) },
       // Nothing is sent: whoever answers is only looked at.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
@@ -38,14 +38,16 @@ export function explainFailure(
     socket.on('connect', () => {
       isReached = true;
     });
-    socket.on('error', () => {
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => {
       if (!isReached) end();
+      else if (/ALERT_(PROTOCOL_VERSION|HANDSHAKE_FAILURE)/.test(code))
+        end(`${address} allows none of this process's versions or cipher suites of TLS`);
       else void answersInClear(host, port).then((isInClear) => end(isInClear ? clearServer(address) : undefined));
     });
     socket.on('secureConnect', () => {
       const certificate = socket.getPeerCertificate();
       if (!socket.authorized) end(reasonFor(address, String(socket.authorizationError), certificate.valid_to));
-      else end(wrongNameError(host, certificate)?.message);
+      else end(wrongNameError(host, certificate, certificates)?.message);
     });
   });
 }

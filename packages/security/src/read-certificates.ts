@@ -1,9 +1,12 @@
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CertificatePlace, CertificateSet } from '@flotilla/runtime';
 import { CertificateError } from './certificate-error.ts';
+import { peerName } from './find-user.ts';
 import { identityOf } from './identity.ts';
+import { readPeerCertificates } from './peer-certificates.ts';
+import { isKeyOf, issuerOf, parseCertificate, parseCertificates } from './pem-files.ts';
 
 /** A certificate set with the facts read from its certificate. */
 export interface CheckedSet extends CertificateSet {
@@ -12,23 +15,23 @@ export interface CheckedSet extends CertificateSet {
 
 /**
  * Reads the certificates of a place and checks that they belong together, are valid at `nowMs`, and are those of `place.name`: a node's,
- * or the user's of that name.
+ * the user's of that name, or an etcd member's.
  *
  * @throws {CertificateError}
  */
 export async function readCertificates(place: CertificatePlace, nowMs: number): Promise<CheckedSet> {
-  const { name } = place;
+  const { name, peer } = place;
+  if (peer !== undefined) return readPeerCertificates(peer, nowMs);
   // One after another, so that the same part is named whenever several are missing.
   const authorities = await readPart(place, 'ca.crt');
   const certificate = await readPart(place, `${name}.crt`);
   const key = await readPart(place, `${name}.key`);
-  const own = parse(certificate, join(place.directory, `${name}.crt`));
   const path = join(place.directory, `${name}.crt`);
-  if (!own.checkPrivateKey(parseKey(key, join(place.directory, `${name}.key`)))) {
+  const own = parseCertificate(certificate, path);
+  if (!isKeyOf(own, key, join(place.directory, `${name}.key`))) {
     throw new CertificateError(`${path} does not belong to ${name}.key beside it: copy both again`);
   }
-  const known = splitCertificates(authorities).map((each) => parse(each, join(place.directory, 'ca.crt')));
-  const issuer = known.find((authority) => own.checkIssued(authority) && own.verify(authority.publicKey));
+  const issuer = issuerOf(own, parseCertificates(authorities, join(place.directory, 'ca.crt')));
   if (issuer === undefined) {
     const cure = 'take both from the directory in which `flotilla cert` made them';
     throw new CertificateError(`${path} is not signed by the authority in ca.crt beside it: ${cure}`);
@@ -36,8 +39,15 @@ export async function readCertificates(place: CertificatePlace, nowMs: number): 
   const validUntilMs = Math.min(checkTime(own, path, place, nowMs), checkTime(issuer, 'ca.crt', place, nowMs));
   const identity = identityOf(own);
   const isOwn = name === 'node' ? identity?.type === 'node' : identity?.type === 'user' && identity.name === name;
-  if (!isOwn) throw new CertificateError(`${path} is not the certificate of ${name}; ${cureFor(name)}`);
+  const isOfEtcd = name === peerName && identity === undefined;
+  if (!isOwn && !isOfEtcd) throw new CertificateError(`${path} is not the certificate of ${name}; ${cureFor(name)}`);
   return { authorities, certificate, key, validUntilMs };
+}
+
+/** The files that `readCertificates` reads. */
+export function pathsOf({ directory, name, peer }: CertificatePlace): string[] {
+  if (peer !== undefined) return [peer.trustedCaFile, peer.certFile, peer.keyFile];
+  return ['ca.crt', `${name}.crt`, `${name}.key`].map((file) => join(directory, file));
 }
 
 /** The command that makes the certificate of a name. */
@@ -56,28 +66,6 @@ async function readPart(place: CertificatePlace, file: string): Promise<Buffer> 
     if (code !== 'ENOENT') throw new CertificateError(`cannot read ${path}: ${message}`, { cause });
     const cure = file === 'ca.crt' ? '`flotilla cert init` makes an authority' : cureFor(place.name);
     throw new CertificateError(`there is no ${path}: ${cure}`, { cause });
-  }
-}
-
-/** Each certificate of a text with several. */
-function splitCertificates(pem: Buffer): Buffer[] {
-  const found = pem.toString('latin1').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [''];
-  return found.map((each) => Buffer.from(each, 'latin1'));
-}
-
-function parse(pem: Buffer, path: string): X509Certificate {
-  try {
-    return new X509Certificate(pem);
-  } catch (cause) {
-    throw new CertificateError(`${path} is not a certificate in PEM form`, { cause });
-  }
-}
-
-function parseKey(pem: Buffer, path: string): KeyObject {
-  try {
-    return createPrivateKey(pem);
-  } catch (cause) {
-    throw new CertificateError(`${path} is not a private key in PEM form`, { cause });
   }
 }
 

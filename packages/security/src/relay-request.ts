@@ -11,8 +11,8 @@ import type { Socket } from 'node:net';
 /** The first bytes of a connection that asks to be relayed. */
 export const relayOpening: Uint8Array = Buffer.from('FLOTILLA-RELAY/1\n');
 
-/** The longest answer of a relay. */
-const maxAnswerBytes = 1_024;
+/** The most that one side says before it is answered. */
+const maxLinesBytes = 1_024;
 
 /**
  * Asks the node at the other end of `socket` to relay to `address`, and resolves when the socket leads there. Without a time limit: destroying
@@ -20,29 +20,40 @@ const maxAnswerBytes = 1_024;
  *
  * @throws when the relay refuses, knows nothing of relaying, or the connection ends. The socket is destroyed then.
  */
-export function askToRelay(socket: Socket, address: string): Promise<void> {
+export async function askToRelay(socket: Socket, address: string): Promise<void> {
+  socket.on('error', () => {}).write(`${Buffer.from(relayOpening)}${address}\n`);
+  try {
+    const [reason] = await readOpening(socket, relayOpening, 1);
+    if (reason !== '') throw new Error(reason);
+  } catch (cause) {
+    socket.destroy();
+    throw new Error(`the connection to ${address} was not relayed: ${(cause as Error).message}`, { cause });
+  }
+}
+
+/**
+ * Reads the opening of a connection and the `count` lines after it, and resolves with those. The other side must send nothing more until it is answered.
+ *
+ * @throws as soon as other bytes come than the opening's, and when the connection ends.
+ */
+export function readOpening(socket: Socket, opening: Uint8Array, count: number): Promise<string[]> {
   return new Promise((resolve, reject) => {
-    const opening = Buffer.from(relayOpening).toString();
-    let answer = '';
-    const end = (error?: Error): void => {
+    let bytes = Buffer.alloc(0);
+    const end = (outcome: Error | string[]): void => {
       socket.off('readable', read).off('error', end).off('close', onClose).off('end', onClose);
-      socket.on('error', () => {});
-      if (error === undefined) resolve();
-      else {
-        socket.destroy();
-        reject(error);
-      }
+      if (outcome instanceof Error) reject(outcome);
+      else resolve(outcome);
     };
-    const refuse = (reason: string): void => end(new Error(`the connection to ${address} was not relayed: ${reason}`));
-    const onClose = (): void => refuse('the connection to the relay ended');
+    const onClose = (): void => end(new Error('the connection was ended'));
     const read = (): void => {
-      answer += (socket.read() as Buffer | null)?.toString() ?? '';
-      const isRelay = opening.startsWith(answer.slice(0, opening.length)) && answer.length <= maxAnswerBytes;
-      if (!isRelay) refuse('that node is of an earlier version');
-      else if (answer === `${opening}\n`) end();
-      else if (answer.includes('\n', opening.length)) refuse(answer.slice(opening.length).trim());
+      bytes = Buffer.concat([bytes, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
+      const head = bytes.subarray(0, opening.length);
+      const lines = bytes.subarray(opening.length).toString().split('\n');
+      if (!head.equals(opening.subarray(0, head.length))) end(new Error('a node on the way is of an earlier version'));
+      else if (bytes.length > maxLinesBytes) end(new Error('what was sent is too long'));
+      else if (head.length === opening.length && lines.length > count) end(lines.slice(0, count));
     };
     socket.on('readable', read).on('error', end).on('close', onClose).on('end', onClose);
-    socket.write(`${opening}${address}\n`);
+    read();
   });
 }

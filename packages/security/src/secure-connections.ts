@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import type { Certificates, Logger } from '@flotilla/runtime';
+import { type Certificates, isLoopback, type Logger, type PeerCertificates } from '@flotilla/runtime';
 import { type Identity, identityOf } from './identity.ts';
+import { isOwnCertificate, PeerAddresses, peerRefusalOf } from './peer-certificates.ts';
 import { secureContextOptions } from './secure-context.ts';
 
 /** The first bytes of every TLS connection: a handshake record. */
@@ -20,6 +21,8 @@ export interface SecureConnectionsOptions {
   readonly logger: Logger;
   /** Whether clients that speak nothing but HTTP/2 are served. */
   readonly offersHttp2: boolean;
+  /** Whether a connection has come through another node. */
+  readonly isRelayed?: ((socket: Socket) => boolean) | undefined;
   /** Receives each connection after the handshake, whether or not the peer was identified. */
   readonly serve: (socket: TLSSocket, peer: ConnectedPeer) => void;
 }
@@ -30,17 +33,26 @@ export interface SecureConnectionsOptions {
  */
 export class SecureConnections {
   readonly #server: Server;
+  readonly #options: SecureConnectionsOptions;
   readonly #unfollow: () => void;
+  readonly #addresses = new PeerAddresses();
+  #isClosed = false;
 
-  constructor({ certificates, logger, offersHttp2, serve }: SecureConnectionsOptions) {
+  constructor(options: SecureConnectionsOptions) {
+    this.#options = options;
+    const { certificates, logger, offersHttp2, serve } = options;
+    const { limits, peer } = certificates.place;
     this.#server = createServer({
-      ...secureContextOptions(certificates.current),
+      ...secureContextOptions(certificates.current, limits),
       // Clients of gRPC offer HTTP/2 alone; all others are meant to speak what is served to them, HTTP/1.
       ALPNProtocols: offersHttp2 ? ['http/1.1', 'h2'] : ['http/1.1'],
       requestCert: true,
       rejectUnauthorized: false,
     });
-    this.#server.on('secureConnection', (socket) => serve(socket, peerOf(socket)));
+    this.#server.on('secureConnection', (socket) => {
+      if (peer === undefined) serve(socket, peerOf(socket));
+      else void this.#serveMember(socket, peer);
+    });
     this.#server.on('tlsClientError', (error, socket) => {
       const { code = error.message } = error as NodeJS.ErrnoException;
       // A probe that goes away is no news; a client that does not know this cluster's authority is.
@@ -48,7 +60,9 @@ export class SecureConnections {
       logger[isNews ? 'warn' : 'debug']('a connection could not be encrypted', { from: socket.remoteAddress, code });
       socket.destroy();
     });
-    this.#unfollow = certificates.follow((current) => this.#server.setSecureContext(secureContextOptions(current)));
+    this.#unfollow = certificates.follow((current) =>
+      this.#server.setSecureContext(secureContextOptions(current, limits)),
+    );
   }
 
   /** Takes over a connection, from its first byte on. */
@@ -58,7 +72,32 @@ export class SecureConnections {
 
   /** Takes no more connections; those that were handed on go on. */
   close(): void {
+    this.#isClosed = true;
     this.#unfollow();
+  }
+
+  async #serveMember(socket: TLSSocket, rules: PeerCertificates): Promise<void> {
+    socket.on('error', () => {});
+    const reason = await this.#memberRefusalOf(socket, rules).catch((error: Error) => error.message);
+    if (this.#isClosed || socket.destroyed) socket.destroy();
+    else if (reason === undefined) this.#options.serve(socket, { identity: { type: 'node' } });
+    else this.#options.serve(socket, { refusal: `this port asks for the peer certificate of a member: ${reason}` });
+  }
+
+  async #memberRefusalOf(socket: TLSSocket, rules: PeerCertificates): Promise<string | undefined> {
+    const { certificates, isRelayed } = this.#options;
+    const { localAddress, remoteAddress = '' } = socket;
+    const { raw } = socket.getPeerCertificate();
+    if (raw === undefined) return 'you show none';
+    if (!socket.authorized) return `the peers' authority does not vouch for yours (${socket.authorizationError})`;
+    const certificate = new X509Certificate(raw);
+    const isLocal = remoteAddress === localAddress || isLoopback(remoteAddress);
+    if (isLocal && isOwnCertificate(certificate, certificates)) return undefined;
+    const refusal = peerRefusalOf(certificate, rules);
+    if (refusal !== undefined) return `yours is refused, because ${refusal}`;
+    if (rules.allowsAnyAddress || (await this.#addresses.fit(certificate, remoteAddress, isRelayed?.(socket) === true)))
+      return undefined;
+    return `yours does not name the address ${remoteAddress}, from which you connect`;
   }
 }
 

@@ -1,11 +1,19 @@
 import { constants } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import type { CertificateSet } from '@flotilla/runtime';
+import type { CertificateSet, Certificates, TlsLimits } from '@flotilla/runtime';
 
-/** How either end of a connection uses a set of certificates. */
-export function secureContextOptions({ authorities, certificate, key }: CertificateSet): SecureContextOptions {
+/** How either end of a connection uses a set of certificates. Empty `authorities` stand for none. */
+export function secureContextOptions(
+  { authorities, certificate, key }: CertificateSet,
+  { ciphers, maxVersion = 'TLSv1.3', minVersion = 'TLSv1.2' }: TlsLimits = {},
+): SecureContextOptions {
   return {
-    ...{ ca: authorities, cert: certificate, key, minVersion: 'TLSv1.2' },
+    cert: certificate,
+    key,
+    ...(authorities.length > 0 && { ca: authorities }),
+    minVersion,
+    maxVersion,
+    ...(ciphers !== undefined && { ciphers }),
     // A session that is resumed would carry an identity on for longer than its certificate says.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
@@ -13,12 +21,12 @@ export function secureContextOptions({ authorities, certificate, key }: Certific
 
 const contexts = new WeakMap<CertificateSet, SecureContext>();
 
-/** The context of a set; made once. */
-export function secureContextOf(set: CertificateSet): SecureContext {
-  let context = contexts.get(set);
+/** The context of the latest set; made once for each set. */
+export function secureContextOf({ current, place }: Certificates): SecureContext {
+  let context = contexts.get(current);
   if (context === undefined) {
-    context = createSecureContext(secureContextOptions(set));
-    contexts.set(set, context);
+    context = createSecureContext(secureContextOptions(current, place.limits));
+    contexts.set(current, context);
   }
   return context;
 }

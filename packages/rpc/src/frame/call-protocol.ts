@@ -50,6 +50,11 @@ export function createCallProtocol({ config, isWhole, methodsFor, runtime }: Cal
         open -= 1;
         underWay -= 1;
         if (!socket.destroyed) {
+          // Calls that came together, such as requests for timestamps, mostly end together, and then share a write.
+          if (open > 0 && socket.writableCorked === 0) {
+            socket.cork();
+            process.nextTick(() => socket.uncork());
+          }
           socket.write(encodeFrame(flotillapb.CommandAnswer, flotillapb.CommandAnswer.create(answer)));
           adjustFlow();
         }

@@ -6,7 +6,8 @@
 //
 // The opening names the protocol. The caller's first frame is the id of its cluster, as a decimal number. The server's first frame is
 // empty when that is right; else it is the reason, and the last one. Then each frame is a message of the protocol. An empty frame
-// of the caller asks for an empty one in return: so both know that the other is there.
+// of the caller asks for an empty one in return: so both know that the other is there. The server also sends empty frames unasked, while
+// the caller's question may be stuck behind bytes that have not been read yet.
 
 /** Bytes of a frame before its payload. */
 const lengthBytes = 4;
@@ -36,6 +37,11 @@ export class FrameReader {
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
+  }
+
+  /** Whether a part of a frame has arrived. */
+  get isWithinFrame(): boolean {
+    return this.#bytes > 0;
   }
 
   /**

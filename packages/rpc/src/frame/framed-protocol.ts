@@ -35,6 +35,8 @@ export interface DrainedProtocol extends FramedProtocol {
 
 /** A caller says something at least every few seconds; one that is silent for so long has gone. */
 const silenceMs = 60_000;
+/** The interval of signs of life to a caller whose connection is paused, or whose frame is slow to arrive. */
+const signMs = 500;
 /** The most digits that a cluster's id has. */
 const maxGreetingBytes = 20;
 
@@ -90,12 +92,30 @@ function receive(socket: Socket, identity: Identity | undefined, options: Framed
       else socket.destroy();
     });
   let silence = watch(silenceMs);
-  socket.on('close', () => silence.cancel());
+  let signedAtMs = heardAtMs;
+  const sign = (): void => {
+    signedAtMs = runtime.clock.monotonicMs();
+    // What waits to be sent is a sign of life too, and a caller that does not read must not pile up more.
+    if (handle !== undefined && socket.writable && !socket.writableNeedDrain) socket.write(emptyFrame);
+  };
+  let paused: TimerHandle | undefined;
+  const signWhilePaused = (): void => {
+    paused ??= runtime.timers.after(signMs, () => {
+      paused = undefined;
+      if (!socket.isPaused() || socket.destroyed) return;
+      sign();
+      signWhilePaused();
+    });
+  };
+  socket.on('pause', signWhilePaused);
+  socket.on('close', () => {
+    silence.cancel();
+    paused?.cancel();
+  });
   const take = (payload: Buffer): void => {
     if (handle !== undefined) {
       if (payload.length > 0) handle(payload);
-      // What waits to be sent is a sign of life too, and a caller that does not read must not pile up more.
-      else if (!socket.writableNeedDrain) socket.write(emptyFrame);
+      else sign();
       return;
     }
     socket.write(opening);
@@ -115,6 +135,7 @@ function receive(socket: Socket, identity: Identity | undefined, options: Framed
         // What was sent behind a refused greeting is nobody's.
         if (!socket.writableEnded && !socket.destroyed) take(payload);
       });
+      if (frames.isWithinFrame && heardAtMs - signedAtMs >= signMs) sign();
     } catch (error) {
       runtime.logger.warn('a connection brought what is no message', {
         protocol: name,

@@ -124,6 +124,7 @@ class Reception {
     }
     const secure = new SecureConnections({
       ...{ certificates, logger, offersHttp2: options.protocols.some(({ opening }) => opening === http2Preface) },
+      isRelayed: (socket) => this.#relayed.has(endsOf(socket)),
       serve: (socket, peer) => this.#serveSecure(socket, peer),
     });
     this.#secure = secure;

@@ -2,7 +2,7 @@
 // the target repeats it. So only a Flotilla port can be a target, and the target knows that the connection has made its one hop.
 import { connect, type Socket } from 'node:net';
 import { hostOf, isDialable, portOf, type Runtime } from '@flotilla/runtime';
-import { relayOpening } from '@flotilla/security';
+import { readOpening, relayOpening } from '@flotilla/security';
 import { descriptorBudget } from './descriptor-budget.ts';
 import type { PortProtocol } from './port-protocol.ts';
 
@@ -16,7 +16,6 @@ export interface RelayProtocolOptions {
   readonly runtime: Runtime;
 }
 
-const maxRequestBytes = 512;
 /** The time for the caller's request and the target's answer together. */
 const setUpMs = 10_000;
 /** The system probes a connection that is idle for this long, which ends one whose other side has vanished. */
@@ -58,16 +57,14 @@ async function relay(caller: Socket, own: (socket: Socket) => Socket, options: R
   caller.on('end', giveUp).on('close', giveUp);
   try {
     caller.write(relayOpening);
-    const [, address = ''] = await readLines(caller, 2);
+    const [address = ''] = await readOpening(caller, relayOpening, 1);
     if (!isDialable(address) || !(await options.isOfCluster(address)))
       throw new Error('the address is not of this cluster');
     if (caller.destroyed) return;
     target = own(connect({ host: hostOf(address), port: portOf(address), noDelay: true }));
     if (!descriptorBudget().admit(target, logger, clock)) throw new Error('the relay is near its limit of open files');
     target.write(relayedOpening);
-    const [answer] = await readLines(target, 1);
-    if (`${answer}\n` !== Buffer.from(relayedOpening).toString())
-      throw new Error('the target is of an earlier version');
+    await readOpening(target, relayedOpening, 0);
     caller.off('end', giveUp).off('close', giveUp).write('\n');
     join(caller, target);
     join(target, caller);
@@ -78,26 +75,6 @@ async function relay(caller: Socket, own: (socket: Socket) => Socket, options: R
   } finally {
     timer.cancel();
   }
-}
-
-/** Reads the lines that a connection begins with. Its other side sends nothing more until it is answered. */
-function readLines(socket: Socket, count: number): Promise<string[]> {
-  return new Promise((resolve, reject) => {
-    let text = '';
-    const end = (error?: Error): void => {
-      socket.off('readable', read).off('error', end).off('close', onClose).off('end', onClose);
-      if (error === undefined) resolve(text.split('\n'));
-      else reject(error);
-    };
-    const onClose = (): void => end(new Error('the connection was ended'));
-    const read = (): void => {
-      text += (socket.read() as Buffer | null)?.toString('latin1') ?? '';
-      if (text.length > maxRequestBytes) end(new Error('what was sent is too long'));
-      else if (text.split('\n').length > count) end();
-    };
-    socket.on('readable', read).on('error', end).on('close', onClose).on('end', onClose);
-    read();
-  });
 }
 
 /** Passes bytes on at the pace of the reader, and ends `to` when `from` is gone. */
