@@ -62,6 +62,11 @@ export interface RaftConfig {
    * leader until now, and would wait for another election timeout.
    */
   readonly handOverWithoutQuorum?: boolean | undefined;
+  /**
+   * Of two nodes that ask for pre-votes at the same time, the one with the shorter log, or else the higher id, gives up. Otherwise both may
+   * become candidates and split the votes, which costs another election timeout.
+   */
+  readonly yieldPreVotes?: boolean | undefined;
   /** Storage work goes out as messages instead of through `Ready` and `advance`. */
   readonly asyncStorageWrites: boolean;
   /**

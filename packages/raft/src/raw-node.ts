@@ -87,6 +87,18 @@ export class RawNode {
     return role === 'leader' || (leader !== 0 && electionElapsed < 2 * config.electionTick);
   }
 
+  /** Ticks since this node last heard from a leader, or led and heard from a quorum; 0 while it leads. */
+  get ticksWithoutLeader(): number {
+    const { ledTick, role, ticks } = this.#raft;
+    return role === 'leader' ? 0 : ticks - ledTick;
+  }
+
+  /** Ticks since a member last answered this leader; 0 for a stranger, and on a node that does not lead. */
+  inactiveTicksOf(id: number): number {
+    const { role, ticks, tracker } = this.#raft;
+    return role === 'leader' ? ticks - (tracker.progress(id)?.activeTick ?? ticks) : 0;
+  }
+
   /** Whether a change of membership may be in the log and not applied: until it is, this leader takes no other. */
   get hasPendingConfChange(): boolean {
     return this.#raft.pendingConfIndex > this.#raft.log.applied;
@@ -110,6 +122,12 @@ export class RawNode {
     const raft = this.#raft;
     raft.electionElapsed = raft.role === 'leader' ? 0 : silentTicks;
     if (raft.role === 'leader') heartbeat(raft);
+  }
+
+  /** Has a follower count its leader as silent for an election timeout, unless the silence has been longer already. */
+  suspectLeader(): void {
+    const raft = this.#raft;
+    if (raft.role !== 'leader') raft.electionElapsed = Math.max(raft.electionElapsed, raft.config.electionTick);
   }
 
   /** Campaigns now, if this node may. */

@@ -15,7 +15,7 @@ import {
   regionStateKey,
 } from '@flotilla/engine';
 import { metapb, raft_serverpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { assert, type Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { initialApplyState, initialRaftState } from './initial-state.ts';
 import { RaftStoreError } from './store-error.ts';
@@ -67,13 +67,27 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
     prepared = await prepareFirstRegion(options, ident.storeId);
   }
   const { storeAddress: address, etcdMember } = options;
-  const store = metapb.Store.create({ id: ident.storeId, address, hasCollections: true, etcdMember });
+  const store = metapb.Store.create({
+    id: ident.storeId,
+    address,
+    hasCollections: true,
+    hasIndexes: true,
+    hasHistoryFamily: true,
+    etcdMember,
+  });
   if (prepared !== undefined) await settleFirstRegion(options, store, prepared);
   const lineage = new StoreLineage({ kvEngine, runtime, ident });
   const told = await lineage.advance(true);
   await client.putStore({ ...store, lineage: told }, signal);
   lineage.acknowledge(told);
   return { ident, lineage };
+}
+
+/** The store that a directory holds already, without a word to the scheduler. */
+export function resumeStore({ kvEngine, runtime }: BootstrapOptions): BootstrappedStore {
+  const ident = readStoreIdent(kvEngine);
+  assert(ident !== undefined, 'only a store that has joined a cluster can be opened detached');
+  return { ident, lineage: new StoreLineage({ kvEngine, runtime, ident }) };
 }
 
 async function identify(options: BootstrapOptions): Promise<raft_serverpb.StoreIdent> {
@@ -88,7 +102,7 @@ async function identify(options: BootstrapOptions): Promise<raft_serverpb.StoreI
   }
   await refuseUnlessEmpty(kvEngine, 'kv');
   await refuseUnlessEmpty(options.logStore.engine, 'raft');
-  const storeId = await client.allocId(signal);
+  const storeId = await client.allocId(signal, options.storeAddress);
   const ident = raft_serverpb.StoreIdent.create({ clusterId: client.clusterId, storeId });
   const batch = kvEngine.batch();
   putStoreIdent(batch, ident);

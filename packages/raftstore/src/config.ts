@@ -33,6 +33,11 @@ export interface RaftStoreConfig {
    * have reached `regionMaxBytes`.
    */
   readonly splitCheckIntervalMs: number;
+  /**
+   * For a store that is alone, where sizes decide no balancing. A leader then takes an unknown size from the database's tables, and
+   * reads its region only when that may have reached `regionMaxBytes`, or has lost half of its keys.
+   */
+  readonly measuresLazily?: boolean;
   /** The size, in bytes of keys and values, at which a region is split. */
   readonly regionMaxBytes: number;
   /** The target size, in bytes, of the regions that a split makes. */
@@ -85,14 +90,9 @@ export interface RaftStoreConfig {
    * and new ones are refused until the leader commits again.
    */
   readonly maxCommitWaitMs: number;
-  /**
-   * If a former leader knows no leader for this long, its pending commands fail with `outcomeUnknown`, so that their callers turn to another
-   * store. With 0 they wait for as long as it takes to learn their fate.
-   */
-  readonly maxLeaderlessWaitMs?: number;
   /** Read commands of one region that may be under way. */
   readonly maxPendingReads: number;
-  /** Gets that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
+  /** Reads that sole replicas answer at once in one turn of the event loop, and for how long. 0 sends all through the mailbox. */
   readonly soleReadsPerBurst?: number;
   readonly soleReadBurstMs?: number;
   /** Bytes of committed entries waiting for the apply worker above which no command is proposed. As many may be on their way to the kv database. */
@@ -179,6 +179,7 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   logGcMaxEntries: 128_000,
   logGcMaxBytes: 72 * mib,
   splitCheckIntervalMs: 10_000,
+  measuresLazily: false,
   regionMaxBytes: 144 * mib,
   regionSplitBytes: 96 * mib,
   maxSplitKeys: 10,
@@ -205,7 +206,6 @@ export const defaultRaftStoreConfig: RaftStoreConfig = Object.freeze({
   maxPendingLogBytes: 16 * mib,
   maxPendingProposals: 8192,
   maxCommitWaitMs: 10_000,
-  maxLeaderlessWaitMs: 0,
   maxRegionSnapshots: 1024,
   regionSnapshotMaxAgeMs: 300_000,
   maxPendingReads: 8192,
@@ -268,7 +268,6 @@ const refuse = (violations: readonly string[]) => new RaftStoreConfigError(viola
 
 /** Settings of which 0 means never. */
 const mayBeZero: ReadonlySet<string> = new Set<keyof RaftStoreConfig>([
-  'maxLeaderlessWaitMs',
   'consistencyCheckIntervalMs',
   'minFreeDiskBytes',
   'scrubBytesPerSecond',

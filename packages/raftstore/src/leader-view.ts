@@ -4,6 +4,7 @@ import { isInitialized, type RegionTree } from '@flotilla/region';
 import { mergeUnderWay } from './merge/merge-plan.ts';
 import { checkCommand } from './peer/command-check.ts';
 import { serverIsBusy } from './region-error.ts';
+import type { KeysWrittenSince } from './written-keys.ts';
 
 /**
  * A region's data as its leader here has applied them, valid until the caller's next `await`. No quorum has confirmed
@@ -16,6 +17,10 @@ export interface LeaderView {
   get(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
   /** Counts a read and returns true if the view needs no confirmation, because the region has no other replica. */
   readonly confirmAtOnce?: (() => boolean) | undefined;
+  /** Everything up to this entry of the log is applied. */
+  readonly appliedIndex?: number | undefined;
+  /** See the function of this name in `written-keys.ts`. */
+  readonly keysWrittenSince?: KeysWrittenSince | undefined;
 }
 
 /** The view, or the region's reason for having none. */
@@ -29,6 +34,7 @@ export interface ViewedPeer {
   readonly region: metapb.Region;
   readonly term: number;
   readonly isLeader: boolean;
+  readonly appliedIndex: number;
   /** A merge of the region into its neighbour that is under way. */
   readonly merge: unknown;
   readonly leader: metapb.Peer | undefined;
@@ -49,8 +55,9 @@ export function viewAsLeader(
   header: raft_cmdpb.RaftRequestHeader,
   { kvEngine, regions, storeId }: ViewedStore,
   confirmAtOnce: () => boolean,
+  keysWrittenSince: KeysWrittenSince,
 ): LeaderViewOutcome {
-  const { leader, leadership, meta, region, term } = peer;
+  const { appliedIndex, leader, leadership, meta, region, term } = peer;
   const isLeader = peer.isLeader && isInitialized(region);
   const target = { storeId, peerId: meta.id, region, regions, isLeader, leader, term };
   const error = checkCommand(raft_cmdpb.RaftCmdRequest.create({ header }), target);
@@ -61,5 +68,5 @@ export function viewAsLeader(
     return { type: 'refused', error: serverIsBusy('the new leader has not applied everything yet') };
   }
   const get = (family: ColumnFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
-  return { type: 'leading', view: { region, term, get, confirmAtOnce } };
+  return { type: 'leading', view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince } };
 }

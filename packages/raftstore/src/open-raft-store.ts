@@ -1,5 +1,5 @@
 import { RaftLogStore } from '@flotilla/engine';
-import { bootstrapStore } from './bootstrap.ts';
+import { bootstrapStore, resumeStore } from './bootstrap.ts';
 import { resolveRaftStoreConfig } from './config.ts';
 import { settleDamage, verifyOwnRecords } from './damage/damage-at-start.ts';
 import { type DiskSpace, NodeDiskSpace } from './disk/disk-space.ts';
@@ -25,7 +25,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
   const { kvEngine, schedulerClient, snapshotDirectory, storeAddress, firstData, signal } = options;
   const logStore = new RaftLogStore(options.raftEngine);
   await verifyOwnRecords(kvEngine);
-  const bootstrapped = await bootstrapStore({
+  const bootstrapped = await (options.isDetached === true ? resumeStore : bootstrapStore)({
     kvEngine,
     logStore,
     client: schedulerClient,

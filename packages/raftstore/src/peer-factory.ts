@@ -144,6 +144,7 @@ function raftConfig(
     stepDownOnRemoval: true,
     withholdRemovals: true,
     handOverWithoutQuorum: true,
+    yieldPreVotes: true,
     asyncStorageWrites: true,
     batchAppends: true,
   };

@@ -85,6 +85,11 @@ export interface OpenRaftStoreOptions {
   readonly onFatal?: ((error: RaftStoreError) => void) | undefined;
   /** Pairs with which the cluster begins, if this store is its first; not read otherwise. */
   readonly firstData?: FirstData | undefined;
+  /**
+   * Opens an existing store without registering it with the scheduler, so that its machines can be subscribed to. Only the scheduler can tell
+   * that the directory is no outdated copy: such a store refuses all commands, and its transport must reach nobody.
+   */
+  readonly isDetached?: boolean | undefined;
   /** Gives up opening, while the scheduler is waited for. */
   readonly signal?: AbortSignal | undefined;
 }

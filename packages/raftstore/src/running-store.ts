@@ -28,6 +28,7 @@ import { SoleReplicaReads } from './sole-replica-reads.ts';
 import { toStoreError } from './store-error.ts';
 import type { ConsistencyOutcome } from './store-handle.ts';
 import { StoreWiring, type StoreWiringOptions } from './store-wiring.ts';
+import { type KeysWrittenSince, keysWrittenSince } from './written-keys.ts';
 
 /** The options of a running store. */
 export type RunningStoreOptions = Omit<StoreWiringOptions, 'logger' | 'onFailure'>;
@@ -43,6 +44,8 @@ export class RunningStore implements RaftStore {
   readonly splits: Observable<readonly SplitChange[]>;
   readonly snapshotEvents: Observable<readonly SnapshotEvent[]>;
   readonly #options: RunningStoreOptions;
+  readonly #keysWrittenSince: KeysWrittenSince = (...query) =>
+    keysWrittenSince(this.#wiring.raftWorker.peers, ...query);
   readonly #logger: Logger;
   readonly #actors: Actor<never>[] = [];
   readonly #wiring: StoreWiring;
@@ -103,14 +106,25 @@ export class RunningStore implements RaftStore {
 
   submit(request: raft_cmdpb.RaftCmdRequest, hear: (result: CommandResult) => void): void {
     const reply = replyOnce(hear);
-    const { status } = this.health.value;
-    if (status !== 'serving') {
-      reply(failed(this.#damageRefusal(request.header?.regionId) ?? serverIsBusy(`the store is ${status}`)));
+    if (this.health.value.status !== 'serving') {
+      const regionId = request.header?.regionId;
+      reply(failed(this.#damageRefusal(regionId) ?? this.#stoppedRefusal(regionId)));
+      return;
+    }
+    if (this.#options.isDetached === true) {
+      reply(failed(serverIsBusy('the store waits for its scheduler')));
       return;
     }
     const read = this.#soleReads.run(this.#wiring.raftWorker.peers.get(request.header?.regionId ?? 0), request);
     if (read !== undefined) reply(read);
     else this.#wiring.flow.admit(request, reply, () => this.#route(request, reply));
+  }
+
+  /** The answer of a store that does not serve. One that the scheduler has dismissed never will, so its callers are sent elsewhere. */
+  #stoppedRefusal(regionId = 0): errorpb.Error {
+    const health = this.health.value;
+    const isDismissed = health.status === 'failed' && ['storeRemoved', 'storeOutdated'].includes(health.error.code);
+    return isDismissed ? regionNotFound(regionId) : serverIsBusy(`the store is ${health.status}`);
   }
 
   /** The answer of a store that damage has stopped. Callers of a sole replica would otherwise wait for a recovery that never comes. */
@@ -146,8 +160,7 @@ export class RunningStore implements RaftStore {
   splitRegion({ regionId, regionEpoch, splitKeys }: SplitOrder): Promise<CommandResult> {
     return new Promise((resolve) => {
       const reply = replyOnce(resolve);
-      const { status } = this.health.value;
-      if (status !== 'serving') reply(failed(serverIsBusy(`the store is ${status}`)));
+      if (this.health.value.status !== 'serving') reply(failed(this.#stoppedRefusal(regionId)));
       else this.#wiring.route(regionId, { type: 'splitRegion', regionEpoch, splitKeys, reply });
     });
   }
@@ -158,7 +171,7 @@ export class RunningStore implements RaftStore {
     if (peer === undefined || peer.isDestroying) {
       return { type: 'refused', error: this.#damageRefusal(header.regionId) ?? regionNotFound(header.regionId) };
     }
-    return viewAsLeader(peer, header, this.#wiring.host, () => this.#soleReads.admits(peer));
+    return viewAsLeader(peer, header, this.#wiring.host, () => this.#soleReads.admits(peer), this.#keysWrittenSince);
   }
 
   suspect(storeId: number): void {
@@ -175,13 +188,15 @@ export class RunningStore implements RaftStore {
   }
 
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome {
-    const { status } = this.health.value;
-    if (status === 'serving') return this.#wiring.machines.subscribe(key, payload);
-    return { type: 'refused', error: serverIsBusy(`the store is ${status}`) };
+    if (this.health.value.status === 'serving') return this.#wiring.machines.subscribe(key, payload);
+    return { type: 'refused', error: this.#stoppedRefusal() };
   }
 
-  status(): readonly flotillapb.RegionStatus[] {
-    return [...this.#wiring.raftWorker.peers.values()].map(regionStatusOf);
+  status(regionId?: number): readonly flotillapb.RegionStatus[] {
+    const { peers } = this.#wiring.raftWorker;
+    if (regionId === undefined) return [...peers.values()].map(regionStatusOf);
+    const peer = peers.get(regionId);
+    return peer === undefined ? [] : [regionStatusOf(peer)];
   }
 
   async checkConsistency(regionId: number): Promise<ConsistencyOutcome> {

@@ -8,7 +8,7 @@ import type { Peer } from './peer/peer.ts';
 import { runRead } from './peer/read-command.ts';
 
 /**
- * Answers gets of a region that has no other replica at once, without the mailbox and a ReadIndex round. No other store can lead such a
+ * Answers gets and snapshots of a region that has no other replica at once, without the mailbox and a ReadIndex round. No other store can lead such a
  * region or have applied more of it, and a write is acknowledged only when the engine shows it.
  *
  * Reads are answered at once only for a short time after a turn of the event loop, and only so many. The next one goes through the mailbox,
@@ -27,7 +27,8 @@ export class SoleReplicaReads {
 
   /** Returns `undefined` for a command that has to go through the mailbox, which also words the refusals and handles the failures. */
   run(peer: Peer | undefined, request: raft_cmdpb.RaftCmdRequest): CommandResult | undefined {
-    if (peer === undefined || request.requests[0]?.cmdType !== raft_cmdpb.CmdType.Get) return undefined;
+    const type = request.requests[0]?.cmdType;
+    if (peer === undefined || (type !== raft_cmdpb.CmdType.Get && type !== raft_cmdpb.CmdType.Snap)) return undefined;
     if (!isServingAlone(peer) || !this.#takeFromBurst(peer)) return undefined;
     const { config, machines, metrics } = peer.context;
     const command = parseCommand(request, config);

@@ -52,8 +52,8 @@ export interface RaftStoreHandle {
   subscribe(key: Uint8Array, payload: Uint8Array): SubscribeOutcome;
   /** Has clients' writes wait for `holdMs` at the most, and begins this store's part of a cut through the cluster; see `StoreCut`. */
   beginCut?(holdMs: number): StoreCut;
-  /** Every peer of this store, by region id. */
-  status(): readonly flotillapb.RegionStatus[];
+  /** Every peer of this store, by region id; with `regionId`, other regions may be left out. */
+  status(regionId?: number): readonly flotillapb.RegionStatus[];
   /** Leadership of this store's peers as it changes, one array per batch. */
   readonly leadershipChanges: Observable<readonly LeadershipChange[]>;
   /** Hands leadership of every region to another store where one can take it; resolves when done or when the signal aborts. */

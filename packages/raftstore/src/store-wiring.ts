@@ -458,6 +458,8 @@ export class StoreWiring {
       available: room?.availableBytes ?? 0,
       canMerge: true,
       hasCollections: true,
+      hasIndexes: true,
+      hasHistoryFamily: true,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,
       sendingSnapCount: this.snapshots.sending,

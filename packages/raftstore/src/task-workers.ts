@@ -42,12 +42,19 @@ export interface TaskWorkers {
   readonly splitCheck: TaskWorker<SplitCheckTask>;
 }
 
+/**
+ * A thread takes about 10 MB, and some tens of milliseconds to start. It ends after this long without a task, which is longer than the
+ * default interval of split checks, so that a store under steady writes keeps its threads.
+ */
+const threadIdleMs = 15_000;
+
 /** Spawns the workers; a task that fails for good comes back as a `failed` result, or is logged where nobody waits for it. */
 export function spawnTaskWorkers(options: TaskWorkersOptions): TaskWorkers {
   const { mode, runtime, logger, kvEngine, logStore, directory, directoryPath, onRegionResult } = options;
   const { onSplitCheckResult } = options;
   const { capacity, deadlineMs, maxSnapshotBytesPerSecond } = options;
-  const shared = { capacity, deadlineMs, timers: runtime.timers, logger };
+  const idleMs = mode === 'thread' ? threadIdleMs : undefined;
+  const shared = { capacity, deadlineMs, idleMs, timers: runtime.timers, logger };
   const kvPath = kvEngine.path;
   if (mode === 'thread') {
     assert(

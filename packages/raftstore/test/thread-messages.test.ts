@@ -45,6 +45,7 @@ const splitCheckTask: Required<SplitCheckTask> = {
   startKey,
   endKey,
   mode: 'middle',
+  isEstimate: false,
   maxBytes: 3,
   splitBytes: 2,
   maxSplitKeys: 1,

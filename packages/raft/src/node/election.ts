@@ -41,12 +41,18 @@ export function handleVoteRequest(raft: RaftState, message: Message): void {
     if (!isPreVote) {
       raft.electionElapsed = 0;
       raft.vote = message.from;
-    }
+    } else if (yieldsTo(raft, message)) becomeFollower(raft, raft.term, 0);
   } else {
     answer.term = raft.term;
     answer.reject = true;
   }
   send(raft, answer);
+}
+
+/** Whether this node ends its own pre-vote for a rival whose log is at least as complete. Of two rivals, at most one does. */
+function yieldsTo({ config, id, log, role }: RaftState, request: Message): boolean {
+  if (config.yieldPreVotes !== true || role !== 'preCandidate') return false;
+  return request.from < id || request.logTerm > log.lastTerm() || request.index > log.lastIndex();
 }
 
 /** Whether a campaign is to be ignored because this node hears from a leader. Source: Raft paper, section 6; thesis 4.2.3. */

@@ -54,6 +54,7 @@ export function stepFollower(raft: RaftState, message: RoleMessage): StepOutcome
 
 /** Handles what only a leader sends; the receiver follows it already. */
 export function stepFromLeader(raft: RaftState, message: Message): void {
+  raft.ledTick = raft.ticks;
   if (message.type === 'MsgApp') handleAppend(raft, message);
   else if (message.type === 'MsgHeartbeat') handleHeartbeat(raft, message);
   else handleSnapshot(raft, message);

@@ -51,6 +51,8 @@ export class RaftState {
 
   /** Ticks since the start. */
   ticks = 0;
+  /** The tick at which this node last heard from a leader, or, as a leader that has stepped down since, from a quorum. */
+  ledTick = 0;
   /** Ticks since the leader was last heard, or, on a leader, since the last quorum check. */
   electionElapsed = 0;
   heartbeatElapsed = 0;

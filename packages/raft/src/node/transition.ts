@@ -8,6 +8,7 @@ import type { RaftState, Role } from './raft-state.ts';
  * Source: Raft paper, 5.1 and figure 4.
  */
 export function becomeFollower(raft: RaftState, term: number, leader: number): void {
+  if (raft.role === 'leader') raft.ledTick = quorumHeardTick(raft);
   reset(raft, term);
   raft.leader = leader;
   enter(raft, 'follower');
@@ -44,6 +45,11 @@ export function becomeLeader(raft: RaftState): void {
   raft.pendingConfIndex = raft.log.lastIndex();
   const appended = appendOwn(raft, [{ type: 'normal', data: new Uint8Array(0) }]);
   assert(appended, 'an empty entry always fits');
+}
+
+function quorumHeardTick({ id, ticks, tracker }: RaftState): number {
+  const heardTickOf = (voter: number): number => (voter === id ? ticks : (tracker.progress(voter)?.activeTick ?? 0));
+  return Math.min(ticks, tracker.quorumOf({ ackedIndex: heardTickOf }));
 }
 
 function reset(raft: RaftState, term: number): void {

@@ -23,9 +23,13 @@ export async function hashRegion(
   const peers = [...region.peers].sort((left, right) => left.id - right.id);
   hash.update(metapb.Region.encode({ ...region, peers }));
   for (const family of columnFamilies) {
-    hash.update(family);
+    // An empty history leaves the hash as stores of earlier versions compute it.
+    let isNamed = family !== 'history';
+    if (isNamed) hash.update(family);
     for await (const pairs of regionPairs(reader, family, region)) {
       signal.throwIfAborted();
+      if (!isNamed) hash.update(family);
+      isNamed = true;
       // One block for many pairs: each update of a hash costs a microsecond.
       hash.update(packPairs(pairs));
       await afterRead?.(pairs);

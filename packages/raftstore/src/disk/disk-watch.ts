@@ -49,6 +49,11 @@ export class DiskWatch implements WatchedDisk {
     return this.#isFull && (this.availableBytes ?? 0) < this.#minFreeBytes / 8;
   }
 
+  /** Whether deletes that copy values may go on. They leave room for the compactions and deletes that free what they have taken. */
+  get hasRoomForCopies(): boolean {
+    return !this.#isFull || (this.availableBytes ?? 0) >= this.#workingBytes + this.#minFreeBytes / 4;
+  }
+
   /** The part of the reserve that a replica may spend on catching up. The rest is for deletes and compactions. */
   get spareBytes(): number {
     return (this.availableBytes ?? 0) - Math.max(this.#minFreeBytes / 2, this.#workingBytes);

@@ -15,7 +15,8 @@ const { PeerRole } = metapb;
 export function checkDiskRoom(peer: Replica, request: raft_cmdpb.RaftCmdRequest): errorpb.Error | undefined {
   const { disk } = peer.context;
   if (!disk.isFull && disk.fullStores.size === 0) return undefined;
-  if (disk.isExhausted) return serverIsBusy(busyReason.diskFull);
+  if (disk.isExhausted || (request.header?.needsRoom === true && !disk.hasRoomForCopies))
+    return serverIsBusy(busyReason.diskFull);
   if (freesSpace(peer, request)) {
     peer.timetable.lastDeleteIndex = peer.node.lastIndex + 1;
     return undefined;

@@ -85,6 +85,8 @@ function takeAgreement(peer: Replica, from: metapb.Peer, extra: raft_serverpb.Ex
 function sleep(peer: Replica): void {
   const { liveness, runtime, storeId: ownStoreId } = peer.context;
   peer.idleness.sleep(runtime.clock.monotonicMs());
+  // The leader has heard this replica agree.
+  peer.leaderContact.hear(false);
   collectLog(peer);
   for (const { storeId } of peer.region.peers) {
     if (storeId !== ownStoreId) liveness.watch(storeId);

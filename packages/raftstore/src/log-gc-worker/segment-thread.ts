@@ -12,44 +12,34 @@ interface Waiter {
 
 /** The log-GC thread, which prepares and removes the files of a log's segments. */
 export class SegmentThread {
-  readonly #logPath: string;
-  readonly #options: SegmentThreadOptions;
   readonly #waiters = new Map<SegmentTask, Waiter>();
-  #worker: TaskWorker<SegmentTask> | undefined;
+  readonly #worker: TaskWorker<SegmentTask>;
 
   constructor(logPath: string, options: SegmentThreadOptions) {
-    this.#logPath = logPath;
-    this.#options = options;
-  }
-
-  /** `undefined` before the thread is started. */
-  get stats(): TaskWorkerStats | undefined {
-    return this.#worker?.stats;
-  }
-
-  /** Starts the thread, unless it has been started. */
-  start(): TaskWorker<SegmentTask> {
-    this.#worker ??= spawnThreadWorker<SegmentTask, number>({
-      ...this.#options,
+    this.#worker = spawnThreadWorker<SegmentTask, number>({
+      ...options,
       entry: new URL('../../dist/log-gc-worker/entry.bundle.js', import.meta.url),
-      workerData: { logPath: this.#logPath } satisfies LogGcThreadData,
+      workerData: { logPath } satisfies LogGcThreadData,
       onResult: (zeroedBytes, task) => this.#takeWaiter(task)?.resolve(zeroedBytes),
       // The log then does without the task, and the worker has logged the cause.
       onFailure: ({ task, code, cause }) => this.#takeWaiter(task)?.reject(cause ?? new Error(code)),
     });
-    return this.#worker;
+  }
+
+  get stats(): TaskWorkerStats {
+    return this.#worker.stats;
   }
 
   perform(task: SegmentTask): Promise<number> {
     return new Promise((resolve, reject) => {
-      const outcome = this.start().schedule(task);
+      const outcome = this.#worker.schedule(task);
       if (outcome === 'accepted') this.#waiters.set(task, { resolve, reject });
       else reject(new Error(`the queue of the log-GC thread is ${outcome}`));
     });
   }
 
   async close(): Promise<void> {
-    await this.#worker?.close();
+    await this.#worker.close();
   }
 
   #takeWaiter(task: SegmentTask): Waiter | undefined {

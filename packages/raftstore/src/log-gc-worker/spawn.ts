@@ -50,6 +50,7 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
     this.name = options.name;
     this.#deletions = spawnInlineWorker({
       ...options,
+      idleMs: undefined,
       createLife,
       createHandler: (guard) => new LogGcHandler(new RaftLogStore(guard(engine)), applied),
     });
@@ -72,7 +73,6 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
     const own = this.#deletions.stats;
     if (this.#thread === undefined) return own;
     const thread = this.#thread.stats;
-    if (thread === undefined) return { ...own, runsOn: 'thread' };
     return {
       ...thread,
       done: own.done + thread.done,
@@ -85,10 +85,7 @@ class LogGcWorker implements TaskWorker<LogGcTask> {
   }
 
   schedule(task: LogGcTask): SendOutcome {
-    const outcome = this.#deletions.schedule(task);
-    // A log that is being compacted is in use, and the thread should be ready before a segment is due.
-    if (outcome === 'accepted') this.#thread?.start();
-    return outcome;
+    return this.#deletions.schedule(task);
   }
 
   async close(): Promise<void> {

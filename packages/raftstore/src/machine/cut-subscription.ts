@@ -13,6 +13,10 @@ export class CutSubscription implements MachineSubscription {
     this.#onClose = () => onClose(this);
   }
 
+  get needsNoLeader(): boolean {
+    return this.#inner.needsNoLeader === true;
+  }
+
   /** Whether the replica, not the machine, ended the subscription; another replica may then continue it. */
   get isCutOff(): boolean {
     return this.#isCutOff;

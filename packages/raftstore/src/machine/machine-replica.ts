@@ -102,6 +102,11 @@ export class MachineReplica {
     for (const subscription of [...this.#subscriptions]) subscription.cutOff();
   }
 
+  /** Sends those subscribers elsewhere that wait for changes, which a replica without a leader does not get. */
+  endFollowing(): void {
+    for (const subscription of [...this.#subscriptions]) if (!subscription.needsNoLeader) subscription.cutOff();
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.endSubscriptions();

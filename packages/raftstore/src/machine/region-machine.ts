@@ -110,6 +110,8 @@ export interface RegionMachine {
 
 /** A subscriber's view of a machine. Nothing is queued for the subscriber; the machine keeps what has not been read yet. */
 export interface MachineSubscription {
+  /** Set if the pieces are of data that the replica has already. The subscription then goes on although the replica has lost its leader. */
+  readonly needsNoLeader?: boolean | undefined;
   /** The next piece, once there is one; `undefined` when the subscription has ended, and never after that. Only one call at a time. */
   next(): Promise<Uint8Array | undefined>;
   close(): void;

@@ -1,5 +1,5 @@
 import { type metapb, raft_cmdpb, raft_serverpb } from '@flotilla/protocol';
-import { epochOf, findPeerOnStore, isSameEpoch } from '@flotilla/region';
+import { epochOf, findPeerOnStore, isEpochStale, isSameEpoch } from '@flotilla/region';
 import { type AdminTarget, adminCommand } from '../admin-command.ts';
 import { handleCommand } from '../peer/command-proposer.ts';
 import { sendExtra } from '../peer/extra-message.ts';
@@ -109,7 +109,8 @@ function finish(peer: Replica, merge: MergeState): void {
     const commitMerge = { source: region, prepareIndex: merge.prepareIndex };
     // A replica of the target that does not lead refuses; the source has one beside the leader's, too.
     context.command(target.id, adminCommand(aim, { cmdType, commitMerge }));
-  } else if (peer.isLeader && !covers(known, region)) {
+  } else if (peer.isLeader && isEpochStale(epochOf(target), epochOf(known)) && !covers(known, region)) {
+    // Only a later epoch shows that no commit can take effect. This store's replica of the target may also be behind.
     rollBack(peer, merge, true);
   }
 }

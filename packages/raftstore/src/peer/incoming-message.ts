@@ -78,6 +78,9 @@ export function handleRaftMessage(
   } else {
     peer.node.step(raftMessage);
   }
+  if (raftMessage.type === 'MsgHeartbeat' && raftMessage.term === peer.term) {
+    peer.leaderContact.hear(message.isUnanswered === true);
+  }
 }
 
 /** Ends a peer that the scheduler knows to be a member no more, unless it has learned of later changes meanwhile. */

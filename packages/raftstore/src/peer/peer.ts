@@ -38,6 +38,7 @@ import { CommitWatch } from './commit-watch.ts';
 import { announceHash, beginComparison } from './consistency-check.ts';
 import { carriesRange, handleNoMember, handleRaftMessage } from './incoming-message.ts';
 import { JoinedWrites } from './joined-writes.ts';
+import { LeaderContact } from './leader-contact.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { askSoonAfterStart, askWhetherMember } from './membership-ask.ts';
 import { OutstandingApply } from './outstanding-apply.ts';
@@ -93,6 +94,7 @@ export class Peer implements AppliedReplica {
   readonly outstanding: OutstandingApply;
   readonly timetable: Timetable;
   readonly leaderWatch: LeaderWatch;
+  readonly leaderContact: LeaderContact;
   readonly commitWatch: CommitWatch;
   readonly sizeEstimate: SizeEstimate;
   readonly boundaries = new BoundaryWatch();
@@ -121,6 +123,7 @@ export class Peer implements AppliedReplica {
   #isLeader = false;
   #leaderId = 0;
   #term = 0;
+  #isUnheard = false;
 
   constructor(options: PeerOptions) {
     this.context = options.context;
@@ -136,6 +139,7 @@ export class Peer implements AppliedReplica {
     const { config, runtime } = options.context;
     this.timetable = new Timetable(config, options.region.id);
     this.leaderWatch = new LeaderWatch(config);
+    this.leaderContact = new LeaderContact(options.node, config);
     this.commitWatch = new CommitWatch(config);
     this.sizeEstimate = new SizeEstimate(config);
     this.idleness = new Idleness(config);
@@ -180,6 +184,10 @@ export class Peer implements AppliedReplica {
   /** The region's leader, when this peer knows one and where it is. */
   get leader(): metapb.Peer | undefined {
     return this.node.leader === 0 ? undefined : this.findPeer(this.node.leader);
+  }
+
+  get reportedLeader(): metapb.Peer | undefined {
+    return this.leaderContact.isUnheard ? undefined : this.leader;
   }
 
   get term(): number {
@@ -285,6 +293,7 @@ export class Peer implements AppliedReplica {
     if (this.isDestroying) return;
     // A region that is neither old nor new must not be led from here.
     if (!this.isResuming) this.node.tick();
+    this.#followContact();
     doPeriodicDuties(this);
     considerSplit(this);
     considerSleep(this);
@@ -347,6 +356,7 @@ export class Peer implements AppliedReplica {
       isDamaged: this.isDamaged,
       diskFull: tellsOfFullDisk(this),
       deletesFollow: tellsOfDeletes(this, message),
+      isUnanswered: this.leaderContact.tellsOfSilence(message) || undefined,
     };
     if (message.type === 'MsgSnap') this.context.snapshots.send(raftMessage);
     else this.context.send(raftMessage);
@@ -548,11 +558,24 @@ export class Peer implements AppliedReplica {
     this.#term = term;
     if (this.idleness.isAsleep) wake(this);
     if (!isLeader && !this.reads.isEmpty) failReads(this);
-    this.context.feeds.leadership.add({ regionId: this.regionId, term, leader: this.leader, isLocal: isLeader });
+    this.#reportLeader();
     if (!gained) return;
     this.context.metrics.electionsWon += 1;
     this.timetable.heartbeatSoon();
     splitAtBoundaries(this);
+  }
+
+  #followContact(): void {
+    this.leaderContact.tick();
+    const { isUnheard } = this.leaderContact;
+    if (isUnheard === this.#isUnheard) return;
+    this.#isUnheard = isUnheard;
+    this.#reportLeader();
+  }
+
+  #reportLeader(): void {
+    const { isLeader: isLocal, regionId, reportedLeader: leader, term } = this;
+    this.context.feeds.leadership.add({ regionId, term, leader, isLocal });
   }
 }
 

@@ -1,4 +1,3 @@
-import { ticksOf } from '../config.ts';
 import { failed, outcomeUnknown } from '../region-error.ts';
 import { splitAtBoundaries } from '../split/boundary-split.ts';
 import { followCatchingUp } from './catching-up.ts';
@@ -21,9 +20,9 @@ export function doPeriodicDuties(peer: Replica): void {
   }
   watchLeader(peer);
   watchCommits(peer);
-  if (peer.leaderWatch.missingTicks > 0) releaseCallers(peer);
+  if (peer.leaderContact.isLost) releaseCallers(peer);
   if (boundaries.tick()) splitAtBoundaries(peer);
-  tickMachine(peer);
+  peer.context.machines.get(peer.regionId)?.tick(peer.leadership);
   stepAside(peer);
   if (peer.snapshotSource.catchingUp.length > 0) followCatchingUp(peer, peer.node.status().progress);
   if (timetable.logGc.pass()) {
@@ -61,22 +60,9 @@ function watchCommits(peer: Replica): void {
   for (const { reply } of peer.proposals.drain()) reply(failed(outcomeUnknown(stallReason), peer.term));
 }
 
-/** A former leader that is cut off learns the fate of its proposals only when the cut ends, and their callers could be served elsewhere. */
+/** A replica that is cut off learns of commits only when the cut ends. Its subscribers, and its callers from when it led, are served elsewhere. */
 function releaseCallers(peer: Replica): void {
-  const { config } = peer.context;
-  const { maxLeaderlessWaitMs = 0 } = config;
-  if (maxLeaderlessWaitMs === 0 || peer.leaderWatch.missingTicks < ticksOf(config, maxLeaderlessWaitMs)) return;
+  peer.context.machines.get(peer.regionId)?.endFollowing();
   for (const { reply } of peer.proposals.drain())
     reply(failed(outcomeUnknown('the leader has lost its quorum'), peer.term));
-}
-
-/** Ticks the region's machine. Its subscribers are sent to other replicas when this replica has lost touch with the leader. */
-function tickMachine(peer: Replica): void {
-  const machine = peer.context.machines.get(peer.regionId);
-  if (machine === undefined) return;
-  machine.tick(peer.leadership);
-  const { timetable } = peer;
-  timetable.leaderlessTicks = peer.node.hasLeader ? 0 : timetable.leaderlessTicks + 1;
-  // One election may fail; what follows the next is worth waiting for. Without a leader nothing new comes.
-  if (timetable.leaderlessTicks >= 3 * peer.context.config.electionTicks) machine.endSubscriptions();
 }

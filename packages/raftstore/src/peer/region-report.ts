@@ -48,7 +48,7 @@ export function regionStatusOf(peer: Replica): flotillapb.RegionStatus {
   return flotillapb.RegionStatus.create({
     region: peer.region,
     peer: peer.meta,
-    leader: peer.leader,
+    leader: peer.reportedLeader,
     role: roles[peer.node.role],
     term: peer.term,
     commitIndex: peer.node.commit,

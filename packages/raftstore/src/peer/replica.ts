@@ -9,6 +9,7 @@ import type { BoundaryWatch } from '../split/boundary-watch.ts';
 import type { SizeEstimate } from '../split/size-estimate.ts';
 import type { CommitWatch } from './commit-watch.ts';
 import type { JoinedWrites } from './joined-writes.ts';
+import type { LeaderContact } from './leader-contact.ts';
 import type { LeaderWatch } from './leader-watch.ts';
 import type { OutstandingApply } from './outstanding-apply.ts';
 import type { PeerContext } from './peer-context.ts';
@@ -39,6 +40,8 @@ export interface Replica {
   readonly isLeader: boolean;
   /** The region's leader, when this peer knows one and where it is. */
   readonly leader: metapb.Peer | undefined;
+  /** The leader as others are told of it: none while that leader does not hear this peer, which then serves no better than without one. */
+  readonly reportedLeader: metapb.Peer | undefined;
   readonly term: number;
   /** Held once an entry of the leader's own term is applied, and so everything that others had committed before. */
   readonly leadership: MachineLeadership | undefined;
@@ -69,6 +72,7 @@ export interface Replica {
   readonly snapshotSource: SnapshotSource;
   readonly timetable: Timetable;
   readonly leaderWatch: LeaderWatch;
+  readonly leaderContact: LeaderContact;
   readonly commitWatch: CommitWatch;
   readonly sizeEstimate: SizeEstimate;
   readonly boundaries: BoundaryWatch;

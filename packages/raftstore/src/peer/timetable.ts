@@ -23,8 +23,6 @@ export class Timetable {
   refusedOrder: schedulerpb.RefusedOrder | undefined;
   /** The voter that leadership was offered to last. */
   lastSuccessor = 0;
-  /** For how long a region with a state machine has had no leader. */
-  leaderlessTicks = 0;
   /** The end of the log that has been given to the log-GC worker. */
   collectedIndex = 0;
   /** Where in the log this leader has last put a delete while a disk was full. */

@@ -138,7 +138,7 @@ export class RaftWorker implements ActorHandler<RaftWorkerMessage> {
   suspectLeadersOn(storeId: number): void {
     const follows = (peer: Peer): boolean => !peer.isLeader && peer.leader?.storeId === storeId;
     this.#wakeWhere(follows, follows);
-    for (const peer of this.#peers.values()) if (follows(peer)) peer.node.resume(this.#options.config.electionTicks);
+    for (const peer of this.#peers.values()) if (follows(peer)) peer.node.suspectLeader();
   }
 
   /**

@@ -79,7 +79,11 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
         index: applied.appliedIndex,
       };
       const cfFiles: raft_serverpb.SnapshotCFFile[] = [];
-      for (const family of columnFamilies) cfFiles.push(await this.#writeFamily(snapshot, region, key, family));
+      const history = await snapshot.scan({ ...dataRange('history', region.startKey, region.endKey), limit: 1 });
+      for (const family of columnFamilies) {
+        if (family !== 'history' || history.length > 0)
+          cfFiles.push(await this.#writeFamily(snapshot, region, key, family));
+      }
       const meta = { cfFiles };
       await writeSnapshotMeta(this.#directory, key, meta);
       const totalBytes = cfFiles.reduce((sum, file) => sum + file.size, 0);

@@ -4,7 +4,12 @@ import type { SplitCheckResult, SplitCheckTask } from './message.ts';
 import { readPairs } from './region-pairs.ts';
 import { SplitKeyFinder } from './split-key-finder.ts';
 
-/** Measures regions from an explicit snapshot of the kv database, so that a long scan sees one state. */
+type Finding = Pick<Extract<SplitCheckResult, { type: 'checked' }>, 'bytes' | 'keys' | 'splitKeys'>;
+
+/** What a small record takes in a compressed table. */
+const storedBytesPerKey = 64;
+
+/** Measures regions. A size is an estimate, so writes go on beside the scan without keeping the replaced values for it. */
 export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheckResult> {
   readonly #engine: Engine;
   readonly #closeEngine: (() => Promise<void>) | undefined;
@@ -16,27 +21,32 @@ export class SplitCheckHandler implements TaskHandler<SplitCheckTask, SplitCheck
   }
 
   async handle(task: SplitCheckTask, emit: (result: SplitCheckResult) => void): Promise<void> {
-    const snapshot = this.#engine.snapshot(dataRanges(task.startKey, task.endKey));
-    try {
-      const finder = new SplitKeyFinder(task);
-      const looksForMiddle = task.mode === 'middle';
-      for await (const pairs of readPairs(snapshot, task)) {
-        for (const { bound, pair } of pairs) finder.add(pair, bound);
-        if (finder.isDone && !looksForMiddle) break;
-      }
-      const found = looksForMiddle ? await findMiddle(snapshot, task, finder.bytes) : finder.finish();
-      const { bytes, keys } = finder;
-      const { regionId, epoch, mode } = task;
-      // A copy of its own: what the engine hands out may be a view of a larger buffer, which would cross the thread whole.
-      const splitKeys = found.map((key) => Uint8Array.from(key));
-      emit({ type: 'checked', regionId, epoch, mode, bytes, keys, splitKeys });
-    } finally {
-      await snapshot.close();
-    }
+    const { regionId, epoch, mode } = task;
+    const size = await (task.isEstimate === true ? this.#estimate(task) : this.#measure(task));
+    emit({ type: 'checked', regionId, epoch, mode, ...size });
   }
 
   async close(): Promise<void> {
     await this.#closeEngine?.();
+  }
+
+  async #estimate({ endKey, startKey }: SplitCheckTask): Promise<Finding> {
+    // A size of 0 would tell the scheduler that the region has not been measured.
+    let bytes = 1;
+    for (const range of dataRanges(startKey, endKey)) bytes += await this.#engine.approximateSize(range);
+    return { bytes, keys: Math.floor(bytes / storedBytesPerKey), splitKeys: [] };
+  }
+
+  async #measure(task: SplitCheckTask): Promise<Finding> {
+    const finder = new SplitKeyFinder(task);
+    const looksForMiddle = task.mode === 'middle';
+    for await (const run of readPairs(this.#engine, task)) {
+      if (!finder.addWhole(run)) for (const { bound, pair } of run.inOrder()) finder.add(pair, bound);
+      if (finder.isDone && !looksForMiddle) break;
+    }
+    const found = looksForMiddle ? await findMiddle(this.#engine, task, finder.bytes) : finder.finish();
+    // A copy of its own: what the engine hands out may be a view of a larger buffer, which would cross the thread whole.
+    return { bytes: finder.bytes, keys: finder.keys, splitKeys: found.map((key) => Uint8Array.from(key)) };
   }
 }
 
@@ -45,8 +55,8 @@ async function findMiddle(reader: EngineReader, task: SplitCheckTask, bytes: num
   let before = 0;
   let previous: Uint8Array | undefined;
   let last: Uint8Array | undefined;
-  for await (const pairs of readPairs(reader, task)) {
-    for (const { bound, pair } of pairs) {
+  for await (const run of readPairs(reader, task)) {
+    for (const { bound, pair } of run.inOrder()) {
       if (previous !== undefined && Buffer.compare(previous, bound) !== 0) {
         if (before * 2 >= bytes) return [bound];
         last = bound;

@@ -9,6 +9,8 @@ export interface SplitCheckTask {
   readonly endKey: Uint8Array;
   /** `size` looks for keys that make parts of the wanted size, if the region is too large; `middle` for one that halves it. */
   readonly mode: 'size' | 'middle';
+  /** Takes the size from the database's tables, without reading the region. The tables are compressed, and lack the latest writes. */
+  readonly isEstimate?: boolean | undefined;
   /** Bytes of keys and values from which on a region is too large. */
   readonly maxBytes: number;
   /** Bytes that a part should have. */

@@ -1,4 +1,5 @@
 import type { KeyValue } from '@flotilla/engine';
+import type { PairRun } from './region-pairs.ts';
 
 /** The sizes that a split check looks for. */
 export interface SplitSizes {
@@ -52,6 +53,17 @@ export class SplitKeyFinder {
     this.#partBytes += pairBytes;
     this.#bytes += pairBytes;
     this.#keys += 1;
+  }
+
+  /** Adds a run that has no split key in it. Returns false, and adds nothing, if the run may have one. */
+  addWhole({ bytes, keys, lastBound }: PairRun): boolean {
+    const { maxSplitKeys, splitBytes } = this.#sizes;
+    if (this.#splitKeys.length < maxSplitKeys && this.#partBytes + bytes > splitBytes) return false;
+    this.#lastBound = lastBound;
+    this.#partBytes += bytes;
+    this.#bytes += bytes;
+    this.#keys += keys;
+    return true;
   }
 
   /** The split keys, once all pairs were added. */

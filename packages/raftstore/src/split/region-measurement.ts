@@ -6,7 +6,8 @@ import type { SplitCheckTask } from '../split-check-worker/message.ts';
 
 /** Schedules a measurement of the region; returns whether the split-check worker accepted it. */
 export function measure(peer: Replica): boolean {
-  if (!peer.context.scheduleSplitCheck(taskOf(peer, 'size'))) return false;
+  const task = { ...taskOf(peer, 'size'), isEstimate: peer.sizeEstimate.needsEstimate };
+  if (!peer.context.scheduleSplitCheck(task)) return false;
   peer.sizeEstimate.begin();
   return true;
 }

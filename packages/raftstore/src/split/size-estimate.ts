@@ -7,7 +7,7 @@ import { type RegionSize, share } from './region-size.ts';
 /**
  * A replica's estimate of its region's size. The region is worth measuring when its size is unknown, or was found too
  * large, or an eighth of `regionSplitBytes` has been written since, or half of its keys were deleted. Under heavy writes
- * the measurement may wait: see `canWait`.
+ * the measurement may wait: see `canWait`. With `measuresLazily`, neither a split nor writes below `regionMaxBytes` are a reason.
  */
 export class SizeEstimate {
   /** When the leader considers measuring. */
@@ -23,9 +23,20 @@ export class SizeEstimate {
   #deletedKeys = 0;
   #isUnderWay = false;
   #needsCheck = false;
+  readonly #isLazy: boolean;
+  readonly #maxBytes: number;
 
   constructor(config: RaftStoreConfig) {
     this.check = new Countdown(ticksOf(config, config.splitCheckIntervalMs));
+    this.#isLazy = config.measuresLazily === true;
+    this.#maxBytes = config.regionMaxBytes;
+    // Right after a start the tables hold all data.
+    if (this.#isLazy) this.check.hurry();
+  }
+
+  /** Whether the next measurement is only an estimate from the database's tables. */
+  get needsEstimate(): boolean {
+    return this.#isLazy && this.#measured === undefined;
   }
 
   /** The size that was measured last with what was written since; `undefined` while the region was never measured. */
@@ -58,7 +69,7 @@ export class SizeEstimate {
     const { size } = this;
     this.#measured = size === undefined ? undefined : share(size, parts);
     this.#writtenBytes = 0;
-    this.#needsCheck = true;
+    this.#needsCheck = !this.#isLazy;
     this.check.hurry();
   }
 
@@ -71,13 +82,15 @@ export class SizeEstimate {
   /** The region is new, with a share of the one that it was split from. */
   inherit(size: RegionSize | undefined): void {
     this.#measured = size;
-    this.#needsCheck = true;
+    this.#needsCheck = !this.#isLazy;
   }
 
   /** Whether a region whose parts get `partBytes` is worth measuring. */
   isWorthMeasuring(partBytes: number): boolean {
     if (this.#isUnderWay) return false;
-    if (this.#measured === undefined || this.#needsCheck || this.#writtenBytes * 8 >= partBytes) return true;
+    if (this.#measured === undefined || this.#needsCheck) return true;
+    const mayBeTooLarge = this.#measured.bytes + this.#writtenBytes >= this.#maxBytes;
+    if (this.#writtenBytes * 8 >= partBytes && (mayBeTooLarge || !this.#isLazy)) return true;
     return this.#measured.bytes * 8 >= partBytes && this.#deletedKeys * 2 >= this.#measured.keys;
   }
 
@@ -106,6 +119,7 @@ export class SizeEstimate {
   begin(): void {
     this.#isUnderWay = true;
     this.#needsCheck = false;
+    if (this.needsEstimate) return;
     this.#writtenBytes = 0;
     this.#deletedKeys = 0;
   }

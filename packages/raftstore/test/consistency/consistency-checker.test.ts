@@ -102,7 +102,7 @@ describe('a verdict', () => {
     for (const [at, sign] of [...others].entries()) if (sign !== '-') store.hear(at + 2, hashes[sign]!);
     store.ticks(100);
     const differs = verdict === 'outvoted' || verdict === 'undecided';
-    expect(store.condemned()).toHaveLength(verdict === 'outvoted' ? 3 : 0);
+    expect(store.condemned()).toHaveLength(verdict === 'outvoted' ? 4 : 0);
     expect(store.metrics.undecidedComparisons).toBe(verdict === 'undecided' ? 1 : 0);
     expect(store.logger.messages('error')).toHaveLength(differs ? 1 : 0);
     expect([store.checker.isDisputed(region), store.checker.isInconsistent(region)]).toEqual([differs, differs]);

@@ -91,6 +91,19 @@ describe.each(places)('a split check %s', (_name, placeOf) => {
     expect(result.splitKeys.map((key) => Buffer.from(key).toString())).toEqual(splitKeys[task.mode]);
   });
 
+  it('finds the same split keys in several families and pages as in one', async () => {
+    const batch = engine.batch();
+    const keyOf = (number: number) => Buffer.from(`m${10_000 + number}`);
+    for (let number = 0; number < 3_000; number += 1) {
+      const family = number % 3 === 0 ? 'default' : number < 2_000 ? 'write' : 'history';
+      batch.put(dataKey(family, keyOf(number)), Buffer.alloc(100 - dataKey(family, keyOf(number)).length));
+    }
+    await engine.write(batch, { sync: true });
+    const task = { ...size, startKey: Buffer.from('m'), splitBytes: 130_000, maxBytes: 140_000 };
+    const splitKeys = [1_300, 2_600].map((number) => new Uint8Array(keyOf(number)));
+    expect(await check(placeOf(), task)).toMatchObject({ bytes: 300_000, keys: 3_000, splitKeys });
+  });
+
   it('keeps to its range', async () => {
     const part = { ...size, startKey: Buffer.from('k2'), endKey: Buffer.from('k5') };
     expect(await check(placeOf(), part)).toMatchObject({ bytes: 150, keys: 3, splitKeys: [] });

@@ -29,6 +29,17 @@ describe('SizeEstimate', () => {
     expect(estimate.isWorthMeasuring(partBytes)).toBe(false);
   });
 
+  it('of a lazy store begins with an estimate, and is no reason to read the parts of a split', () => {
+    const estimate = new SizeEstimate(resolveRaftStoreConfig({ measuresLazily: true }));
+    estimate.noteWritten(50);
+    expect([estimate.check.pass(), estimate.needsEstimate]).toEqual([true, true]);
+    estimate.begin();
+    estimate.finish({ bytes: 300, keys: 10 }, false);
+    expect([estimate.size?.bytes, estimate.needsEstimate]).toEqual([350, false]);
+    estimate.splitInto(2);
+    expect([estimate.isWorthMeasuring(partBytes), estimate.isSettled]).toEqual([false, true]);
+  });
+
   it('is worth measuring while nothing is known, after a failure, and until a region that is too large is split', () => {
     expect(measured(true).isWorthMeasuring(partBytes)).toBe(true);
     expect(measured(true).isSettled).toBe(false);
