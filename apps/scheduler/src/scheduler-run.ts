@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { createMachineClient } from '@flotilla/client';
 import { followAccess, machineRange } from '@flotilla/coordination/machine';
-import type { Engine } from '@flotilla/engine';
+import { type Engine, isDirectoryLocked } from '@flotilla/engine';
 import { insecureWarning, trustedSitesOf } from '@flotilla/program';
 import type { Runtime } from '@flotilla/runtime';
 import { hostOf } from '@flotilla/runtime';
@@ -9,6 +9,7 @@ import {
   defaultSchedulerConfig,
   MemberSchedulerClient,
   openMemberDatabase,
+  type Rival,
   type SchedulerConfig,
   SchedulerMember,
   type SchedulerStatus,
@@ -37,7 +38,7 @@ import {
 import type { SchedulerAppConfig } from './config.ts';
 import { openDataDirectory } from './data-directory.ts';
 import { MemberDamage, whenDamaged } from './member-damage.ts';
-import { StartError, toStartError } from './start-error.ts';
+import { directoryInUse, StartError, toStartError } from './start-error.ts';
 
 /** How a scheduler is started. */
 export interface RunOptions {
@@ -101,14 +102,14 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   const endpoints = [...(config.join === undefined ? [] : [config.join]), ...members.record.addresses];
   const database: { engine?: Engine } = {};
   opened.push({ close: async () => database.engine?.close() });
-  const openDatabase = async (): Promise<Engine> => {
-    await resumeMemberRenewal(dataDir, members);
-    database.engine ??= await openMemberDatabase({ path: dataDir, exclusive: true, writeBufferBytes }, runtime);
-    return database.engine;
-  };
-  await inDirectory(async () =>
-    damage === undefined ? openDatabase() : admit(damage, { config, endpoints, members, runtime }),
-  );
+  if (damage !== undefined) await inDirectory(async () => admit(damage, { config, endpoints, members, runtime }));
+  // Ports come before the database, whose opening converts an earlier format. A second process on the directory finds them taken.
+  const serve = <T>(doing: string, task: () => Promise<T>): Promise<T> =>
+    attempt(doing, () =>
+      task().catch(async (cause: unknown) => {
+        throw (await isDirectoryLocked(dataDir)) ? directoryInUse(dataDir, cause) : cause;
+      }),
+    );
   const access = new AccessList();
   const metrics = createSchedulerMetrics({ status: () => host.member?.status() ?? unopened });
   registerRenewalCount(metrics.registry, members);
@@ -116,9 +117,9 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
   opened.push(host);
   registerLinkMetrics(metrics.registry, runtime.links);
   clusterAddresses.add({ known: () => members.addressesBeside(host) });
-  const grpc = await attempt('cannot serve gRPC', () => serveGrpc(host, config, { access, clusterAddresses, runtime }));
+  const grpc = await serve('cannot serve gRPC', () => serveGrpc(host, config, { access, clusterAddresses, runtime }));
   opened.push(grpc);
-  const http = await attempt('cannot serve HTTP', () => serveHttp(host, metrics, { access, config, members, runtime }));
+  const http = await serve('cannot serve HTTP', () => serveHttp(host, metrics, { access, config, members, runtime }));
   opened.push(http);
   const listen = formatListenAddress(grpc.address);
   const way = { address: config.advertise ?? listen, endpoints, members, runtime, signal };
@@ -131,7 +132,11 @@ export async function startRun({ config, damage, runtime: world, signal }: RunOp
     const { clusterId } = members.record;
     await inDirectory(() => renewMember({ ...way, path: dataDir, damage, clusterId, onWait }));
   }
-  const engine = await inDirectory(openDatabase);
+  const engine = await inDirectory(async () => {
+    await resumeMemberRenewal(dataDir, members);
+    return openMemberDatabase({ path: dataDir, exclusive: true, writeBufferBytes }, runtime);
+  });
+  database.engine = engine;
   opened.push(surveyOthers(host, way));
   const member = await inDirectory(() => openMember(host, { ...way, engine, config }));
   opened.push({ close: members.follow(host) });
@@ -170,7 +175,12 @@ function surveyOthers(
       `flotilla recover has replaced this cluster with that of the node at ${at}; stop this scheduler`,
     );
   };
-  host.beginSurvey({ address, join: endpoints, runtime, standing, onGivenUp }, closing.signal);
+  const onRival = (rival: Rival): void => {
+    runtime.logger.error(
+      `separate runs of flotilla recover have made this cluster and that of the node at ${rival.address}; stop one of the two`,
+    );
+  };
+  host.beginSurvey({ address, join: endpoints, runtime, standing, onGivenUp, onRival }, closing.signal);
   return { close: async () => closing.abort() };
 }
 

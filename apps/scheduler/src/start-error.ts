@@ -36,6 +36,13 @@ const adviceFor: Readonly<Record<StartErrorCode, string>> = {
   internal: '',
 };
 
+/** The refusal of a directory whose lock another process holds. */
+export function directoryInUse(path: string, cause: unknown): StartError {
+  return new StartError('directoryInUse', `cannot use the data directory ${path}${adviceFor.directoryInUse}`, {
+    cause,
+  });
+}
+
 /** Names what went wrong while `doing` something; an error whose causes have no meaning here is internal. */
 export function toStartError(doing: string, cause: unknown): StartError {
   if (cause instanceof StartError) return cause;

@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { openClassicLevelEngine } from '@flotilla/engine';
@@ -59,10 +59,12 @@ describe('a scheduler process', () => {
 describe('refusals, each with its exit code and what to do', () => {
   test('a directory in use', async () => {
     const dataDir = await temporaryDirectory();
-    await startScheduler(dataDir).serving;
-    const { code, stderr } = await startScheduler(dataDir).ended;
-    expect(code).toBe(75);
-    expect(stderr).toContain(`cannot use the data directory ${dataDir}: another process uses it`);
+    const { listen } = await startScheduler(dataDir).serving;
+    for (const ports of [[], ['--listen', listen]]) {
+      const { code, stderr } = await startScheduler(dataDir, ...ports).ended;
+      expect(code).toBe(75);
+      expect(stderr).toContain(`cannot use the data directory ${dataDir}: another process uses it`);
+    }
   });
 
   test.each(['--listen', '--http'])('a port in use: %s', async (flag) => {
@@ -71,8 +73,11 @@ describe('refusals, each with its exit code and what to do', () => {
     onTestFinished(() => void server.close());
     const address = server.address();
     const taken = `127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
-    const { code, stderr } = await startScheduler(await temporaryDirectory(), flag, taken).ended;
+    const dataDir = await temporaryDirectory();
+    const { code, stderr } = await startScheduler(dataDir, flag, taken).ended;
     expect(code).toBe(72);
+    // Opening the database would have converted one of an earlier version.
+    expect(await readdir(dataDir)).toEqual([]);
     expect(stderr).toContain(`${taken}: the address is in use; stop what listens there`);
   });
 

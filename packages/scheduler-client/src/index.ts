@@ -25,6 +25,7 @@ export {
 } from '@flotilla/rpc';
 export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
+export { usesHistoryFamily } from './history-family.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';
 export { memberAddress, memberAddresses } from './member-address.ts';
@@ -66,7 +67,16 @@ export {
 } from './remote/grpc-client-config.ts';
 export { GrpcSchedulerClient, type GrpcSchedulerClientOptions } from './remote/grpc-scheduler-client.ts';
 export type { HeartbeatCounts } from './remote/heartbeat-stream.ts';
-export { clusterIdsAt, describeLostMajority, findLostMajority, type LostMajority } from './remote/lost-majority.ts';
+export {
+  type ClusterAt,
+  clusterIdsAt,
+  clustersAt,
+  describeLostMajority,
+  findLostMajority,
+  findSurvivors,
+  type LostMajority,
+  type Survivors,
+} from './remote/lost-majority.ts';
 export {
   type ExplainedThing,
   type MemberFields,
@@ -79,6 +89,7 @@ export {
 export type {
   BootstrapOutcome,
   RegionWithLeader,
+  RosterFields,
   SchedulerClient,
   SchedulerWorkerStats,
 } from './scheduler-client.ts';
@@ -105,3 +116,7 @@ export { checkSplitCount, checkSplitParts, maxSplitCount, splitAnswer } from './
 export { followLineage, lineageNumbersPerMs, registeredLineage } from './store-lineage.ts';
 export { mergeStore, refuseTombstone } from './store-record.ts';
 export { type TimestampCalls, timestampCallsOf } from './timestamp-calls.ts';
+export { gatherToleranceFacts, type ToleranceSources } from './tolerance/gather-facts.ts';
+export type { AskedStore, ClusterNode, ToleranceFacts } from './tolerance/raft-groups.ts';
+export { lossesSurvivedBy, mostReplicas } from './tolerance/replica-count.ts';
+export { judgeTolerance, nameOfNode, type Tolerance } from './tolerance/tolerance.ts';

@@ -11,6 +11,9 @@ export interface RegionWithLeader {
   readonly leader: metapb.Peer | undefined;
 }
 
+/** A request for the roster; fields that its change does not need may be left out. */
+export type RosterFields = Partial<Omit<schedulerpb.RosterRequest, 'header'>>;
+
 /** Counts of the worker that calls the scheduler, as other task workers have them. */
 export interface SchedulerWorkerStats {
   /** Tasks that have completed, whatever the scheduler answered. */
@@ -42,8 +45,11 @@ export interface SchedulerClient {
   /** Records the first store and the first region together, atomically, exactly once in a cluster's life. */
   bootstrap(store: metapb.Store, region: metapb.Region, signal?: AbortSignal): Promise<BootstrapOutcome>;
   isBootstrapped(signal?: AbortSignal): Promise<boolean>;
-  /** An id never given out before, for a store, region or peer. */
-  allocId(signal?: AbortSignal): Promise<number>;
+  /**
+   * An id never given out before, for a store, region or peer. A new store gives its address, and gets the id of the roster's member
+   * that is to start there, if there is one.
+   */
+  allocId(signal?: AbortSignal, storeAddress?: string): Promise<number>;
   /**
    * `count` timestamps, 1 to 2^18, of which the last is returned: they have one physical part and consecutive logical ones. Each
    * is larger than every timestamp that was given out, to any client, before the call.
@@ -59,6 +65,11 @@ export interface SchedulerClient {
   /** `undefined` when no such store was ever put. */
   getStore(storeId: number, signal?: AbortSignal): Promise<metapb.Store | undefined>;
   getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]>;
+  /**
+   * Makes a change to the member list of etcd's protocol, if the request has one, and returns the list. Optional, since only etcd's server
+   * needs it. A scheduler of an earlier version makes the call fail with `unknown`.
+   */
+  roster?(request: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse>;
   /** The region whose range holds `key`. */
   getRegion(key: Uint8Array, signal?: AbortSignal): Promise<RegionWithLeader | undefined>;
   getRegionById(regionId: number, signal?: AbortSignal): Promise<RegionWithLeader | undefined>;

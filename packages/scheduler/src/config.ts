@@ -1,4 +1,5 @@
 import { ConfigError, checkConfig } from '@flotilla/runtime';
+import { mostReplicas } from '@flotilla/scheduler-client';
 
 /** How the placement driver works; all durations in milliseconds. */
 export interface SchedulerConfig {
@@ -85,7 +86,7 @@ function violationsOf(config: SchedulerConfig): string[] {
   };
   within('idBatchSize', 1, 1_000_000);
   within('timestampWindowMs', 10, 60_000);
-  within('maxPeerCount', 1, 15);
+  within('maxPeerCount', 1, mostReplicas);
   within('storeDisconnectedAfterMs', 1, 86_400_000);
   within('storeUnhealthyAfterMs', config.storeDisconnectedAfterMs, 86_400_000);
   within('storeDownAfterMs', config.storeUnhealthyAfterMs, 86_400_000);

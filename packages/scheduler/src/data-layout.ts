@@ -25,8 +25,9 @@ import type { StateStorage } from './state-storage.ts';
  * | `m` + member id | schedulerpb.Member; only where the scheduler has members |
  * | `w` + region id | what a person ordered for the region and has not ended, as a JSON object |
  * | `p` | the clusters that this one was restored or recovered from, as a JSON object |
+ * | `j` | the members of the roster that have not started or are learners, as a JSON array |
  *
- * Builds that do not know the last seven go on without them. What a member keeps for itself alone stands before all of these, in keys
+ * Builds that do not know the last eight go on without them. What a member keeps for itself alone stands before all of these, in keys
  * that begin with the byte 1.
  */
 export const layoutKeys = {
@@ -41,6 +42,7 @@ export const layoutKeys = {
   schedulers: letter('e'),
   namespaces: letter('k'),
   ancestry: letter('p'),
+  roster: letter('j'),
   member: (memberId: number): Uint8Array => Buffer.concat([letter('m'), encodeNumber(memberId)]),
   order: (regionId: number): Uint8Array => Buffer.concat([letter('w'), encodeNumber(regionId)]),
   storeAttributes: (storeId: number): Uint8Array => Buffer.concat([letter('a'), encodeNumber(storeId)]),

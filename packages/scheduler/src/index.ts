@@ -34,15 +34,22 @@ export {
   openMemberDatabase,
   withMemberDatabaseLocked,
 } from './member/member-database.ts';
+export { nodeMemberName, volunteerEveryMs, wantedMemberCount, wantedMembers } from './member/member-plan.ts';
 export { MemberSchedulerClient } from './member/member-scheduler-client.ts';
-export { NodeSurvey, type NodeSurveyOptions, type OwnStanding, type SurveyAnswer } from './member/node-survey.ts';
+export {
+  NodeSurvey,
+  type NodeSurveyOptions,
+  type OwnStanding,
+  type Rival,
+  type SurveyAnswer,
+} from './member/node-survey.ts';
 export {
   type Invitation,
   type MemberNetwork,
   SchedulerMember,
   type SchedulerMemberOptions,
-  wantedMembers,
 } from './member/scheduler-member.ts';
+export { type MemberSeat, volunteerOnce } from './member/volunteer.ts';
 export type { OperatorController, PushedRequest, SubmitOutcome } from './operator/operator-controller.ts';
 export { type OperatorPlan, type Priority, withPeerIds } from './operator/operator-plan.ts';
 export type { ScheduledOperator } from './operator/running-operator.ts';

@@ -1,5 +1,5 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
-import { InProcessSchedulerClient } from '@flotilla/scheduler-client';
+import { InProcessSchedulerClient, type RosterFields } from '@flotilla/scheduler-client';
 import type { SchedulerCore } from './scheduler-core.ts';
 
 /** A store's client to a scheduler in the same process. Closing it leaves the core open. */
@@ -8,8 +8,12 @@ export class LocalSchedulerClient extends InProcessSchedulerClient<SchedulerCore
     return this.reach('isBootstrapped', signal).isBootstrapped;
   }
 
-  async allocId(signal?: AbortSignal): Promise<number> {
-    return this.reach('allocId', signal).ids.allocate();
+  async allocId(signal?: AbortSignal, storeAddress?: string): Promise<number> {
+    return this.reach('allocId', signal).allocateId(storeAddress);
+  }
+
+  async roster(request: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse> {
+    return this.reach('roster', signal).roster(request);
   }
 
   async allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {

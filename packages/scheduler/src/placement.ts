@@ -38,6 +38,7 @@ export interface PlacementOptions {
   readonly stores: () => readonly StoreView[];
   readonly settings: () => PlacementSettings;
   readonly attributesOf: (storeId: number) => StoreAttributes;
+  readonly rosterRoleOf?: (store: metapb.Store) => StoreFigures['rosterRole'];
   readonly namespaces: () => readonly NamespaceRange[];
   readonly isHeld: (regionId: number) => boolean;
   readonly tryAllocateId: () => number | undefined;
@@ -162,6 +163,7 @@ export class Placement {
       labels: lowerCase(attributes.labels),
       namespace: attributes.namespace,
       canMerge: stats?.canMerge ?? false,
+      rosterRole: this.#options.rosterRoleOf?.(store),
     };
     return this.#options.stated?.store?.(measured) ?? measured;
   }

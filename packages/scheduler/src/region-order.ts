@@ -29,12 +29,15 @@ export type FindStore = (storeId: number) => StoreView | undefined;
 /**
  * The steps of an order, checked against what is known of the region and the stores. A peer that is to be added has the id 0.
  *
+ * `begun` is the peer that the operator which the order replaces has asked for. The leader may have added that peer already, which would bar
+ * any other on its store. So an order for the same store goes on with that peer.
+ *
  * @throws {SchedulerError} with code `impossible` that tells what is in the way.
  */
-export function planOrder(order: RegionOrder, view: RegionView, find: FindStore): OperatorStep[] {
+export function planOrder(order: RegionOrder, view: RegionView, find: FindStore, begun?: metapb.Peer): OperatorStep[] {
   switch (order.type) {
     case 'addPeer':
-      return additionOf(newPeer(order.storeId, view, find));
+      return additionOf(newPeer(order.storeId, view, find, begun));
     case 'removePeer': {
       const peer = selectPeer(order.peer, view);
       refuseLossOfMajority(peer, view);
@@ -42,7 +45,7 @@ export function planOrder(order: RegionOrder, view: RegionView, find: FindStore)
     }
     case 'movePeer': {
       const peer = selectPeer(order.peer, view);
-      return [...additionOf(newPeer(order.storeId, view, find)), ...removalOf(peer)];
+      return [...additionOf(newPeer(order.storeId, view, find, begun)), ...removalOf(peer)];
     }
     case 'transferLeader':
       return [{ type: 'transferLeader', peer: heir(order.peer, view, find) }];
@@ -65,11 +68,16 @@ function isInService({ store, liveness }: StoreView): boolean {
   return store.state === metapb.StoreState.Up && liveness === 'up';
 }
 
-function newPeer(storeId: number, { region }: RegionView, find: FindStore): metapb.Peer {
+function newPeer(
+  storeId: number,
+  { region }: RegionView,
+  find: FindStore,
+  begun: metapb.Peer | undefined,
+): metapb.Peer {
   const rival = region.peers.find((peer) => peer.storeId === storeId);
   if (rival !== undefined) throw impossible(`store ${storeId} already has peer ${rival.id} of region ${region.id}`);
   refuseSilentStore(storeId, find);
-  return metapb.Peer.create({ id: 0, storeId });
+  return metapb.Peer.create({ id: begun?.storeId === storeId ? begun.id : 0, storeId });
 }
 
 function heir(selector: PeerSelector, view: RegionView, find: FindStore): metapb.Peer {

@@ -6,9 +6,11 @@ import {
   checkSplitCount,
   checkSplitParts,
   describeOperator,
+  mostReplicas,
   type OperatorRecord,
   type OperatorStep,
   type RegionReport,
+  type RosterFields,
   SchedulerError,
   type StepRequest,
   splitAnswer,
@@ -29,6 +31,7 @@ import { RefusedLeaders } from './refused-leaders.ts';
 import type { RegionChanges } from './region-changes.ts';
 import { movesLeaderOnly, planOrder, type RegionOrder } from './region-order.ts';
 import { RegionRegistry, type ReportOutcome } from './region-registry.ts';
+import { Roster } from './roster/roster.ts';
 import { SchedulingControl } from './scheduling-control.ts';
 import { SerialRunner } from './serial-runner.ts';
 import { configuredSettings } from './settings/configured-settings.ts';
@@ -107,6 +110,7 @@ export class SchedulerCore {
   readonly #writer: DurableWriter;
   readonly #stores: StoreRegistry;
   readonly #regions: RegionRegistry;
+  readonly #roster: Roster;
   readonly #refusedLeaders: RefusedLeaders;
   readonly #kept: PlacementStore;
   readonly #keptOrders: KeptOrders;
@@ -141,12 +145,20 @@ export class SchedulerCore {
     const downAfterMs = (): number => this.#kept.settings.maxStoreDownSec * 1000;
     this.#stores = new StoreRegistry(parts.writer, runtime, config, downAfterMs);
     this.#regions = new RegionRegistry(parts.writer, runtime, stated?.hasLeaps !== true);
+    this.#roster = new Roster({
+      ...{ writer: parts.writer, stores: this.#stores, regions: this.#regions.table },
+      maxReplicas: () => this.#requireCluster().maxPeerCount,
+      setMaxReplicas: (maxPeerCount) => this.#saveCluster({ ...this.#requireCluster(), maxPeerCount }),
+      schedulerVoters: () => options.members?.voterCount?.(),
+      retire: (storeId) => this.#retire(storeId),
+    });
     this.#refusedLeaders = new RefusedLeaders(runtime);
     this.placement = new Placement({
       ...{ runtime, stated, regions: this.#regions.table },
       stores: () => this.#stores.all(),
       settings: () => this.#kept.settings,
       attributesOf: (storeId) => this.#kept.attributesOf(storeId),
+      rosterRoleOf: (store) => this.#roster.roleOf(store),
       namespaces: () => this.#kept.namespaces,
       isHeld: (regionId) => this.#isHeld(regionId),
       tryAllocateId: () => parts.ids.tryAllocate(),
@@ -230,7 +242,26 @@ export class SchedulerCore {
     return this.#changes.run(async () => {
       this.#requireCluster();
       await this.#stores.put(store);
+      await this.#roster.takeInStores();
     });
+  }
+
+  /** A new id; for a new store at an address where the roster expects a member, that member's id. */
+  async allocateId(storeAddress = ''): Promise<number> {
+    const id = await this.ids.allocate();
+    return this.#roster.expectedAt(storeAddress) ?? id;
+  }
+
+  /** Makes a change to the member list of etcd's protocol, if the request has one, and returns the list. */
+  async roster(fields: RosterFields): Promise<schedulerpb.RosterResponse> {
+    this.#requireCluster();
+    const request = schedulerpb.RosterRequest.create(fields);
+    const { NoRosterChange, RemoveFromRoster } = schedulerpb.RosterChange;
+    const isQuestion = request.change === NoRosterChange;
+    const refusal = isQuestion ? undefined : await this.#changes.run(() => this.#roster.change(request));
+    if (request.change === RemoveFromRoster) await this.buryEmptyStores();
+    this.#writer.requireLeadership();
+    return schedulerpb.RosterResponse.create({ ...this.#roster.describe(), ...refusal });
   }
 
   getStore(storeId: number): StoreView | undefined {
@@ -259,19 +290,7 @@ export class SchedulerCore {
    * @throws {SchedulerError} with code `impossible` and what is in the way.
    */
   async retireStore(storeId: number): Promise<metapb.Store | undefined> {
-    await this.#changes.run(async () => {
-      const { maxPeerCount } = this.#requireCluster();
-      if (this.#stores.get(storeId)?.store.state === metapb.StoreState.Tombstone) return;
-      await this.#stores.remove(storeId, maxPeerCount, (store) =>
-        obstacleToRemoval(store, {
-          stores: this.#stores.all(),
-          regions: this.#regions.scan(noKey, noKey, Number.MAX_SAFE_INTEGER).map(({ region }) => region),
-          members: this.#members,
-          lostAfterMs: this.#config.storeDisconnectedAfterMs,
-        }),
-      );
-    });
-    this.placement.operators.cancelArrivals(storeId, `store ${storeId} is leaving`);
+    await this.#changes.run(() => this.#retire(storeId));
     await this.buryEmptyStores();
     return this.#stores.get(storeId)?.store;
   }
@@ -284,7 +303,9 @@ export class SchedulerCore {
   restoreStore(storeId: number): Promise<metapb.Store> {
     return this.#changes.run(async () => {
       this.#requireCluster();
-      return this.#stores.restore(storeId);
+      const store = await this.#stores.restore(storeId);
+      await this.#roster.takeInStores();
+      return store;
     });
   }
 
@@ -328,6 +349,9 @@ export class SchedulerCore {
     this.#requireCluster();
     this.#stores.heartbeat(stats);
     this.placement.pace.observe(stats);
+    if (stats.hasHistoryFamily !== true || this.#stores.get(stats.storeId)?.store.hasHistoryFamily === true) return;
+    // In turn with registrations, and durable before any store acts on it. After a failure the next heartbeat tries again.
+    this.#changes.run(() => this.#stores.markAsReadingHistory(stats.storeId)).catch(() => {});
   }
 
   getRegion(key: Uint8Array): RegionView | undefined {
@@ -526,14 +550,13 @@ export class SchedulerCore {
       if (cluster.id !== this.clusterId) {
         throw new SchedulerError('invalidArgument', `cluster.id is ${cluster.id}; this cluster is ${this.clusterId}`);
       }
-      if (cluster.maxPeerCount < 1 || cluster.maxPeerCount > 15) {
+      if (cluster.maxPeerCount < 1 || cluster.maxPeerCount > mostReplicas) {
         throw new SchedulerError(
           'invalidArgument',
-          `cluster.max_peer_count is ${cluster.maxPeerCount}; it must be 1 to 15`,
+          `cluster.max_peer_count is ${cluster.maxPeerCount}; it must be 1 to ${mostReplicas}`,
         );
       }
-      await this.#writer.write((batch) => batch.put(layoutKeys.cluster, metapb.Cluster.encode(cluster)));
-      this.#adopt(cluster);
+      await this.#saveCluster(cluster);
     });
   }
 
@@ -592,9 +615,31 @@ export class SchedulerCore {
       this.placement.coordinator.add(definition, isPaused);
     }
     await this.#stores.load(engine);
+    await this.#roster.load(engine);
     await this.#regions.load(engine);
     const ordered = await this.#keptOrders.load(engine, this.#runtime.clock.wallMs());
     for (const operator of ordered) this.placement.operators.resume(operator);
+  }
+
+  /** Marks a store as leaving, if the cluster can do without it. Runs within a change. */
+  async #retire(storeId: number): Promise<void> {
+    this.#requireCluster();
+    if (this.#stores.get(storeId)?.store.state === metapb.StoreState.Tombstone) return;
+    await this.#stores.remove(storeId, this.#roster.storesNeededBeside(storeId), (store) =>
+      obstacleToRemoval(store, {
+        stores: this.#stores.all(),
+        regions: this.#regions.scan(noKey, noKey, Number.MAX_SAFE_INTEGER).map(({ region }) => region),
+        members: this.#members,
+        lostAfterMs: this.#config.storeDisconnectedAfterMs,
+      }),
+    );
+    await this.#roster.followVoters();
+    this.placement.operators.cancelArrivals(storeId, `store ${storeId} is leaving`);
+  }
+
+  async #saveCluster(cluster: metapb.Cluster): Promise<void> {
+    await this.#writer.write((batch) => batch.put(layoutKeys.cluster, metapb.Cluster.encode(cluster)));
+    this.#adopt(cluster);
   }
 
   #adopt(cluster: metapb.Cluster): void {
@@ -607,6 +652,8 @@ export class SchedulerCore {
     this.#burial = this.#runtime.timers.every(buryEveryMs, () => {
       // The writer has told of a failure, and refuses everything from then on.
       this.buryEmptyStores().catch(() => {});
+      // A removal that is refused now is tried again.
+      for (const storeId of this.#roster.abandonedStores()) this.retireStore(storeId).catch(() => {});
     });
   }
 
@@ -642,7 +689,8 @@ export class SchedulerCore {
         `region ${regionId} has operator ${running.operator.id} under way (${what}); wait for it, or cancel it`,
       );
     }
-    const steps = planOrder(order, view, (storeId) => this.#stores.get(storeId));
+    const begun = this.placement.operators.nextAddedPeer(view);
+    const steps = planOrder(order, view, (storeId) => this.#stores.get(storeId), begun);
     const moved = movesLeaderOnly(order) ? 'leader' : 'region';
     return planOf(view, steps, [moved], {
       source: 'order',

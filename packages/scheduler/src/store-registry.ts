@@ -7,6 +7,7 @@ import {
   refuseTombstone,
   registeredLineage,
   SchedulerError,
+  usesHistoryFamily,
 } from '@flotilla/scheduler-client';
 import type { SchedulerConfig } from './config.ts';
 import { decodeNumber, decodeStored, encodeNumber, layoutKeys, storeLineageRange, storeRange } from './data-layout.ts';
@@ -100,11 +101,16 @@ export class StoreRegistry {
   /**
    * Adds a store or updates its address. An address belongs to the store that registered it last. Calls must not overlap.
    *
-   * @throws {SchedulerError} with code `storeTombstone`, or `storeOutdated` when the store has lived on in another directory.
+   * @throws {SchedulerError} with code `storeTombstone`, `storeOutdated` when the store has lived on in another directory, or
+   * `invalidArgument` when it cannot read the cluster's data.
    */
   async put(store: metapb.Store): Promise<void> {
     const known = this.#stores.get(store.id)?.store;
     const merged = { ...mergeStore(known, checkStore(store)), lineage: undefined };
+    if (store.hasHistoryFamily !== true && usesHistoryFamily([...this.#stores.values()].map((entry) => entry.store))) {
+      const message = `store ${store.id} is of an earlier version, which cannot read this cluster's data (format 5); upgrade it`;
+      throw new SchedulerError('invalidArgument', message);
+    }
     const lineage = this.#registerLineage(store);
     const displaced = this.#displacedBy(store);
     await this.#writer.write((batch) => {
@@ -163,6 +169,18 @@ export class StoreRegistry {
     return this.#changeState(store, Tombstone);
   }
 
+  /** Records that a store runs as `flotilla-etcd`. */
+  async markAsHoldingAll(storeId: number): Promise<void> {
+    const store = this.#requirePresent(storeId);
+    await this.#save({ ...store, etcdMember: metapb.EtcdMember.create({ ...store.etcdMember, holdsAllData: true }) });
+  }
+
+  /** Records that a store reads the family `history`, which a scheduler of an earlier version has dropped when the store registered. */
+  async markAsReadingHistory(storeId: number): Promise<void> {
+    const store = this.#require(storeId);
+    if (store.hasHistoryFamily !== true) await this.#save({ ...store, hasHistoryFamily: true });
+  }
+
   get(storeId: number): StoreView | undefined {
     const entry = this.#stores.get(storeId);
     return entry === undefined ? undefined : this.#view(entry);
@@ -185,10 +203,11 @@ export class StoreRegistry {
     this.#followLineage(stats);
     const change = Math.abs(stats.available - (entry.stats ?? stats).available);
     const spaceSwingBytes = Math.max(change, (entry.spaceSwingBytes ?? 0) * swingDecay);
-    // A scheduler of an earlier version has dropped the field when the store registered.
-    const isUpgraded = stats.hasCollections && entry.store.hasCollections !== true;
+    // A scheduler of an earlier version has dropped these fields when the store registered.
+    const { hasCollections, hasIndexes } = stats;
+    const isUpgraded = (hasCollections && !entry.store.hasCollections) || (hasIndexes && !entry.store.hasIndexes);
     this.#stores.set(stats.storeId, {
-      store: isUpgraded ? { ...entry.store, hasCollections: true } : entry.store,
+      store: isUpgraded ? { ...entry.store, hasCollections, hasIndexes } : entry.store,
       stats,
       heardAtMs: this.#clock.monotonicMs(),
       spaceSwingBytes,
@@ -208,11 +227,13 @@ export class StoreRegistry {
   }
 
   async #changeState(store: metapb.Store, state: metapb.StoreState): Promise<metapb.Store> {
-    if (store.state === state) return store;
-    const changed = { ...store, state };
-    await this.#writer.write((batch) => batch.put(layoutKeys.store(store.id), metapb.Store.encode(changed)));
-    this.remember(changed);
-    return changed;
+    return store.state === state ? store : this.#save({ ...store, state });
+  }
+
+  async #save(store: metapb.Store): Promise<metapb.Store> {
+    await this.#writer.write((batch) => batch.put(layoutKeys.store(store.id), metapb.Store.encode(store)));
+    this.remember(store);
+    return store;
   }
 
   /** Remembers a store's lineage at once, so that of two processes that register together only one is let in. */
@@ -225,7 +246,10 @@ export class StoreRegistry {
 
   #followLineage({ storeId, lineage }: schedulerpb.StoreStats): void {
     const known = this.#lineages.get(storeId) ?? { latest: 0, written: 0 };
-    const latest = this.#orSay(storeId, () => followLineage(known.latest, storeId, lineage));
+    const follow = () => followLineage(known.latest, storeId, lineage);
+    // A heartbeat that a later one has overtaken is refused too, but says nothing of a copy. Its store no longer waits for the answer.
+    const isOvertaken = lineage !== undefined && lineage.latest < known.latest;
+    const latest = isOvertaken ? follow() : this.#orSay(storeId, follow);
     const isDue = latest - known.written > maxLineageLagMs * lineageNumbersPerMs;
     this.#lineages.set(storeId, { latest, written: isDue ? latest : known.written });
     if (!isDue) return;

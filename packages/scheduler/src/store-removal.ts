@@ -7,6 +7,8 @@ export interface MemberPlaces {
   runsAt(address: string): boolean;
   /** Why the scheduler cannot do without the members at these addresses; `undefined` if it can. */
   obstacleToLeaving(addresses: readonly string[]): string | undefined;
+  /** How many members vote. */
+  voterCount?(): number;
 }
 
 /** The facts by which a removal is judged. */

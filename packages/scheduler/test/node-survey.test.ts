@@ -1,6 +1,6 @@
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { NodeSurvey, type OwnStanding } from '../src/index.ts';
+import { NodeSurvey, type OwnStanding, type Rival } from '../src/index.ts';
 
 const list = ['a:1', 'b:1', 'c:1'];
 const empty = { clusterId: 0, memberId: 0, isEmpty: true, givenUpClusterIds: [], addresses: [], isSettled: false };
@@ -12,7 +12,7 @@ function network() {
   function add(address: string, standing: Partial<OwnStanding> = {}, join = list, process = address) {
     const logger = createMemoryLogger();
     const runtime = { ...world.createRuntime(address, logger), random: world.random.fork(process) };
-    const heard: { way?: unknown; givenUpBy?: string } = {};
+    const heard: { way?: unknown; givenUpBy?: string; rival?: Rival } = {};
     const survey = new NodeSurvey({
       ...{ address, join, runtime },
       standing: () => ({ ...empty, isEmpty: standing.clusterId === undefined, ...standing }),
@@ -21,6 +21,7 @@ function network() {
         return card === undefined ? { type: 'silent', reason: 'down' } : { type: 'card', card };
       },
       onGivenUp: (by) => Object.assign(heard, { givenUpBy: by }),
+      onRival: (rival) => Object.assign(heard, { rival }),
     });
     surveys.set(address, survey);
     const keep = (way: unknown) => Object.assign(heard, { way });
@@ -84,6 +85,33 @@ test('a node that was given up learns of that, whichever side asks', async () =>
   await recovered.survey.round();
   await asking.survey.round();
   expect([asked.heard, asking.heard, recovered.heard]).toEqual([{ givenUpBy: 'a:1' }, { givenUpBy: 'a:1' }, {}]);
+});
+
+test('when two nodes of separate recoveries meet, all members of both clusters learn of it', async () => {
+  const { add, world } = network();
+  const clusterOf = (clusterId: number, addresses: string[]) =>
+    addresses.map((address, at) => add(address, { clusterId, memberId: at + 1, givenUpClusterIds: [7] }, addresses));
+  const nodes = [...clusterOf(8, ['a:1', 'a:2']), ...clusterOf(9, ['b:1', 'b:2'])];
+  for (const { survey } of nodes) await survey.round();
+  // A node without a member knows the origin of its cluster from the others alone.
+  const between = add('a:3', { clusterId: 8 }, ['a:1', 'b:1']);
+  await between.survey.round();
+  await between.survey.round();
+  await world.advance(1);
+  expect([...nodes, between].map(({ heard }) => heard.rival?.clusterId)).toEqual([9, 9, 8, 8, 9]);
+  expect(between.heard).toEqual({ rival: { address: 'b:1', clusterId: 9, originId: 7 } });
+});
+
+test('a cluster that was recovered twice has no rival in its former selves, nor in a stranger', async () => {
+  const { add } = network();
+  const latest = add('a:1', { clusterId: 9, givenUpClusterIds: [7, 8] }, ['b:1', 'c:1', 'd:1']);
+  const others = [
+    add('b:1', { clusterId: 8, givenUpClusterIds: [7] }, ['a:1']),
+    add('c:1', { clusterId: 7 }, ['a:1']),
+    add('d:1', { clusterId: 4, givenUpClusterIds: [3] }, ['a:1']),
+  ];
+  for (const { survey } of [latest, ...others]) await survey.round();
+  expect([latest, ...others].map(({ heard }) => heard)).toEqual([{}, { givenUpBy: 'a:1' }, { givenUpBy: 'a:1' }, {}]);
 });
 
 test('a clock that differs is warned of once', async () => {

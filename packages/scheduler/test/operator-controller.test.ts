@@ -60,6 +60,15 @@ describe('the replicas of a region', () => {
     expect(answer(core, report(region({ peers, confVer }))).changePeer).toBeUndefined();
   });
 
+  test('are not promoted on a store that was removed while its learner was being added', async () => {
+    const core = await clusterOf(4);
+    const added = answer(core, report(region())).changePeer!.peer!;
+    await core.retireStore(added.storeId);
+    expect(core.getStore(added.storeId)?.store.state).toBe(metapb.StoreState.Tombstone);
+    const { changePeer } = answer(core, report(region({ peers: [peer(101, 1), added], confVer: 2 })));
+    expect(changePeer).toMatchObject({ changeType: RemoveNode, peer: { id: added.id } });
+  });
+
   test('are not added to a store that falls silent first; another is chosen', async () => {
     const core = await clusterOf(2);
     expect(answer(core, report(region())).changePeer?.peer?.storeId).toBe(2);
@@ -171,6 +180,17 @@ describe('a person’s order', () => {
     const { operator } = await core.orderOperator(100, { type: 'addPeer', storeId: 4 });
     expect(core.getOperatorById(mending.operator.id)?.status).toBe(REPLACE);
     expect(answer(core, report(region())).changePeer?.peer).toEqual(learner(operator.id + 1, 4));
+  });
+
+  test('goes on with the peer that the checker has asked for on the same store', async () => {
+    const core = await clusterOf(2);
+    const asked = answer(core, report(region())).changePeer!.peer!;
+    const { operator } = await core.orderOperator(100, { type: 'addPeer', storeId: 2 });
+    const voter = peer(asked.id, 2);
+    const grown = region({ peers: [peer(101, 1), asked], confVer: 2 });
+    expect(answer(core, report(grown)).changePeer).toEqual({ peer: voter, changeType: AddNode });
+    answer(core, report(region({ peers: [peer(101, 1), voter], confVer: 3 })));
+    expect(core.getOperatorById(operator.id)?.status).toBe(SUCCESS);
   });
 
   test('ends when it takes too long, and when it is cancelled', async () => {

@@ -336,3 +336,17 @@ test('an operator is reported while it runs and after it ended', async () => {
   expect(core.cancelOperators(100)).toBe(64);
   expect(core.getOperator(100)?.status).toBe(schedulerpb.OperatorStatus.CANCEL);
 });
+
+test('warns of a copy of a store, but not of a heartbeat that was overtaken', async () => {
+  const logger = createMemoryLogger();
+  const { core } = await openCore({ ...runtime, logger }, disk);
+  await core.bootstrap(store(1), region());
+  const beat = async (latest: number, earlier: number) =>
+    core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, lineage: { latest, earlier: [earlier] } }));
+  await beat(10, 0);
+  await beat(20, 10);
+  await expect(beat(10, 0)).rejects.toMatchObject({ code: 'storeOutdated' });
+  expect(logger.messages('warn')).toEqual([]);
+  await expect(beat(30, 10)).rejects.toMatchObject({ code: 'storeOutdated' });
+  expect(logger.messages('warn')).toEqual(['a process was refused as a store']);
+});

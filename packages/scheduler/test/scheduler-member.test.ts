@@ -65,6 +65,12 @@ describe('the database of a scheduler without members', () => {
   });
 });
 
+test('a member that restarts before it has got the state still knows the cluster that invited it', async () => {
+  const members = [1, 2].map((memberId) => schedulerpb.Member.create({ memberId }));
+  await open({ clusterId: 5, memberId: 2, members });
+  expect((await open()).clusterId).toBe(5);
+});
+
 test('a member whose database turns out damaged fails, and still tells what it knew', async () => {
   const member = await open();
   await world.runUntil(() => member.core !== undefined, 10_000);

@@ -133,3 +133,20 @@ test('the explanation of a region names a silent store, and how to have its repl
   checkReplicas(core.getRegionById(100)!, core.placement.view(), (note) => notes.push(note()));
   expect(notes).toEqual([expect.stringMatching(/^store 3 does not answer; .* flotilla store remove 3$/)]);
 });
+
+test('a store of an earlier version joins only until all stores read the family `history`', async () => {
+  const [runtime, disk] = [new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk()];
+  const { core, engine } = await openCore(runtime, disk);
+  await core.bootstrap(store(1), region());
+  await core.putStore({ ...store(2), hasHistoryFamily: true });
+  await core.putStore(store(3));
+  await core.putStore({ ...store(3), hasHistoryFamily: true });
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, hasHistoryFamily: true }));
+  await expect(core.putStore(store(4))).rejects.toThrow('store 4 is of an earlier version');
+  await core.putStore({ ...store(4), hasHistoryFamily: true });
+  // Store 1 is down when the scheduler starts again.
+  await core.close();
+  await engine.close();
+  const { core: next } = await openCore(runtime, disk);
+  await expect(next.putStore(store(5))).rejects.toThrow('store 5 is of an earlier version');
+});

@@ -3,7 +3,7 @@ import { compareKeys } from '@flotilla/region';
 import type { FramePreference } from '@flotilla/rpc/client';
 import type { Links, Runtime } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
-import type { BootstrapOutcome, RegionWithLeader, SchedulerClient } from '../scheduler-client.ts';
+import type { BootstrapOutcome, RegionWithLeader, RosterFields, SchedulerClient } from '../scheduler-client.ts';
 import { isSchedulerError, SchedulerError } from '../scheduler-error.ts';
 import { checkSplitCount } from '../split-exchange.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
@@ -14,7 +14,7 @@ import {
 } from './grpc-client-config.ts';
 import { type HeartbeatCounts, HeartbeatStream } from './heartbeat-stream.ts';
 import { learnClusterId } from './learn-cluster-id.ts';
-import { SchedulerConnection } from './scheduler-connection.ts';
+import { type CallOptions, SchedulerConnection } from './scheduler-connection.ts';
 import { TimestampStream } from './timestamp-stream.ts';
 
 /** Options of `GrpcSchedulerClient.connect`. */
@@ -41,6 +41,8 @@ export interface GrpcSchedulerClientOptions {
 
 /** A request without its header, which the client adds. */
 type Body<Request> = Partial<Omit<Request, 'header'>>;
+
+const routine = { isRoutine: true };
 
 /** Regions in one answer to a scan; longer scans take several calls. */
 const regionsPerPage = 1024;
@@ -92,7 +94,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
   static resume(options: GrpcSchedulerClientOptions, clusterId: number): GrpcSchedulerClient {
     const { endpoints, runtime } = options;
     const config = resolveGrpcSchedulerClientConfig(options.config);
-    const connection = new SchedulerConnection(endpoints, runtime, config);
+    const connection = new SchedulerConnection(endpoints, runtime, config, { framesForRoutine: true });
     connection.followMembers(clusterId);
     return new GrpcSchedulerClient(connection, runtime, config);
   }
@@ -148,8 +150,8 @@ export class GrpcSchedulerClient implements SchedulerClient {
     return (await this.#ask(schedulerpb.Scheduler.isBootstrapped, {}, signal)).bootstrapped;
   }
 
-  async allocId(signal?: AbortSignal): Promise<number> {
-    return (await this.#ask(schedulerpb.Scheduler.allocID, {}, signal)).id;
+  async allocId(signal?: AbortSignal, storeAddress = ''): Promise<number> {
+    return (await this.#ask(schedulerpb.Scheduler.allocID, { storeAddress }, signal)).id;
   }
 
   async allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
@@ -175,7 +177,12 @@ export class GrpcSchedulerClient implements SchedulerClient {
 
   async getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]> {
     const request = { excludeTombstoneStores: false };
-    return (await this.#ask(schedulerpb.Scheduler.getAllStores, request, signal)).stores;
+    return (await this.#ask(schedulerpb.Scheduler.getAllStores, request, signal, routine)).stores;
+  }
+
+  roster(fields: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse> {
+    const request = schedulerpb.RosterRequest.create({ ...fields, header: { clusterId: this.clusterId } });
+    return this.#ask(schedulerpb.Scheduler.roster, request, signal, fields.change ? {} : routine);
   }
 
   async getRegion(key: Uint8Array, signal?: AbortSignal): Promise<RegionWithLeader | undefined> {
@@ -225,7 +232,7 @@ export class GrpcSchedulerClient implements SchedulerClient {
   }
 
   async storeHeartbeat(stats: schedulerpb.StoreStats, signal?: AbortSignal): Promise<void> {
-    await this.#ask(schedulerpb.Scheduler.storeHeartbeat, { stats }, signal);
+    await this.#ask(schedulerpb.Scheduler.storeHeartbeat, { stats }, signal, routine);
   }
 
   regionHeartbeat(heartbeat: schedulerpb.RegionHeartbeatRequest): void {
@@ -244,9 +251,10 @@ export class GrpcSchedulerClient implements SchedulerClient {
     method: MethodDefinition<Request, Response>,
     body: Body<Request>,
     signal: AbortSignal | undefined,
+    options: Pick<CallOptions, 'isRoutine'> = {},
   ): Promise<Response> {
     const request = { header: { clusterId: this.clusterId }, ...body } as Request;
-    return this.#connection.callRepeatedly(method, request, { signal, clusterId: this.clusterId });
+    return this.#connection.callRepeatedly(method, request, { ...options, signal, clusterId: this.clusterId });
   }
 
   #bootstrapRequest(store: metapb.Store, region: metapb.Region): schedulerpb.BootstrapRequest {

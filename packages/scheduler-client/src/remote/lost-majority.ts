@@ -1,4 +1,6 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { schedulerpb } from '@flotilla/protocol';
+import { askByAnyWay } from '@flotilla/rpc/client';
+import { Deadline, type Runtime } from '@flotilla/runtime';
 import { memberAddresses } from '../member-address.ts';
 import { resolveGrpcSchedulerClientConfig } from './grpc-client-config.ts';
 import { SchedulerConnection } from './scheduler-connection.ts';
@@ -11,31 +13,45 @@ export interface LostMajority {
   readonly silent: readonly string[];
 }
 
-/** Asks the endpoints, and then the members that they name. Needs no leader. `undefined` if a majority answers, or nobody does. */
+/** How long members that seem silent are asked again while a node still names a leader, and the pause between the rounds. */
+const doubtMs = 5_000;
+const askAgainMs = 200;
+
+/**
+ * Asks the endpoints, and then the members that they name. Needs no leader. `undefined` if a majority answers, or nobody does.
+ *
+ * A node that names a leader has either not missed it yet, or the fault lies between this process and the members. Only time tells which.
+ */
 export async function findLostMajority(
   endpoints: readonly string[],
   runtime: Runtime,
   signal?: AbortSignal,
 ): Promise<LostMajority | undefined> {
-  const connection = connectBriefly(endpoints, runtime);
-  const askAll = (addresses: readonly string[]) =>
-    Promise.all(addresses.map((address) => connection.askMembers(address, signal)));
-  try {
-    const known = (await askAll(endpoints)).find((answer) => answer !== undefined);
-    const clusterId = known?.header?.clusterId ?? 0;
-    const addresses = memberAddresses(known?.members ?? []);
-    const answers = await askAll(addresses);
-    const answering = addresses.filter((_, at) => answers[at]?.header?.clusterId === clusterId);
-    // A sole member may advertise an address that does not work from here, and one of two is the only voter if it leads.
-    const isLed =
-      addresses.length <= 2 &&
-      known?.leader !== undefined &&
-      (addresses.length === 1 || answering.includes(memberAddresses([known.leader])[0] ?? ''));
-    if (known === undefined || isLed || 2 * answering.length > addresses.length) return undefined;
-    return { clusterId, answering, silent: addresses.filter((address) => !answering.includes(address)) };
-  } finally {
-    connection.close();
+  using questions = new MemberQuestions(endpoints, runtime, signal);
+  using doubt = new Deadline(runtime, { signal, timeoutMs: doubtMs });
+  for (;;) {
+    const known = (await questions.askAll(endpoints)).find((answer) => answer !== undefined);
+    if (known === undefined) return undefined;
+    const lost = judgeMajority(known, await questions.askAll(memberAddresses(known.members)));
+    if (lost === undefined || known.leader === undefined || doubt.ended !== undefined) return lost;
+    await runtime.timers.sleep(askAgainMs);
   }
+}
+
+/** `answers` are those of the members that `known` lists, in their order. */
+function judgeMajority(
+  { header, leader, members }: schedulerpb.GetMembersResponse,
+  answers: readonly (schedulerpb.GetMembersResponse | undefined)[],
+): LostMajority | undefined {
+  const clusterId = header?.clusterId ?? 0;
+  const addresses = memberAddresses(members);
+  const answering = addresses.filter((_, at) => answers[at]?.header?.clusterId === clusterId);
+  // A sole member may advertise an address that does not work from here. Of an even number of members one need not vote.
+  const isLed =
+    leader !== undefined &&
+    (addresses.length === 1 || (addresses.length % 2 === 0 && answering.includes(memberAddresses([leader])[0] ?? '')));
+  if (isLed || 2 * answering.length > addresses.length) return undefined;
+  return { clusterId, answering, silent: addresses.filter((address) => !answering.includes(address)) };
 }
 
 /** The cluster that each address names; `undefined` for an address that names none. Needs no leader. */
@@ -44,17 +60,83 @@ export async function clusterIdsAt(
   runtime: Runtime,
   signal?: AbortSignal,
 ): Promise<(number | undefined)[]> {
-  if (addresses.length === 0) return [];
-  const connection = connectBriefly(addresses, runtime);
-  const answers = await Promise.all(addresses.map((address) => connection.askMembers(address, signal)));
-  connection.close();
-  return answers.map((answer) => answer?.header?.clusterId);
+  return (await clustersAt(addresses, runtime, signal)).map((cluster) => cluster?.clusterId);
 }
 
-function connectBriefly(endpoints: readonly string[], runtime: Runtime): SchedulerConnection {
-  return new SchedulerConnection(endpoints, runtime, resolveGrpcSchedulerClientConfig({ requestTimeoutMs: 1_500 }), {
-    prefersFrames: true,
+/** A cluster as one of its processes describes it. */
+export interface ClusterAt {
+  readonly clusterId: number;
+  /** The clusters that it was restored or recovered from. */
+  readonly formerClusterIds: readonly number[];
+  /** How many nodes are founding it; 0 once that is over. */
+  readonly foundingNodes: number;
+}
+
+/** As `clusterIdsAt`, with more about each cluster. */
+export async function clustersAt(
+  addresses: readonly string[],
+  runtime: Runtime,
+  signal?: AbortSignal,
+): Promise<(ClusterAt | undefined)[]> {
+  if (addresses.length === 0) return [];
+  using questions = new MemberQuestions(addresses, runtime, signal);
+  return (await questions.askAll(addresses)).map((answer) => {
+    const { formerClusterIds = [], foundingNodes = 0, header } = answer ?? {};
+    return header && { clusterId: header.clusterId, formerClusterIds, foundingNodes };
   });
+}
+
+/** What is left of a cluster at its addresses. A cluster must not be recovered while it runs or has a successor. */
+export interface Survivors {
+  /** The addresses at which the cluster still runs. */
+  readonly running: readonly string[];
+  /** An address of a cluster that was restored or recovered from it. */
+  readonly successor: string | undefined;
+  readonly silent: readonly string[];
+}
+
+/** Asks each of a cluster's addresses once what runs there. */
+export async function findSurvivors(
+  clusterId: number,
+  known: readonly string[],
+  runtime: Runtime,
+  signal?: AbortSignal,
+): Promise<Survivors> {
+  const addresses = [...new Set(known)];
+  const clusters = await clustersAt(addresses, runtime, signal);
+  return {
+    running: addresses.filter((_, at) => clusters[at]?.clusterId === clusterId),
+    successor: addresses.find((_, at) => clusters[at]?.formerClusterIds.includes(clusterId)),
+    silent: addresses.filter((_, at) => clusters[at] === undefined),
+  };
+}
+
+/** Asks addresses for their cluster and its members, with short time limits. */
+class MemberQuestions implements Disposable {
+  readonly #connection: SchedulerConnection;
+  readonly #runtime: Runtime;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(endpoints: readonly string[], runtime: Runtime, signal: AbortSignal | undefined) {
+    const config = resolveGrpcSchedulerClientConfig({ requestTimeoutMs: 1_500 });
+    this.#connection = new SchedulerConnection(endpoints, runtime, config, { prefersFrames: true });
+    this.#runtime = { ...runtime, links: this.#connection.links };
+    this.#signal = signal;
+  }
+
+  askAll(addresses: readonly string[]): Promise<(schedulerpb.GetMembersResponse | undefined)[]> {
+    const signal = this.#signal;
+    return Promise.all(
+      addresses.map((address) => {
+        const ask = () => this.#connection.askMembers(address, signal);
+        return askByAnyWay({ address, ask, isAnswer: (answer) => answer !== undefined, signal }, this.#runtime);
+      }),
+    );
+  }
+
+  [Symbol.dispose](): void {
+    this.#connection.close();
+  }
 }
 
 /** A lost majority for people: what is wrong, and the next step. */

@@ -196,13 +196,13 @@ export class OperatorClient implements AsyncDisposable {
 
   /**
    * Asks for a member at an address to be added; or, with the id of one that exists, tells where it is now. The answer names no member
-   * when it was to be added only `ifNeeded`, and there are enough.
+   * when it was to be added only `ifNeeded`, and none is wanted at the address.
    *
    * @throws {SchedulerError} with code `impossible` when another member is alive at the address.
    */
   async addMember(fields: MemberFields, signal?: AbortSignal): Promise<flotillapb.AddMemberResponse> {
     const answer = await this.#ask(flotillapb.Members.addMember, fields, signal);
-    this.#connection.learn({ members: answer.members, leader: undefined });
+    if (answer.members.length > 0) this.#connection.learn({ members: answer.members, leader: undefined });
     return answer;
   }
 

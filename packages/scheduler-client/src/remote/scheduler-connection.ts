@@ -24,6 +24,19 @@ export interface CallOptions {
   readonly waitForReady?: boolean;
   /** Leaves frames aside. Only the trailers of gRPC tell that a refused call had no effect, which a call needs that must not run twice. */
   readonly overGrpc?: boolean;
+  /** Whether the call is made every few seconds, for as long as a node runs. It must do no harm when it is repeated. */
+  readonly isRoutine?: boolean;
+}
+
+/** Which calls go over frames. */
+export interface SchedulerTransport {
+  /** That of each member's `Connection`. */
+  readonly prefersFrames?: FramePreference | undefined;
+  /**
+   * Sends routine calls, and no others, over frames to a member that has answered one over gRPC. gRPC needs several times the CPU for a
+   * call, which is felt in an idle node.
+   */
+  readonly framesForRoutine?: boolean;
 }
 
 /** How one request is sent to one address. */
@@ -35,6 +48,9 @@ interface SendOptions extends Omit<CallOptions, 'clusterId'> {
 
 /** How often the member list is refreshed, unless the configuration says otherwise. */
 const defaultMemberRefreshMs = 5000;
+
+/** How often routine calls try frames with a member. They always fail with a scheduler that knows only gRPC. */
+const framesRetryMs = 30_000;
 
 /** The longest pause where several members are known: it is for as long as they take to elect one. */
 const mostElectionPauseMs = 200;
@@ -51,6 +67,9 @@ export class SchedulerConnection {
   /** By endpoint. */
   readonly #connections = new Map<string, Connection>();
   readonly #prefersFrames: FramePreference;
+  readonly #framesForRoutine: boolean;
+  /** By endpoint. */
+  readonly #framesRetryAtMs = new Map<string, number>();
   readonly #runtime: Runtime;
   readonly #config: ResolvedClientConfig;
   readonly #closing = new AbortController();
@@ -58,16 +77,12 @@ export class SchedulerConnection {
   /** The cluster that is followed, and behind it those that it has taken the place of. */
   #clusterIds: readonly number[] = [];
 
-  /**
-   * `prefersFrames` is that of each member's `Connection`.
-   *
-   * @throws {SchedulerError} with code `invalidArgument` when an endpoint is not `host:port`.
-   */
+  /** @throws {SchedulerError} with code `invalidArgument` when an endpoint is not `host:port`. */
   constructor(
     endpoints: readonly string[],
     runtime: Runtime,
     config: ResolvedClientConfig,
-    { prefersFrames = false }: { readonly prefersFrames?: FramePreference | undefined } = {},
+    { framesForRoutine = false, prefersFrames = false }: SchedulerTransport = {},
   ) {
     this.#endpoints = new SchedulerEndpoints(endpoints);
     this.links = runtime.links ?? new LinkWatcher({ relays: () => this.#endpoints.candidates, runtime });
@@ -75,6 +90,7 @@ export class SchedulerConnection {
     this.#runtime = { ...runtime, links: this.links };
     this.#config = config;
     this.#prefersFrames = prefersFrames;
+    this.#framesForRoutine = framesForRoutine;
   }
 
   /** The endpoint in use. */
@@ -151,6 +167,7 @@ export class SchedulerConnection {
       address,
       signal,
       isRefresh: true,
+      isRoutine: true,
     }).catch(() => undefined);
   }
 
@@ -282,7 +299,8 @@ export class SchedulerConnection {
     request: Request,
     options: SendOptions,
   ): Promise<Response> {
-    const { address, isRefresh = false, overGrpc = false, signal } = options;
+    const { address, isRefresh = false, isRoutine = false, signal } = options;
+    const overGrpc = options.overGrpc === true || (this.#framesForRoutine && !isRoutine);
     if (this.isClosed) throw this.#stopError(signal, undefined);
     const connection = this.#connectionTo(address);
     // Where there are other members, the next one is asked rather than waited for a connection.
@@ -296,7 +314,14 @@ export class SchedulerConnection {
       waitForReady,
     });
     this.#underWay -= 1;
-    if (outcome.type === 'answered') return outcome.response;
+    if (outcome.type === 'answered') {
+      if (isRoutine && !wasFramed) this.#tryFrames(connection);
+      return outcome.response;
+    }
+    // Frames tell less of a refusal: they name no leader, and have another status for a server that starts or stops.
+    if (this.#framesForRoutine && wasFramed && outcome.type === 'refused') {
+      return this.#send(method, request, { ...options, overGrpc: true });
+    }
     const { cause } = outcome;
     if (this.isClosed || signal?.aborted === true) throw this.#stopError(signal, cause);
     const failure =
@@ -306,6 +331,13 @@ export class SchedulerConnection {
     // Over frames a member cannot name the leader, so it is asked once more, over gRPC.
     if (!isRefresh && !(wasFramed && outcome.type === 'refused')) this.rotate(address, cause);
     throw failure;
+  }
+
+  #tryFrames(connection: Connection): void {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    if (!this.#framesForRoutine || nowMs < (this.#framesRetryAtMs.get(connection.address) ?? nowMs)) return;
+    this.#framesRetryAtMs.set(connection.address, nowMs + framesRetryMs);
+    connection.resumeFrames();
   }
 
   #connectionTo(address: string): Connection {

@@ -94,8 +94,13 @@ export class SchedulerThreadHandler {
     const controller = new AbortController();
     this.#underWay.set(id, controller);
     try {
-      const answer = await performCall(this.#requireClient(), call, controller.signal);
-      post({ type: 'answered', id, answer: withOwnBytes(answer ?? undefined) });
+      const [client, { signal }] = [this.#requireClient(), controller];
+      if (call.type === 'roster') {
+        post({ type: 'roster', id, answer: withOwnBytes(await client.roster?.(call.request, signal)) });
+      } else {
+        const answer = await performCall(client, call, signal);
+        post({ type: 'answered', id, answer: withOwnBytes(answer ?? undefined) });
+      }
     } catch (error) {
       post({ type: 'failed', id, error: flattenSchedulerError(error) });
     } finally {

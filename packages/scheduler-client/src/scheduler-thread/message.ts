@@ -1,7 +1,7 @@
 import type { metapb, schedulerpb } from '@flotilla/protocol';
 import type { CertificatePlace, LogLevel } from '@flotilla/runtime';
 import type { GrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
-import type { SchedulerClient } from '../scheduler-client.ts';
+import type { RosterFields, SchedulerClient } from '../scheduler-client.ts';
 import type { SchedulerErrorCode } from '../scheduler-error.ts';
 
 /** The startup data of the thread. */
@@ -20,13 +20,14 @@ export interface SchedulerThreadData {
 export type SchedulerCall =
   | { readonly type: 'bootstrap'; readonly store: metapb.Store; readonly region: metapb.Region }
   | { readonly type: 'isBootstrapped' }
-  | { readonly type: 'allocId' }
+  | { readonly type: 'allocId'; readonly storeAddress?: string | undefined }
   | { readonly type: 'allocateTimestamps'; readonly count: number }
   | { readonly type: 'getGcSafePoint' }
   | { readonly type: 'updateGcSafePoint'; readonly safePoint: number }
   | { readonly type: 'putStore'; readonly store: metapb.Store }
   | { readonly type: 'getStore'; readonly storeId: number }
   | { readonly type: 'getAllStores' }
+  | { readonly type: 'roster'; readonly request: RosterFields }
   | { readonly type: 'getRegion'; readonly key: Uint8Array }
   | { readonly type: 'getRegionById'; readonly regionId: number }
   | {
@@ -44,7 +45,8 @@ export type SchedulerAnswers = {
   readonly [Type in SchedulerCall['type']]: Awaited<ReturnType<Required<SchedulerClient>[Type]>>;
 };
 
-type SchedulerAnswer = SchedulerAnswers[keyof SchedulerAnswers];
+/** The answer to any call but `roster`. */
+export type SchedulerAnswer = SchedulerAnswers[Exclude<keyof SchedulerAnswers, 'roster'>];
 
 /** A `SchedulerError` as it crosses. */
 export interface PlainSchedulerError {
@@ -71,6 +73,8 @@ export type FromSchedulerThread =
   /** The schedulers cannot be used, and trying again does not help. */
   | { readonly type: 'refused'; readonly error: PlainSchedulerError }
   | { readonly type: 'answered'; readonly id: number; readonly answer: Exclude<SchedulerAnswer, void> | undefined }
+  /** The answer to `roster`. It is a message of its own, because released programs know all the types of an `answered` one. */
+  | { readonly type: 'roster'; readonly id: number; readonly answer: schedulerpb.RosterResponse | undefined }
   | { readonly type: 'failed'; readonly id: number; readonly error: PlainSchedulerError }
   /** The last batch of heartbeats is in the queue of the thread's stream. */
   | { readonly type: 'taken' }

@@ -1,21 +1,21 @@
 import { unreachable } from '@flotilla/runtime';
 import type { SchedulerClient } from '../scheduler-client.ts';
 import { timestampCallsOf } from '../timestamp-calls.ts';
-import type { SchedulerAnswers, SchedulerCall } from './message.ts';
+import type { SchedulerAnswer, SchedulerCall } from './message.ts';
 
 /** Makes a call on the thread's own client. */
 export async function performCall(
   client: SchedulerClient,
-  call: SchedulerCall,
+  call: Exclude<SchedulerCall, { type: 'roster' }>,
   signal: AbortSignal,
-): Promise<SchedulerAnswers[keyof SchedulerAnswers]> {
+): Promise<SchedulerAnswer> {
   switch (call.type) {
     case 'bootstrap':
       return client.bootstrap(call.store, call.region, signal);
     case 'isBootstrapped':
       return client.isBootstrapped(signal);
     case 'allocId':
-      return client.allocId(signal);
+      return client.allocId(signal, call.storeAddress);
     case 'allocateTimestamps':
       return timestampCallsOf(client).allocateTimestamps(call.count, signal);
     case 'getGcSafePoint':

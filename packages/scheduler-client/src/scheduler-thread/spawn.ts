@@ -19,6 +19,9 @@ export interface SchedulerThreadEvents {
 /** Starts a thread. */
 export type SpawnSchedulerThread = (data: SchedulerThreadData, events: SchedulerThreadEvents) => SchedulerThread;
 
+/** The thread keeps little, and V8 would let its young generation grow to many times that. */
+const resourceLimits = { maxYoungGenerationSizeMb: 3 };
+
 /** Starts a worker thread that runs the compiled entry, or another one that serves the same messages. */
 export function spawnSchedulerThread(
   data: SchedulerThreadData,
@@ -26,7 +29,7 @@ export function spawnSchedulerThread(
   entry: URL = new URL('../../dist/scheduler-thread/entry.bundle.js', import.meta.url),
 ): SchedulerThread {
   // Without the flags of this process: loaders and test conditions have no place in a compiled entry.
-  const thread = new Worker(entry, { name: 'scheduler', workerData: data, execArgv: [] });
+  const thread = new Worker(entry, { name: 'scheduler', workerData: data, execArgv: [], resourceLimits });
   thread.on('message', (message: FromSchedulerThread) => events.onMessage(message));
   thread.on('messageerror', (cause) => events.onEnd(cause));
   thread.on('error', (cause) => events.onEnd(cause));

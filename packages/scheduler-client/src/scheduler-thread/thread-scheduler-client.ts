@@ -2,7 +2,13 @@ import type { metapb, schedulerpb } from '@flotilla/protocol';
 import { assert, type Runtime, unreachable, untilAborted } from '@flotilla/runtime';
 import { type Observable, Subject } from 'rxjs';
 import { type GrpcSchedulerClientConfig, resolveGrpcSchedulerClientConfig } from '../remote/grpc-client-config.ts';
-import type { BootstrapOutcome, RegionWithLeader, SchedulerClient, SchedulerWorkerStats } from '../scheduler-client.ts';
+import type {
+  BootstrapOutcome,
+  RegionWithLeader,
+  RosterFields,
+  SchedulerClient,
+  SchedulerWorkerStats,
+} from '../scheduler-client.ts';
 import { cancelledError, refuseIfAborted, SchedulerError } from '../scheduler-error.ts';
 import { CallTable } from './call-table.ts';
 import { HeartbeatBatches } from './heartbeat-batches.ts';
@@ -147,8 +153,8 @@ export class ThreadSchedulerClient implements SchedulerClient {
     return this.#calls.make<'isBootstrapped'>({ type: 'isBootstrapped' }, signal);
   }
 
-  allocId(signal?: AbortSignal): Promise<number> {
-    return this.#calls.make<'allocId'>({ type: 'allocId' }, signal);
+  allocId(signal?: AbortSignal, storeAddress?: string): Promise<number> {
+    return this.#calls.make<'allocId'>({ type: 'allocId', storeAddress }, signal);
   }
 
   allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
@@ -173,6 +179,10 @@ export class ThreadSchedulerClient implements SchedulerClient {
 
   getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]> {
     return this.#calls.make<'getAllStores'>({ type: 'getAllStores' }, signal);
+  }
+
+  roster(request: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse> {
+    return this.#calls.make<'roster'>({ type: 'roster', request }, signal);
   }
 
   getRegion(key: Uint8Array, signal?: AbortSignal): Promise<RegionWithLeader | undefined> {
@@ -239,6 +249,7 @@ export class ThreadSchedulerClient implements SchedulerClient {
         this.#opening?.reject(reviveSchedulerError(message.error));
         return;
       case 'answered':
+      case 'roster':
         this.#calls.answer(message.id, message.answer);
         return;
       case 'failed':

@@ -6,8 +6,10 @@ import type { ClusterView } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { may } from '../view/store-standing.ts';
 import type { Notes } from './notes.ts';
+import { isOnLearnerStore } from './roster-rules.ts';
 
 const { Voter, Learner, DemotingVoter, IncomingVoter } = metapb.PeerRole;
+const { Offline, Tombstone } = metapb.StoreState;
 
 /** Ends a joint change of membership that was left behind; leadership passes first if the leader is being demoted. */
 export function checkJoint(region: RegionView, view: ClusterView, notes: Notes): OperatorPlan | undefined {
@@ -29,9 +31,17 @@ export function checkJoint(region: RegionView, view: ClusterView, notes: Notes):
 }
 
 /** Makes a voter of a learner that has caught up. */
-export function checkLearners(region: RegionView, _view: ClusterView, notes: Notes): OperatorPlan | undefined {
+export function checkLearners(region: RegionView, view: ClusterView, notes: Notes): OperatorPlan | undefined {
   for (const peer of region.region.peers) {
     if (peer.role !== Learner) continue;
+    if (isOnLearnerStore(peer, view)) {
+      notes(() => `store ${peer.storeId} is a learner until \`etcdctl member promote\` makes it a voter`);
+      continue;
+    }
+    if (isStranded(peer, view)) {
+      notes(() => `the learner on store ${peer.storeId} is not promoted, because that store is leaving`);
+      continue;
+    }
     const isDown = region.downPeers.some((down) => down.peer?.id === peer.id);
     if (isDown || hasPeer(region.pendingPeers, peer)) {
       notes(() => `the learner on store ${peer.storeId} ${isDown ? 'does not answer' : 'is catching up'}`);
@@ -42,6 +52,15 @@ export function checkLearners(region: RegionView, _view: ClusterView, notes: Not
     return planOf(region, steps, ['region'], { source: 'learner-checker', reason, kind: 'replica' });
   }
   return undefined;
+}
+
+/**
+ * Whether a peer is a learner on a store that was removed, or that is leaving and has fallen silent. A leader may add such a learner after
+ * its store was found empty. As a voter it would cost the region its majority, although it may look caught up for a long time.
+ */
+export function isStranded({ role, storeId }: metapb.Peer, view: ClusterView): boolean {
+  const store = role === Learner ? view.stores.get(storeId) : undefined;
+  return store?.state === Tombstone || (store?.state === Offline && store.isDisconnected);
 }
 
 /** Moves a replica that stands outside its region's namespace back into it. */

@@ -5,9 +5,11 @@ import type { RegionView } from '../view/region-view.ts';
 import { isolationScore, regionScore } from '../view/score.ts';
 import { isDown } from '../view/store-standing.ts';
 import { bestStoreFor } from './best-store.ts';
+import { isStranded } from './member-checkers.ts';
 import type { Notes } from './notes.ts';
+import { dropLeavingMember, isOnLearnerStore, supplyLearner } from './roster-rules.ts';
 
-const { Up } = metapb.StoreState;
+const { Offline, Up } = metapb.StoreState;
 const source = 'replica-checker';
 
 /** One reason to change the replicas of a region; the first that brings a plan decides. */
@@ -25,7 +27,7 @@ export function checkReplicas(region: RegionView, view: ClusterView, notes: Note
   }
   const isHeld = view.isHeld(region.region.id);
   if (isHeld) notes(() => 'a manual operator ran recently, so the number of replicas is left as it is');
-  const rules = isHeld ? repairs : [...repairs, makeUp, removeExtra, relocate];
+  const rules = isHeld ? repairs : [...repairs, makeUp, removeExtra, supplyLearner, relocate];
   for (const rule of rules) {
     const plan = rule(region, view, notes);
     if (plan !== undefined) return plan;
@@ -67,12 +69,12 @@ const replaceDown: Rule = (region, view, notes) => {
 const replaceLeaving: Rule = (region, view, notes) => {
   const { peers } = region.region;
   if (!view.settings.replaceOfflineReplica) return undefined;
-  const stranded = peers.find((peer) => isStranded(peer, region, view));
+  const stranded = peers.find((peer) => isStranded(peer, view));
   if (stranded !== undefined) {
     const reason = `store ${stranded.storeId} is leaving, and has only a learner`;
     return planRemoval(region, stranded, { source, reason, kind: 'replica', priority: 'high' }, view);
   }
-  if (peers.some(isLearner)) return undefined;
+  if (peers.some((peer) => isLearner(peer) && !isOnLearnerStore(peer, view))) return undefined;
   for (const peer of peers) {
     const store = view.stores.get(peer.storeId) as StoreFigures;
     if (store.state === Up) continue;
@@ -83,7 +85,7 @@ const replaceLeaving: Rule = (region, view, notes) => {
 };
 
 const makeUp: Rule = (region, view, notes) => {
-  const { peers } = region.region;
+  const peers = region.region.peers.filter((peer) => !isOnLearnerStore(peer, view));
   const { maxReplicas, makeUpReplica } = view.settings;
   if (!makeUpReplica || peers.length >= maxReplicas) return undefined;
   notes(() => `it has ${peers.length} of ${maxReplicas} replicas`);
@@ -97,6 +99,9 @@ const removeExtra: Rule = (region, view, notes) => {
   const voters = region.region.peers.filter((peer) => !isLearner(peer));
   const { maxReplicas, removeExtraReplica } = view.settings;
   if (!removeExtraReplica || voters.length <= maxReplicas) return undefined;
+  // A leaving leader that has found no heir yet is the extra replica.
+  if (view.settings.replaceOfflineReplica && view.stores.get(region.leader?.storeId ?? 0)?.state === Offline)
+    return undefined;
   const reason = `it has ${voters.length} replicas instead of ${maxReplicas}`;
   notes(() => reason);
   return planRemoval(region, worstOf(voters, region, view).peer, { source, kind: 'replica', reason }, view);
@@ -115,7 +120,7 @@ const relocate: Rule = (region, view, notes) => {
   return planMoves(region, [{ from: peer.storeId, to: store.id }], { source, kind: 'replica', reason }, view);
 };
 
-const repairs: readonly Rule[] = [replaceDown, replaceLeaving];
+const repairs: readonly Rule[] = [dropLeavingMember, replaceDown, replaceLeaving];
 
 function replace(
   region: RegionView,
@@ -137,12 +142,6 @@ function replace(
   // A lost learner beside enough voters needs no successor. Left there, it would keep the region from merging and its store from going.
   const isSpare = isLearner(peer) && voters.length === view.settings.maxReplicas;
   return isSpare ? planRemoval(region, peer, motive, view) : undefined;
-}
-
-/** Whether a peer is a learner that lags on a leaving store which has fallen silent. The other replicas would wait for it in vain. */
-function isStranded(peer: metapb.Peer, { pendingPeers }: RegionView, view: ClusterView): boolean {
-  const { isDisconnected, state } = view.stores.get(peer.storeId) as StoreFigures;
-  return isLearner(peer) && state !== Up && isDisconnected && pendingPeers.some(({ id }) => id === peer.id);
 }
 
 /** The voter that stands worst: the lowest isolation from the others, and of equals the fullest store. */

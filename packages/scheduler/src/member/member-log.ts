@@ -21,6 +21,8 @@ import { replayChanges, stateRange } from './state-changes.ts';
 /** A member's local, unreplicated record, stored as JSON. */
 export interface OwnRecord {
   readonly memberId: number;
+  /** The cluster that has invited the member. A member that restarts before it has got the state knows its cluster only from this. */
+  readonly invitedTo?: number | undefined;
   /**
    * The log begins behind this entry. The state on disk has all that came up to there, and may have some of what came after: the log
    * is applied again from there on, which ends in the same state, as entries hold nothing but puts and deletes.
@@ -79,11 +81,21 @@ export class MemberLog implements RaftStorage {
    * Begins the log of a member that knows of `members`, itself among them. The first member's state is what the database holds; that of
    * any other comes from the leading one.
    */
-  static async begin(engine: Engine, memberId: number, members: readonly schedulerpb.Member[]): Promise<MemberLog> {
+  static async begin(
+    engine: Engine,
+    memberId: number,
+    members: readonly schedulerpb.Member[],
+    invitedTo?: number,
+  ): Promise<MemberLog> {
     const isFirst = members.length === 1;
     const confState = { ...noMembers, voters: isFirst ? [memberId] : [] };
     const start = isFirst ? 1 : 0;
-    const log = new MemberLog(engine, { memberId, base: { index: start, term: start, confState }, lastChange: start });
+    const log = new MemberLog(engine, {
+      memberId,
+      invitedTo,
+      base: { index: start, term: start, confState },
+      lastChange: start,
+    });
     const batch = engine.batch();
     if ((await engine.get(layoutKeys.version)) !== undefined || !isFirst) {
       batch.put(layoutKeys.version, encodeNumber(replicatedLayoutVersion));
@@ -97,6 +109,10 @@ export class MemberLog implements RaftStorage {
 
   get memberId(): number {
     return this.#record.memberId;
+  }
+
+  get invitedTo(): number | undefined {
+    return this.#record.invitedTo;
   }
 
   /** The position at which the log begins. The state on disk includes at least all entries up to it. */

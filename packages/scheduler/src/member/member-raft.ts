@@ -8,6 +8,7 @@ import {
   type Entry,
   leaseMsOf,
   type Message,
+  type ProgressStatus,
   RawNode,
   ReadLease,
   type Snapshot,
@@ -76,11 +77,13 @@ export class MemberRaft {
   #isApplying = false;
   #applied: { readonly index: number; readonly term: number };
   #snapshot: Snapshot | undefined;
+  #snapshotExpiry: TimerHandle | undefined;
   #isMakingSnapshot = false;
   #isStopped = false;
   /** Whether a sole voter is still to take the lead without waiting, once it knows that it is one. */
   #isEager = true;
   #ticksWithoutLeader = 0;
+  #changedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MemberRaftOptions) {
     const { log, runtime } = options;
@@ -101,6 +104,7 @@ export class MemberRaft {
         disableProposalForwarding: true,
         withholdRemovals: true,
         handOverWithoutQuorum: true,
+        yieldPreVotes: true,
         asyncStorageWrites: true,
         batchAppends: true,
       },
@@ -123,6 +127,15 @@ export class MemberRaft {
 
   status(): Status {
     return this.#node.status();
+  }
+
+  /** Whether a follower may not know the present members: it has not answered a heartbeat that was sent after their last change. */
+  mayLackChange({ id, inactiveTicks }: ProgressStatus): boolean {
+    if (id === this.#node.id) return false;
+    const { heartbeatTicks, tickIntervalMs } = memberTiming;
+    const heardAtMs = this.#options.runtime.clock.monotonicMs() - inactiveTicks * tickIntervalMs;
+    const isJoint = this.#confStates.at(-1)!.confState.votersOutgoing.length > 0;
+    return isJoint || heardAtMs < this.#changedAtMs + 2 * heartbeatTicks * tickIntervalMs;
   }
 
   /** Whether no other member can be leader at this moment. */
@@ -178,6 +191,7 @@ export class MemberRaft {
   #halt(reason: unknown): void {
     this.#isStopped = true;
     this.#ticks.cancel();
+    this.#snapshotExpiry?.cancel();
     this.#rejectProposals(() => true, reason);
   }
 
@@ -317,6 +331,7 @@ export class MemberRaft {
         continue;
       }
       this.#confStates.push({ index, confState: this.#node.applyConfChange(change) });
+      this.#changedAtMs = this.#options.runtime.clock.monotonicMs();
       this.#options.members.apply(change, batch);
       this.#options.log.noteChange(batch, index);
       mustSync = true;
@@ -368,9 +383,11 @@ export class MemberRaft {
     const { confState } = this.#confStates.at(-1)!;
     try {
       const snapshot = { data: await encodeState(engine), metadata: { index, term, confState } };
+      if (this.#isStopped) return;
       this.#snapshot = snapshot;
-      runtime.timers.after(snapshotLifeMs, () => {
-        if (this.#snapshot === snapshot) this.#snapshot = undefined;
+      this.#snapshotExpiry?.cancel();
+      this.#snapshotExpiry = runtime.timers.after(snapshotLifeMs, () => {
+        this.#snapshot = undefined;
       });
     } catch (error) {
       this.#fail(error);

@@ -6,6 +6,7 @@ import {
   isSchedulerError,
   memberAddresses,
   type RegionWithLeader,
+  type RosterFields,
   type SchedulerClient,
   SchedulerError,
   timestampCallsOf,
@@ -68,8 +69,12 @@ export class MemberSchedulerClient implements SchedulerClient {
     return this.#call((client) => client.isBootstrapped(signal));
   }
 
-  allocId(signal?: AbortSignal): Promise<number> {
-    return this.#call((client) => client.allocId(signal));
+  allocId(signal?: AbortSignal, storeAddress?: string): Promise<number> {
+    return this.#call((client) => client.allocId(signal, storeAddress));
+  }
+
+  roster(request: RosterFields, signal?: AbortSignal): Promise<schedulerpb.RosterResponse> {
+    return this.#call((client) => client.roster(request, signal));
   }
 
   allocateTimestamps(count: number, signal?: AbortSignal): Promise<schedulerpb.Timestamp> {
@@ -140,7 +145,7 @@ export class MemberSchedulerClient implements SchedulerClient {
 
   /** Calls the own member while it leads; when it turns out not to, the others. */
   async #call<Answer>(
-    ask: (client: SchedulerClient) => Promise<Answer>,
+    ask: (client: LocalSchedulerClient | GrpcSchedulerClient) => Promise<Answer>,
     onUnsure: () => void = () => {},
   ): Promise<Answer> {
     if (this.#isClosed) throw new SchedulerError('closed', 'the client is closed');

@@ -1,8 +1,9 @@
-// Processes exchange cards that say who they are. Four things follow from the cards, none of which can wait for a leader:
+// Processes exchange cards that say who they are. Five things follow from the cards, none of which can wait for a leader:
 //
 // - Empty nodes with one `--join` list agree on whether to found a cluster, and which of them does.
 // - Members whose addresses have all changed find each other.
 // - A node of a cluster that `flotilla recover` has given up learns of that.
+// - Two clusters that were recovered from the same one learn of each other.
 // - Clocks are compared.
 import { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
@@ -23,6 +24,14 @@ export interface OwnStanding
   readonly isSettled: boolean;
 }
 
+/** A node of a cluster that has the same origin as this process's, by another recovery. Neither cluster has replaced the other. */
+export interface Rival {
+  readonly address: string;
+  readonly clusterId: number;
+  /** The cluster that both were recovered from. */
+  readonly originId: number;
+}
+
 /** The process that surveys, and its way to the others. */
 export interface NodeSurveyOptions {
   /** Where others reach the process. */
@@ -35,6 +44,8 @@ export interface NodeSurveyOptions {
   readonly ask: (address: string, own: flotillapb.NodeCard) => Promise<SurveyAnswer>;
   /** Hears that a node at the address belongs to a cluster that has replaced this process's. */
   readonly onGivenUp: (address: string) => void;
+  /** Hears of the first rival that is met. */
+  readonly onRival?: ((rival: Rival) => void) | undefined;
 }
 
 const unsettledRoundMs = 500;
@@ -53,8 +64,14 @@ export class NodeSurvey {
   /** Addresses of members that others have named. Each is asked once. */
   readonly #hearsay = new Set<string>();
   readonly #ownNames: Set<string>;
+  /** The addresses that answered when they were last asked. */
+  readonly #answering = new Set<string>();
   readonly #warnedAtMs = new Map<string, number>();
   readonly #onMet = new Set<() => void>();
+  /** The clusters that this one has replaced, as its other nodes have told. A process without a member has no other source. */
+  #toldGivenUp: readonly number[] = [];
+  /** The exchanges of cards with the nodes of a rival, by address. */
+  readonly #toldRivals = new Map<string, Promise<unknown>>();
 
   constructor(options: NodeSurveyOptions) {
     this.#options = options;
@@ -66,6 +83,21 @@ export class NodeSurvey {
   /** Where members of this process's cluster have been met. */
   get memberAddresses(): string[] {
     return [...this.#met.values()];
+  }
+
+  /** Whether the process's cluster is known to come from `flotilla recover`, and so may have a rival. */
+  get isRecovered(): boolean {
+    return this.#givenUpClusterIds.length > 0;
+  }
+
+  /** Resolves when the members of a rival have been shown this process's card. A process that stops for a rival waits for that. */
+  async whenRivalsKnow(): Promise<void> {
+    for (const exchange of this.#toldRivals.values()) await exchange;
+  }
+
+  /** Those of the addresses that are other processes' and did not answer when they were last asked. */
+  silentAmong(addresses: readonly string[]): string[] {
+    return [...new Set(addresses)].filter((address) => !this.#ownNames.has(address) && !this.#answering.has(address));
   }
 
   /** Where a member was met last, unless it has been missed there since. */
@@ -142,9 +174,14 @@ export class NodeSurvey {
     return this.#ownNames.has([...this.#options.join].sort()[0] ?? '');
   }
 
+  get #givenUpClusterIds(): readonly number[] {
+    const { givenUpClusterIds } = this.#options.standing();
+    return givenUpClusterIds.length > 0 ? givenUpClusterIds : this.#toldGivenUp;
+  }
+
   #card(): flotillapb.NodeCard {
     const { address, runtime, standing } = this.#options;
-    const { clusterId, givenUpClusterIds, isEmpty, memberId } = standing();
+    const { clusterId, isEmpty, memberId } = standing();
     return flotillapb.NodeCard.create({
       runId: this.#runId,
       address,
@@ -154,15 +191,17 @@ export class NodeSurvey {
       isFounder: this.#isFounder,
       wallMs: Math.floor(runtime.clock.wallMs()),
       memberAddresses: this.memberAddresses,
-      givenUpClusterIds,
+      givenUpClusterIds: this.#givenUpClusterIds,
     });
   }
 
-  async #ask(address: string): Promise<SurveyAnswer> {
+  async #ask(address: string, own = this.#card()): Promise<SurveyAnswer> {
     const { ask, runtime } = this.#options;
     const askedAtMs = runtime.clock.wallMs();
     const expected = [...this.#met].filter(([, known]) => known === address).map(([memberId]) => memberId);
-    const answer = await ask(address, this.#card());
+    const answer = await ask(address, own);
+    if (answer.type === 'silent') this.#answering.delete(address);
+    else this.#answering.add(address);
     const card = answer.type === 'card' ? answer.card : undefined;
     for (const memberId of expected) {
       if (memberId !== card?.memberId && this.#met.get(memberId) === address) this.#met.delete(memberId);
@@ -179,14 +218,34 @@ export class NodeSurvey {
     return answer;
   }
 
-  #take({ address, clusterId, givenUpClusterIds, memberAddresses, memberId }: flotillapb.NodeCard): void {
+  #take(card: flotillapb.NodeCard): void {
+    const { address, clusterId, givenUpClusterIds, memberAddresses, memberId } = card;
     const own = this.#options.standing().clusterId;
-    if (own !== 0 && givenUpClusterIds.includes(own)) this.#options.onGivenUp(address);
-    if (own === 0 || clusterId !== own) return;
+    if (own === 0) return;
+    if (givenUpClusterIds.includes(own)) this.#options.onGivenUp(address);
+    else if (clusterId !== own) this.#lookForRival(card);
+    if (clusterId !== own) return;
+    if (givenUpClusterIds.length > 0) this.#toldGivenUp = givenUpClusterIds;
     for (const named of memberAddresses) this.#hearsay.add(named);
     if (memberId === 0 || this.#met.get(memberId) === address) return;
     this.#met.set(memberId, address);
     for (const callback of this.#onMet) callback();
+  }
+
+  /** A cluster that this one has replaced may share an origin with it too, but is no rival: its node stops, and this one goes on. */
+  #lookForRival({ address, clusterId, givenUpClusterIds, memberAddresses }: flotillapb.NodeCard): void {
+    const givenUp = this.#givenUpClusterIds;
+    const originId = givenUp.find((id) => givenUpClusterIds.includes(id));
+    if (originId === undefined || givenUp.includes(clusterId)) return;
+    const isFirst = this.#toldRivals.size === 0;
+    // The rival's other members may not know this address, and would serve on as a majority. Each of them tells this cluster's members in turn.
+    const own = this.#card();
+    for (const other of [address, ...memberAddresses]) {
+      if (this.#toldRivals.has(other)) continue;
+      const exchange = Promise.resolve().then(() => this.#ask(other, own));
+      this.#toldRivals.set(other, exchange);
+    }
+    if (isFirst) this.#options.onRival?.({ address, clusterId, originId });
   }
 
   #compareClocks(address: string, offsetMs: number): void {

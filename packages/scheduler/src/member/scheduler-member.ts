@@ -7,16 +7,19 @@ import { BehaviorSubject, type Observable } from 'rxjs';
 import { type Ancestry, decodeAncestry } from '../ancestry.ts';
 import {
   decodeNumber,
+  decodeStored,
   layoutKeys,
   layoutVersion,
   replicatedLayoutVersion,
   SchedulerDataError,
+  storeRange,
 } from '../data-layout.ts';
 import { SchedulerCore, type SchedulerCoreOptions, type SchedulerStatus } from '../scheduler-core.ts';
 import { SerialRunner } from '../serial-runner.ts';
-import { departedMembers, obstacleToLeaving } from './departed-members.ts';
 import { LeaderStorage } from './leader-storage.ts';
+import { obstacleToLeaving } from './leaving-obstacle.ts';
 import { MemberLog } from './member-log.ts';
+import { MemberPlanner } from './member-planner.ts';
 import { MemberRaft, memberTiming } from './member-raft.ts';
 import { encodeMember, memberRecord } from './member-record.ts';
 import { MemberTable } from './member-table.ts';
@@ -49,17 +52,10 @@ export interface SchedulerMemberOptions extends Omit<SchedulerCoreOptions, 'engi
   readonly metAt?: ((memberId: number) => string | undefined) | undefined;
 }
 
-/** Members that a cluster should have: one may be lost. */
-export const wantedMembers = 3;
-
-/** How often the leading member looks whether another should vote. */
-const promoteEveryMs = 200;
-/** How often it looks whether one has to leave with its store. */
-const removeEveryMs = 500;
+/** How often the leading member looks whether the members have to change. */
+const planEveryMs = 300;
 /** A member is alive while it was heard from within this time. */
 const aliveMs = 3000;
-/** A member may vote once it has all but so many entries. */
-const mostMissing = 100;
 const leadStepMs = 10_000;
 
 /**
@@ -75,15 +71,18 @@ export class SchedulerMember {
   readonly #cores = new BehaviorSubject<SchedulerCore | undefined>(undefined);
   /** Serializes membership changes. */
   readonly #changes = new SerialRunner();
-  /** The timers of the leader's periodic checks. */
-  readonly #lookouts: readonly TimerHandle[];
   /** The last value that `#read` got for each record. */
   readonly #lastRead = new Map<string, Uint8Array | undefined>();
   /** The current value of `#cores`. It is kept apart because the subject's `value` throws once the subject has emitted an error. */
   #core: SchedulerCore | undefined;
   #storage: LeaderStorage | undefined;
+  /** The plan of the members and its timer, while this member leads. */
+  #planning: { readonly planner: MemberPlanner; readonly timer: TimerHandle } | undefined;
+  #isTakingStep = false;
   /** The address of the member that is being added. Its store must not be buried meanwhile. */
   #joining: string | undefined;
+  /** The members that this one has invited in its present term, and has had no message from. */
+  readonly #unheardIds = new Set<number>();
   #clusterId = 0;
   #failure: unknown;
   #isClosed = false;
@@ -94,7 +93,7 @@ export class SchedulerMember {
     this.#options = options;
     this.#members = members;
     this.#memberId = log.memberId;
-    this.#clusterId = options.invitation?.clusterId ?? 0;
+    this.#clusterId = log.invitedTo ?? 0;
     const { engine, runtime } = options;
     this.#raft = new MemberRaft({
       ...{ engine, log, members, runtime },
@@ -102,10 +101,6 @@ export class SchedulerMember {
       onChange: () => this.#follow(),
       onFailure: (cause) => this.#fail(cause),
     });
-    this.#lookouts = [
-      runtime.timers.every(promoteEveryMs, () => this.#promote()),
-      runtime.timers.every(removeEveryMs, () => this.#removeDeparted()),
-    ];
   }
 
   /**
@@ -125,7 +120,7 @@ export class SchedulerMember {
       (await MemberLog.open(engine)) ??
       (invitation === undefined
         ? await MemberLog.begin(engine, 1, [memberRecord(1, name, address)])
-        : await MemberLog.begin(engine, invitation.memberId, invitation.members));
+        : await MemberLog.begin(engine, invitation.memberId, invitation.members, invitation.clusterId));
     const members = new MemberTable();
     await members.load(engine);
     return new SchedulerMember(options, log, members);
@@ -185,6 +180,12 @@ export class SchedulerMember {
     return decodeAncestry(this.#read('ancestry'));
   }
 
+  /** The stores as this member's copy of the state has them. That needs no leader, and may be outdated. */
+  async lastKnownStores(): Promise<metapb.Store[]> {
+    const pairs = await this.#options.engine.scan(storeRange);
+    return pairs.map(({ value }) => decodeStored(metapb.Store, value, 'a store'));
+  }
+
   /** How far timestamps are ahead of the wall clock, rounded up so that it seldom changes; 0 while they follow the clock. */
   get timestampLeadMs(): number {
     const { runtime } = this.#options;
@@ -221,7 +222,10 @@ export class SchedulerMember {
   /** Takes in messages of another member of the cluster. */
   receive(clusterId: number, messages: readonly Message[]): void {
     if (clusterId !== this.clusterId) return;
-    for (const message of messages) if (message.to === this.#memberId) this.#raft.receive(message);
+    for (const message of messages) {
+      this.#unheardIds.delete(message.from);
+      if (message.to === this.#memberId) this.#raft.receive(message);
+    }
   }
 
   /** The members as this one sees them; only the leading one knows how the others fare. */
@@ -236,13 +240,14 @@ export class SchedulerMember {
         isAlive: member.memberId === this.#memberId || (known !== undefined && isAlive(known)),
         silentMs: (known?.inactiveTicks ?? 0) * memberTiming.tickIntervalMs,
         missingChanges: known === undefined ? 0 : Math.max(0, lastIndex - known.match),
+        mayLackChange: known !== undefined && this.#raft.mayLackChange(known),
       });
     });
   }
 
   /**
    * Adds a member that is reached at `address`; one that was there before and has fallen silent goes. Only the leading member can.
-   * Returns undefined when it is to join only `ifNeeded` and there are members enough.
+   * Returns undefined when it is to join only `ifNeeded`, and no member is wanted at the address.
    *
    * @throws {SchedulerError} with code `impossible` when a member is alive at the address, `unavailable` when this one does not lead.
    */
@@ -252,11 +257,15 @@ export class SchedulerMember {
       const { progress } = this.#raft.status();
       const former = this.members.find((member) => memberAddress(member) === address);
       if (former !== undefined) {
+        // A caller on a busy machine gives up and asks again. A new member for each repetition would never let an answer be in time.
+        if (former.name === name && this.#unheardIds.has(former.memberId)) {
+          return { clusterId: core.clusterId, memberId: former.memberId, members: this.members };
+        }
         const known = progress.find(({ id }) => id === former.memberId);
         if (former.memberId === this.#memberId || (known !== undefined && known.match > 0 && isAlive(known))) {
           throw new SchedulerError('impossible', `member ${former.memberId} of the scheduler is alive at ${address}`);
         }
-      } else if (ifNeeded && (this.members.length >= wantedMembers || isLeavingAt(core, address))) {
+      } else if (ifNeeded && this.#planning?.planner.welcomes(address) !== true) {
         return undefined;
       }
       this.#joining = address;
@@ -265,6 +274,7 @@ export class SchedulerMember {
       while (this.#members.get(memberId) !== undefined) memberId = await core.ids.allocate();
       const member = memberRecord(memberId, name, address);
       await this.#change([{ kind: 'addLearner', nodeId: memberId }], term, encodeMember(member));
+      if (this.#storage?.term === term) this.#unheardIds.add(memberId);
       this.#options.runtime.logger.info('a member has joined the scheduler', { memberId, address });
       return { clusterId: core.clusterId, memberId, members: this.members };
     };
@@ -296,31 +306,13 @@ export class SchedulerMember {
    * @throws {SchedulerError} with code `impossible` and what is in the way, or `unavailable`.
    */
   removeMember(memberId: number): Promise<void> {
-    return this.#changes.run(async () => {
-      const { term } = this.#requireLead();
-      this.#requireMember(memberId);
-      const { membership, progress } = this.#raft.status();
-      const others = progress.filter(({ id, isLearner }) => id !== memberId && !isLearner);
-      const alive = others.filter((each) => each.id === this.#memberId || isAlive(each));
-      if (membership.incoming.includes(memberId) && 2 * alive.length <= others.length) {
-        const message = `cannot remove member ${memberId}: the scheduler would lose its majority, since ${alive.length} of the ${others.length} other voting members answer`;
-        throw new SchedulerError('impossible', message);
-      }
-      if (memberId === this.#memberId) {
-        const heir = alive.reduce((best, each) => (each.match > best.match ? each : best));
-        this.#raft.transferLeadership(heir.id);
-        throw new SchedulerError('unavailable', `member ${memberId} leads, and hands over before it is removed`);
-      }
-      await this.#change([{ kind: 'remove', nodeId: memberId }], term);
-      this.#options.runtime.logger.info('a member was removed from the scheduler', { memberId });
-    });
+    return this.#changes.run(() => this.#remove(memberId, 'it was asked for'));
   }
 
   /** Hands leadership over where another member can take it, and ends. The engine may be closed then. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const lookout of this.#lookouts) lookout.cancel();
     await this.#endSession();
     await this.handOver();
     await this.#raft.stop();
@@ -345,7 +337,7 @@ export class SchedulerMember {
     if (this.#isClosed || this.#raft === undefined || this.#failure !== undefined) return;
     if (this.isRemoved && !this.#hasToldRemoval) {
       this.#hasToldRemoval = true;
-      this.#options.runtime.logger.warn('this member was removed from the scheduler', { memberId: this.#memberId });
+      this.#options.runtime.logger.info('this member was removed from the scheduler', { memberId: this.#memberId });
     }
     const term = this.#raft.leadingTerm;
     if (this.#storage !== undefined && (this.#storage.term !== term || this.#storage.isOver)) void this.#endSession();
@@ -361,12 +353,17 @@ export class SchedulerMember {
         runsAt: (address: string) =>
           address === this.#joining || this.members.some((member) => memberAddress(member) === address),
         obstacleToLeaving: (addresses: readonly string[]) => obstacleToLeaving(this.describeMembers(), addresses),
+        voterCount: () => this.#raft.status().membership.incoming.length,
       };
       const core = await SchedulerCore.open({ ...this.#options, engine: storage, members });
       if (this.#storage !== storage || this.#failure !== undefined) return await closeQuietly(core);
       if (this.members.length > 1)
         runtime.logger.info('this member leads the scheduler', { memberId: this.#memberId, term });
       this.#core = core;
+      this.#planning = {
+        planner: new MemberPlanner(core, () => this.describeMembers(), runtime.clock),
+        timer: runtime.timers.every(planEveryMs, () => this.#followPlan()),
+      };
       this.#cores.next(core);
     } catch (error) {
       if (!isSchedulerError(error, 'unavailable')) this.#fail(error);
@@ -376,6 +373,9 @@ export class SchedulerMember {
 
   async #endSession(): Promise<void> {
     this.#storage = undefined;
+    this.#planning?.timer.cancel();
+    this.#planning = undefined;
+    this.#unheardIds.clear();
     const { core } = this;
     if (core === undefined) return;
     if (!this.#isClosed) this.#options.runtime.logger.info('this member no longer leads the scheduler');
@@ -407,42 +407,49 @@ export class SchedulerMember {
     if (this.core === undefined) this.#cores.error(cause);
   }
 
-  /** Lets members vote that have the state, where that makes it an odd number: two voters stand less than one. A sole voter that is to leave needs a second. */
-  #promote(): void {
-    const term = this.#raft.leadingTerm;
-    if (term === undefined || this.core === undefined) return;
-    const { lastIndex, membership, progress } = this.#raft.status();
-    if (membership.outgoing.length > 0 || !progress.some(({ isLearner }) => isLearner)) return;
-    const isHandingOn = membership.incoming.length === 1 && this.#leavingMembers().includes(this.#memberId);
-    const wanted = isHandingOn || membership.incoming.length % 2 === 0 ? 1 : 2;
-    const ready = progress.filter((each) => each.isLearner && isAlive(each) && each.match + mostMissing > lastIndex);
-    if (ready.length < wanted) return;
-    const steps = ready.slice(0, wanted).map(({ id }) => ({ kind: 'addVoter', nodeId: id }) as const);
-    // What is refused now is asked for again.
-    this.#changes.run(() => this.#change(steps, term)).catch(() => {});
+  #followPlan(): void {
+    if (this.#isTakingStep) return;
+    this.#isTakingStep = true;
+    this.#changes
+      .run(() => this.#takeStep())
+      // What is refused now is planned again.
+      .catch(() => {})
+      .finally(() => {
+        this.#isTakingStep = false;
+      });
   }
 
-  /** The members in nodes whose stores have been emptied, and wait only for them. */
-  #leavingMembers(): number[] {
-    const addresses = this.core?.emptiedStores().map(({ address }) => address) ?? [];
-    return this.members
-      .filter((member) => addresses.includes(memberAddress(member) ?? 'none'))
-      .map(({ memberId }) => memberId);
+  /** Plans and acts in one turn, so that no other change of the members comes between the two. */
+  async #takeStep(): Promise<void> {
+    const { core, term } = this.#requireLead();
+    if (this.#raft.status().membership.outgoing.length > 0) return;
+    const step = this.#planning?.planner.nextStep();
+    if (step?.type === 'promote') {
+      await this.#change(
+        step.ids.map((nodeId) => ({ kind: 'addVoter', nodeId })),
+        term,
+      );
+    } else if (step !== undefined) await this.#remove(step.id, step.reason);
+    if (core.emptiedStores().length > 0) await core.buryEmptyStores();
   }
 
-  #removeDeparted(): void {
-    const { core } = this;
-    if (core?.isBootstrapped !== true) return;
-    const stores = core.getAllStores().map(({ store }) => store);
-    const departed = [
-      ...this.#leavingMembers(),
-      ...departedMembers(this.members, this.#raft.status().progress, stores),
-    ];
-    // What is refused now is asked for again.
-    for (const memberId of departed)
-      this.removeMember(memberId)
-        .then(() => core.buryEmptyStores())
-        .catch(() => {});
+  async #remove(memberId: number, reason: string): Promise<void> {
+    const { term } = this.#requireLead();
+    this.#requireMember(memberId);
+    const { membership, progress } = this.#raft.status();
+    const others = progress.filter(({ id, isLearner }) => id !== memberId && !isLearner);
+    const alive = others.filter((each) => each.id === this.#memberId || isAlive(each));
+    if (membership.incoming.includes(memberId) && 2 * alive.length <= others.length) {
+      const message = `cannot remove member ${memberId}: the scheduler would lose its majority, since ${alive.length} of the ${others.length} other voting members answer`;
+      throw new SchedulerError('impossible', message);
+    }
+    if (memberId === this.#memberId) {
+      const heir = alive.reduce((best, each) => (each.match > best.match ? each : best));
+      this.#raft.transferLeadership(heir.id);
+      throw new SchedulerError('unavailable', `member ${memberId} leads, and hands over before it is removed`);
+    }
+    await this.#change([{ kind: 'remove', nodeId: memberId }], term);
+    this.#options.runtime.logger.info('a member was removed from the scheduler', { memberId, reason });
   }
 
   #asMet(member: schedulerpb.Member): schedulerpb.Member {
@@ -474,13 +481,6 @@ export class SchedulerMember {
     if (this.#members.get(memberId) !== undefined) return;
     throw new SchedulerError('impossible', `the scheduler has no member ${memberId}`);
   }
-}
-
-/** Whether the store at an address is leaving or gone, so that its node is about to stop. A new node there asks again once its store is known. */
-function isLeavingAt(core: SchedulerCore, address: string): boolean {
-  if (!core.isBootstrapped) return false;
-  const there = core.getAllStores().filter(({ store }) => store.address === address);
-  return there.length > 0 && there.every(({ store }) => store.state !== metapb.StoreState.Up);
 }
 
 function isAlive({ inactiveTicks, match }: ProgressStatus): boolean {

@@ -1,4 +1,4 @@
-import { schedulerpb } from '@flotilla/protocol';
+import { type metapb, schedulerpb } from '@flotilla/protocol';
 import { epochOf, isSameEpoch } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import {
@@ -13,7 +13,7 @@ import type { PlacementSettings } from '../settings/placement-settings.ts';
 import type { Influence, OperatorKind, OperatorsUnderWay } from '../view/cluster-view.ts';
 import type { RegionView } from '../view/region-view.ts';
 import { changesOf, InfluenceLedger } from './influence-ledger.ts';
-import { type OperatorPlan, type Priority, withPeerIds } from './operator-plan.ts';
+import { hasPeer, type OperatorPlan, type Priority, withPeerIds } from './operator-plan.ts';
 import { RefusalPauses } from './refusal-pauses.ts';
 import {
   hopelessness,
@@ -242,13 +242,17 @@ export class OperatorController implements OperatorsUnderWay {
     if (running !== undefined && this.#isOverdue(running)) this.#end(running, TIMEOUT, timeoutReason(running));
   }
 
-  /** The store that a region's operator is to add a peer on next, while the region has none there. */
-  nextAddition({ region }: RegionView): number | undefined {
+  /** The store of `nextAddedPeer`. */
+  nextAddition(region: RegionView): number | undefined {
+    return this.nextAddedPeer(region)?.storeId;
+  }
+
+  /** The peer that a region's operator is to add next, while the region does not have it. */
+  nextAddedPeer({ region }: RegionView): metapb.Peer | undefined {
     const running = this.#running.get(region.id);
     const step = running?.operator.steps[running.finishedSteps];
     if (step?.type !== 'addLearner' && step?.type !== 'addPeer') return undefined;
-    const { id, storeId } = step.peer;
-    return region.peers.some((peer) => peer.id === id) ? undefined : storeId;
+    return hasPeer(region.peers, step.peer) ? undefined : step.peer;
   }
 
   /** The running operator of a region. */

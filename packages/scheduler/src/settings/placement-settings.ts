@@ -1,4 +1,4 @@
-import { SchedulerError } from '@flotilla/scheduler-client';
+import { mostReplicas, SchedulerError } from '@flotilla/scheduler-client';
 
 /** The validation rule and the description of a setting. */
 interface Rule<Value> {
@@ -19,7 +19,7 @@ export interface LabelMatch {
  * changed while the cluster runs.
  */
 const rules = {
-  maxReplicas: whole(3, 1, 15, 'replicas of each region'),
+  maxReplicas: whole(3, 1, mostReplicas, 'replicas of each region'),
   locationLabels: names([], 'labels of stores that say where they are, the outermost first, such as zone,rack,host'),
   isolationLevel: text('', 'the location label in which all replicas of a region must differ; empty: none must'),
   leaderScheduleLimit: whole(4, 0, 10_000, 'changes of leader under way at once; 0 stops them'),

@@ -35,6 +35,8 @@ export interface StoreFigures {
   readonly namespace: string;
   /** Whether the store can merge regions. */
   readonly canMerge: boolean;
+  /** Set where the store is to hold every region, as a member of etcd does. The replicas of a `learner` get no vote. */
+  readonly rosterRole?: 'voter' | 'learner' | undefined;
 }
 
 /** The changes that running operators have yet to make to a store. */

@@ -26,6 +26,7 @@ const conditions: readonly (readonly [
   ['is gone', true, ['giveLeader', 'takeLeader', 'givePeer', 'takePeer'], ({ state }) => state === Tombstone],
   ['is leaving', true, ['takeLeader', 'takePeer'], ({ state }) => state === Offline],
   ['is down', true, ['giveLeader', 'takeLeader', 'givePeer', 'takePeer'], isDown],
+  ['is a learner until it is promoted', true, ['takeLeader', 'takePeer'], ({ rosterRole }) => rosterRole === 'learner'],
   ['is disconnected', false, ['giveLeader', 'takeLeader', 'takePeer'], ({ isDisconnected }) => isDisconnected],
   ['is busy', false, ['takeLeader', 'givePeer', 'takePeer'], ({ isBusy }) => isBusy],
   ['is kept out of leader balance', false, ['giveLeader', 'takeLeader'], ({ id }, view) => view.isPaused(id)],

@@ -1,0 +1,44 @@
+import { metapb } from '@flotilla/protocol';
+import type { Runtime } from '@flotilla/runtime';
+import { memberAddresses } from '../member-address.ts';
+import { unlessUnimplemented } from '../remote/earlier-version.ts';
+import { clusterIdsAt } from '../remote/lost-majority.ts';
+import type { OperatorClient } from '../remote/operator-client.ts';
+import type { AskedStore, ToleranceFacts } from './raft-groups.ts';
+
+/** The ways to a cluster's scheduler and stores. */
+export interface ToleranceSources<Store extends AskedStore> {
+  readonly clusterId: number;
+  readonly operators: Pick<OperatorClient, 'listMembers' | 'listSettings'>;
+  /** Asks every store for its status. */
+  readonly askStores: () => Promise<readonly Store[]>;
+  readonly runtime: Runtime;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Asks for all that `judgeTolerance` needs, which takes the permission `monitor`. Nodes of earlier versions can answer too.
+ *
+ * @throws {SchedulerError} when the scheduler does not answer; what `askStores` throws.
+ */
+export async function gatherToleranceFacts<Store extends AskedStore>(
+  sources: ToleranceSources<Store>,
+): Promise<ToleranceFacts & { readonly stores: readonly Store[] }> {
+  const { askStores, clusterId, operators, runtime, signal } = sources;
+  // The scheduler comes first: its answer may wait for an election, and those of the stores would be old by then.
+  const [members, settings] = await Promise.all([
+    unlessUnimplemented(operators.listMembers(signal), []),
+    unlessUnimplemented(operators.listSettings(signal), []),
+  ]);
+  const stores = (await askStores()).filter(({ store }) => store.state !== metapb.StoreState.Tombstone);
+  const followers = members.flatMap(({ isLeader, isVoter, member }) => (isVoter && !isLeader && member) || []);
+  // The leader takes a moment to miss a member. A member in a node is missed at once, with its store.
+  const apart = memberAddresses(followers).filter((address) => stores.every(({ store }) => store.address !== address));
+  const clusterIds = await clusterIdsAt(apart, runtime, signal);
+  return {
+    stores,
+    members,
+    silentMembers: apart.filter((_, position) => clusterIds[position] !== clusterId),
+    maxReplicas: Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0),
+  };
+}

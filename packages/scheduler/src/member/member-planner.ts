@@ -1,0 +1,93 @@
+import { type flotillapb, metapb } from '@flotilla/protocol';
+import type { Clock } from '@flotilla/runtime';
+import { memberAddress } from '@flotilla/scheduler-client';
+import type { SchedulerCore } from '../scheduler-core.ts';
+import type { StoreFigures } from '../view/cluster-view.ts';
+import {
+  hasVacancy,
+  isWelcome,
+  type MemberFacts,
+  type MemberStep,
+  nextStep,
+  nodeMemberName,
+  volunteerEveryMs,
+} from './member-plan.ts';
+
+/** A member may vote once it has all but so many entries. */
+const mostMissing = 100;
+/** How long a vacancy waits for a node that could fill it. A node of an earlier version may never offer to. */
+const volunteersWithinMs = 5 * volunteerEveryMs;
+
+const { Tombstone, Up } = metapb.StoreState;
+
+/** Plans the members during one term, from what the leader knows of members and stores. A member and the store of its node share an address. */
+export class MemberPlanner {
+  readonly #core: SchedulerCore;
+  readonly #describeMembers: () => readonly flotillapb.MemberInfo[];
+  readonly #clock: Clock;
+  /** When the members were last complete, or last changed. */
+  #vacantSinceMs: number;
+
+  constructor(core: SchedulerCore, describeMembers: () => readonly flotillapb.MemberInfo[], clock: Clock) {
+    this.#core = core;
+    this.#describeMembers = describeMembers;
+    this.#clock = clock;
+    this.#vacantSinceMs = clock.monotonicMs();
+  }
+
+  /** Whether the node at an address should run a member. A new node at the address of a removed store is welcome once its own store is known. */
+  welcomes(address: string): boolean {
+    const stores = this.#storesByAddress();
+    const store = stores.get(address);
+    return (store === undefined || store.state === Up) && isWelcome(store, this.#facts(stores));
+  }
+
+  /** The change to make now, if any. To be called several times a second. */
+  nextStep(): MemberStep | undefined {
+    const stores = this.#storesByAddress();
+    const facts = this.#facts(stores);
+    const nowMs = this.#clock.monotonicMs();
+    const isVacant = hasVacancy(facts);
+    if (!isVacant) this.#vacantSinceMs = nowMs;
+    // A new leader has heard from no store yet, so silence counts from the start of its term.
+    const couldVolunteer = (store: StoreFigures): boolean =>
+      store.state === Up &&
+      (!store.isDisconnected || store.silentSec * 1000 < volunteersWithinMs) &&
+      !facts.members.some((member) => member.store === store);
+    const isWaiting = isVacant && nowMs - this.#vacantSinceMs < volunteersWithinMs;
+    const step = nextStep(facts, isWaiting && [...stores.values()].some(couldVolunteer));
+    if (step !== undefined) this.#vacantSinceMs = nowMs;
+    return step;
+  }
+
+  #facts(stores: ReadonlyMap<string, StoreFigures>): MemberFacts {
+    const emptied = this.#core.emptiedStores().map(({ id }) => id);
+    const members = this.#describeMembers().map(({ isAlive, isLeader, isVoter, member, missingChanges, silentMs }) => {
+      const store = stores.get((member && memberAddress(member)) ?? 'none');
+      return {
+        id: member?.memberId ?? 0,
+        isLeader,
+        isVoter,
+        isAlive,
+        isCaughtUp: missingChanges < mostMissing,
+        silentMs,
+        isInNode: member?.name === nodeMemberName,
+        store,
+        isStoreEmptied: store !== undefined && emptied.includes(store.id),
+      };
+    });
+    return { members, settings: this.#core.control.settings };
+  }
+
+  /** Removed stores keep their address, and count only where no other store has it. */
+  #storesByAddress(): Map<string, StoreFigures> {
+    const byAddress = new Map<string, StoreFigures>();
+    if (!this.#core.isBootstrapped) return byAddress;
+    const figures = this.#core.placement.view().stores;
+    for (const { store } of this.#core.getAllStores()) {
+      if (store.address === '' || (store.state === Tombstone && byAddress.has(store.address))) continue;
+      byAddress.set(store.address, figures.get(store.id) as StoreFigures);
+    }
+    return byAddress;
+  }
+}
