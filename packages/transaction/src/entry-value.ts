@@ -8,6 +8,7 @@ const lasting = 0;
 const untilTime = 1;
 const forTime = 2;
 const longHeadBytes = 9;
+const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
 /** A value as a client sends it, with its time to live if it has one. */
 export function entryValue(content: Uint8Array | string, ttlMs: number | undefined): Uint8Array {
@@ -19,9 +20,22 @@ export function storedValue(content: Uint8Array | string, expiresAtMs: number | 
   return withHead(content, expiresAtMs === undefined ? lasting : untilTime, expiresAtMs ?? 0);
 }
 
+/** A value with other content, and the same expiry or time to live. */
+export function withContent(value: Uint8Array, content: Uint8Array | string): Uint8Array {
+  const ttlMs = timeOf(value, forTime);
+  return ttlMs === undefined ? storedValue(content, expiryOf(value)) : entryValue(content, ttlMs);
+}
+
 /** The user's part of a value, as a view. */
 export function contentOf(value: Uint8Array): Uint8Array {
   return value.subarray(value[0] === lasting ? 1 : longHeadBytes);
+}
+
+/** The number in a stored value; `NaN` for any other value. */
+export function numberIn(value: Uint8Array): number {
+  const content = contentOf(value);
+  const text = content.length > 400 ? '' : Buffer.from(content).toString('latin1');
+  return jsonNumber.test(text) ? Number(text) : Number.NaN;
 }
 
 /** When a stored value expires, as Unix time in milliseconds. */

@@ -7,17 +7,9 @@ export {
 } from './client/config.ts';
 export type { DataInput, DataOf, TransactionEncoding } from './client/data-codec.ts';
 export type { FenceHolder } from './client/fences.ts';
-export type { Pair, ReadView, ScanOptions, Snapshot } from './client/read-view.ts';
-export type { CollectionCalls, Transaction, TransactionBody } from './client/transaction.ts';
-export {
-  createTransactionClient,
-  type SnapshotOptions,
-  type TransactionClient,
-  type TransactionClientOptions,
-  type TransactionOptions,
-  type WholeTransactionClient,
-} from './client/transaction-client.ts';
-export { TransactionError, type TransactionErrorCode } from './client/transaction-error.ts';
+export type { Pair, ReadView, ScanOptions } from './client/read-view.ts';
+export type { Transaction, TransactionBody } from './client/transaction.ts';
+export { type SchemaIssue, TransactionError, type TransactionErrorCode } from './client/transaction-error.ts';
 export type { Collection, GarbageCollectionResult } from './client/version-collector.ts';
 export type { CollectionCallOptions } from './collection/call-options.ts';
 export type {
@@ -29,15 +21,34 @@ export type {
   Entry,
   EntryRange,
   ExpiryOptions,
+  IndexedCollection,
   KeyRange,
   WatchOptions,
+  WholeCollectionFactory,
 } from './collection/collection-calls.ts';
-export type { CollectionOptions } from './collection/collection-shape.ts';
+export type { CollectionCalls, Snapshot, WholeCollectionCalls } from './collection/collection-readers.ts';
+export type { CollectionOptions, WholeCollectionOptions } from './collection/collection-shape.ts';
 export type { CollectionView, TransactionCollection } from './collection/collection-view.ts';
 export { ConditionError } from './collection/condition-error.ts';
-export { type KeyPlaces, type KeySearchOptions, searchKey } from './collection/key-search.ts';
+export { structuredText } from './collection/structured-value.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './collection/tuple-key.ts';
-export type { ValueSchema } from './collection/value-codec.ts';
+export type { ValueCodec } from './collection/value-codec.ts';
+export type { ValueSchema } from './collection/value-schema.ts';
+export { DuplicateError } from './indexes/duplicate-error.ts';
+export { fieldOfText, textOfField } from './indexes/field-text.ts';
+export type {
+  Index,
+  IndexCheck,
+  IndexInfo,
+  IndexOptions,
+  IndexPart,
+  IndexPath,
+  IndexProgress,
+  IndexRange,
+  IndexScan,
+  IndexValue,
+} from './indexes/index-calls.ts';
+export { indexFieldsOf } from './indexes/index-row.ts';
 export {
   clusterKeyOf,
   encodeKey,
@@ -46,4 +57,30 @@ export {
   versionKeyOf,
   versionOf,
 } from './key-encoding.ts';
+export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
+export type {
+  FailedJob,
+  FailedRange,
+  Job,
+  JobOptions,
+  NewJob,
+  Queue,
+  QueueCalls,
+  QueueCounts,
+  QueueFactory,
+  QueueWorker,
+  TransactionQueue,
+  WorkOptions,
+} from './queue/queue-calls.ts';
+export { queueCollectionPrefix } from './queue/queue-records.ts';
+export { type SurveyedQueue, surveyQueues } from './queue/queue-survey.ts';
 export { maxTimestamp, physicalOf, timestampOf } from './timestamp.ts';
+export {
+  createTransactionClient,
+  type IndexingClient,
+  type SnapshotOptions,
+  type TransactionClient,
+  type TransactionClientOptions,
+  type TransactionOptions,
+  type WholeTransactionClient,
+} from './transaction-client.ts';

@@ -1,6 +1,6 @@
 // How transactional keys and their versions lie in the cluster's key space.
 //
-//   user's key K               t E(K)                   locks, what is newest of a key, bounds of regions
+//   user's key K               t E(K)                   locks, heads, bounds of regions
 //   a version at timestamp T   t E(K) 2^64-1-T          values by their start, write records by their commit
 //
 // E cuts a key into groups of eight bytes, pads the last one with zeros, and ends each with 255 less the padding. So byte order
@@ -53,14 +53,26 @@ export const transactionKeyStart: Uint8Array = Uint8Array.of(prefixByte);
 
 /** The user's key that a key of the cluster, with or without a version, stands for; `undefined` when it stands for none. */
 export function userKeyOf(clusterKey: Uint8Array): Uint8Array | undefined {
+  const key = pooledUserKeyOf(clusterKey);
+  return key && new Uint8Array(key);
+}
+
+/** As `userKeyOf`, in memory of Node's pool. That is quicker to make and to turn into text, but keeps the pool's block alive. */
+export function pooledUserKeyOf(clusterKey: Uint8Array): Buffer | undefined {
   const length = transactionalKeyLength(clusterKey);
   if (length === 0) return undefined;
-  const groups = (length - 1) / markedGroupBytes;
   const padding = fullGroup - (clusterKey[length - 1] as number);
   if (padding > groupBytes) return undefined;
-  const key = new Uint8Array(groups * groupBytes - padding);
-  for (let at = 0; at < key.length; at += 1) key[at] = clusterKey[1 + at + Math.floor(at / groupBytes)] as number;
+  const size = ((length - 1) / markedGroupBytes) * groupBytes - padding;
+  const key = Buffer.allocUnsafe(size);
+  for (let at = 0; at < size; at += 1) key[at] = clusterKey[1 + at + (at >> 3)] as number;
   return key;
+}
+
+/** Whether a key of the cluster is a transactional key with a timestamp. */
+export function isVersionKey(key: Uint8Array): boolean {
+  const length = transactionalKeyLength(key);
+  return length > 0 && key.length === length + timestampBytes;
 }
 
 /** The timestamp of a versioned key of the cluster. */

@@ -1,20 +1,8 @@
 import type { Timers } from '@flotilla/runtime';
-import {
-  isSchedulerError,
-  type SchedulerClient,
-  type TimestampCalls,
-  timestampCallsOf,
-} from '@flotilla/scheduler-client';
+import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
 import { timestampOf } from './timestamp.ts';
 
-/** For how long a caller still wants its timestamp. */
-export interface TimeLeft {
-  readonly remainingMs: number;
-  readonly signal: AbortSignal | undefined;
-}
-
 interface Waiting {
-  readonly time: TimeLeft | undefined;
   readonly resolve: (timestamp: bigint) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -25,9 +13,6 @@ interface Waiting {
  */
 const mostRequests = 2;
 
-/** The pause before a scheduler that was unavailable is asked again. */
-const askAgainMs = 200;
-
 /**
  * Fetches timestamps from the scheduler. Those requested in one turn, or while the most requests are under way, share
  * one request.
@@ -37,41 +22,25 @@ export class TimestampSource {
   readonly #timers: Timers;
   #waiting: Waiting[] = [];
   #requests = 0;
-  /** The first and the last of those that have come in this turn. */
-  #newest: readonly [bigint, bigint] | undefined;
+  /** The first and the last timestamp of each answer of this turn. Under load, two answers often come together. */
+  readonly #justGiven: (readonly [bigint, bigint])[] = [];
 
   constructor(scheduler: Pick<SchedulerClient, 'allocateTimestamps'>, timers: Timers) {
     this.#scheduler = timestampCallsOf(scheduler);
     this.#timers = timers;
   }
 
-  /** A timestamp later than every one that was given out before, to whomever. An unavailable scheduler is asked again while `time` lasts. */
-  next(time?: TimeLeft): Promise<bigint> {
-    return new Promise((resolve, reject) => this.#enqueue({ resolve, reject, time }));
+  /** A timestamp later than every one that was given out before, to whomever. */
+  next(): Promise<bigint> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ resolve, reject });
+      if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
+    });
   }
 
   /** Whether a timestamp has only just come, so that whoever was given it has waited for nothing since. */
   isJustGiven(timestamp: bigint): boolean {
-    return this.#newest !== undefined && this.#newest[0] <= timestamp && timestamp <= this.#newest[1];
-  }
-
-  #enqueue(waiting: Waiting): void {
-    this.#waiting.push(waiting);
-    if (this.#waiting.length === 1 && this.#requests < mostRequests) this.#askSoon();
-  }
-
-  /** The scheduler's client has limits of its own, which may be shorter than the caller's time. */
-  #askAgain({ reject, resolve, time }: Waiting, error: unknown): void {
-    if (time === undefined || time.remainingMs <= askAgainMs || time.signal?.aborted === true) {
-      reject(error);
-      return;
-    }
-    const end = this.#timers.after(time.remainingMs, () => reject(error));
-    this.#timers.after(askAgainMs, () => {
-      void this.next(time)
-        .then(resolve, reject)
-        .finally(() => end.cancel());
-    });
+    return this.#justGiven.some(([first, last]) => first <= timestamp && timestamp <= last);
   }
 
   /** Asks for all that gathers in this turn. */
@@ -93,25 +62,19 @@ export class TimestampSource {
     try {
       const { logical, physical } = await this.#scheduler.allocateTimestamps(waiting.length);
       const first = timestampOf(physical, logical - waiting.length + 1);
-      this.#noteNewest(first, first + BigInt(waiting.length - 1));
+      this.#noteGiven(first, first + BigInt(waiting.length - 1));
       let next = first;
       for (const { resolve } of waiting) {
         resolve(next);
         next += 1n;
       }
     } catch (error) {
-      for (const one of waiting) {
-        if (isSchedulerError(error, 'unavailable')) this.#askAgain(one, error);
-        else one.reject(error);
-      }
+      for (const { reject } of waiting) reject(error);
     }
   }
 
-  #noteNewest(first: bigint, last: bigint): void {
-    const newest = [first, last] as const;
-    this.#newest = newest;
-    this.#timers.defer(() => {
-      if (this.#newest === newest) this.#newest = undefined;
-    });
+  #noteGiven(first: bigint, last: bigint): void {
+    this.#justGiven.push([first, last]);
+    this.#timers.defer(() => this.#justGiven.shift());
   }
 }

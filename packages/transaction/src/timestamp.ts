@@ -18,6 +18,11 @@ export function laterOf(left: bigint, right: bigint): bigint {
   return left > right ? left : right;
 }
 
+/** The earlier of two timestamps. */
+export function earlierOf(left: bigint, right: bigint): bigint {
+  return left < right ? left : right;
+}
+
 /** Whether a transaction began less than a second before another. The locks of an even older one are not expected to go soon. */
 export function isShortlyBefore(start: bigint, other: bigint): boolean {
   return start < other && physicalOf(other) - physicalOf(start) < 1_000;

@@ -27,6 +27,7 @@ test.each([false, true])(
     const store = new TransactionStore({
       storage: { ...inner, snapshot },
       runtime: new SimulatedWorld(1).createRuntime('s'),
+      limits: { lockedKeys: 0 },
     });
     const write = (startVersion: bigint, op: kvrpcpb.Op, numbers: number[]) => {
       const mutations = numbers.map((at) => kvrpcpb.Mutation.create({ op, key: keyOf(at) }));
@@ -64,6 +65,6 @@ test('a key that is written while a scan is under way is not taken for deleted',
   const dead = new DeadRanges(limits, createShortcutHits());
   const survey = dead.survey();
   dead.cut(['m']);
-  survey.add({ from: 'a', to: 'z', since: 1n });
+  survey.add({ from: 'a', to: 'z', since: 1n, keys: 9 });
   expect([dead.skip('a', 2n, false), dead.skip('z', 2n, true)]).toEqual(['m', 'm\0']);
 });

@@ -1,7 +1,7 @@
 import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createEngineRegionStorage, TransactionStore } from '../src/store/index.ts';
 
 const key = Buffer.from('key');
@@ -22,4 +22,21 @@ test.each([
   await store.commit(kvrpcpb.CommitRequest.create({ ...versions, keys: [key, key] }));
   const { error, value } = await store.get(kvrpcpb.GetRequest.create({ key, version: 20n }));
   expect(error?.locked === undefined ? Buffer.from(value).toString() : 'locked').toBe(seen);
+});
+
+test('the commit of a lock replaces a version that the leader remembers without reading the database', async () => {
+  const runtime = new SimulatedWorld(1).createRuntime('store');
+  const engine = new MemoryEngine();
+  const store = new TransactionStore({ storage: createEngineRegionStorage(engine), runtime, hasHistoryFamily: true });
+  const write = async (startVersion: bigint) => {
+    const mutations = [kvrpcpb.Mutation.create({ key, value: Buffer.from(`at ${startVersion}`) })];
+    await store.prewrite(kvrpcpb.PrewriteRequest.create({ mutations, primaryLock: key, startVersion }));
+    await store.commit(kvrpcpb.CommitRequest.create({ keys: [key], startVersion, commitVersion: startVersion + 1n }));
+  };
+  await write(10n);
+  const reads = vi.spyOn(engine, 'getSync');
+  await write(20n);
+  expect(reads).not.toHaveBeenCalled();
+  const { value } = await store.get(kvrpcpb.GetRequest.create({ key, version: 15n }));
+  expect(Buffer.from(value).toString()).toBe('at 10');
 });

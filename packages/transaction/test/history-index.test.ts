@@ -3,6 +3,8 @@ import { createSeededRandom, createSystemTimers, firstWhere } from '@flotilla/ru
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
 import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
+import { decodeHead, encodeHead } from '../src/store/records/head-record.ts';
+import { encodeWrite } from '../src/store/records/write-record.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
 import { EarliestChanges, type RecentChange } from '../src/store/watch/earliest-changes.ts';
 import { HistoryBudget } from '../src/store/watch/history-budget.ts';
@@ -17,9 +19,20 @@ const commits: RecentChange[] = Array.from({ length: 20_000 }, (_, at) => ({
   name: at % 2 === 0 ? 'hot' : `key/${random.integer(0, 5_000)}`,
   commit: BigInt(at + 1),
 }));
-const records = commits
-  .map(({ commit, name }) => ({ key: versionKeyOf(clusterKeyOf(Buffer.from(name)), commit), value: none }))
-  .sort((left, right) => Buffer.compare(left.key, right.key));
+/** The heads in key order, and the versions that are not in them. */
+const records: { key: Uint8Array; value: Uint8Array }[] = [];
+const history = new Map<string, Uint8Array>();
+for (const name of new Set(commits.map((one) => one.name).sort())) {
+  records.push({ key: clusterKeyOf(Buffer.from(name)), value: none });
+}
+const heads = new Map(records.map((record) => [keyText(record.key), record]));
+for (const { commit, name } of commits) {
+  const head = heads.get(keyText(clusterKeyOf(Buffer.from(name))))!;
+  const { commit: previous, write: replaced } = decodeHead(head.value === none ? undefined : head.value);
+  if (replaced !== undefined) history.set(keyText(versionKeyOf(head.key, previous)), replaced);
+  const write = encodeWrite({ kind: 'put', start: commit, hidesRollback: false, previous, value: none });
+  head.value = encodeHead({ commit, rollback: 0n, form: 'full', write });
+}
 
 /** Completes an index, and returns the number of records that were read. */
 async function complete(index: HistoryIndex, afterStep = () => {}): Promise<number> {
@@ -28,7 +41,10 @@ async function complete(index: HistoryIndex, afterStep = () => {}): Promise<numb
     startKey: none,
     endKey: none,
     get: async () => undefined,
-    getSync: () => undefined,
+    getSync(_family, key) {
+      read += 1;
+      return history.get(keyText(key));
+    },
     close: async () => {},
     async scan(_family, { end, limit, start }) {
       const first = firstWhere(0, records.length, (at) => keyText(records[at]!.key) >= keyText(start));

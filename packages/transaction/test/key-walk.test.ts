@@ -2,7 +2,7 @@ import { createSeededRandom } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
 import { deleteCollectable, findCollectable } from '../src/store/records/collectable-versions.ts';
-import { transactionalRange, walkKeys } from '../src/store/records/key-walk.ts';
+import { KeyWalk, transactionalRange } from '../src/store/records/key-walk.ts';
 import { encodeLock } from '../src/store/records/lock-record.ts';
 import { encodeNewest, encodeWrite, type WriteKind } from '../src/store/records/write-record.ts';
 import type { RecordSnapshot } from '../src/store/region-storage.ts';
@@ -53,8 +53,10 @@ function snapshotOf(records: Records): RecordSnapshot {
   };
 }
 
-const walk = (snapshot: RecordSnapshot, isReverse = false) =>
-  walkKeys(snapshot, { ...transactionalRange(snapshot), isReverse, pagePairs: 1, version: 9n });
+async function* walk(snapshot: RecordSnapshot, isReverse = false) {
+  const keys = new KeyWalk(snapshot, { ...transactionalRange(snapshot), isReverse, pagePairs: 1, version: 9n });
+  while (await keys.load()) for (let found = keys.take(); found !== undefined; found = keys.take()) yield found;
+}
 
 test.each([false, true])('every key comes once, with its lock and newest version; reverse: %s', async (isReverse) => {
   for (let seed = 1; seed <= 200; seed += 1) {
@@ -80,7 +82,8 @@ test.each([false, true])('every key comes once, with its lock and newest version
 
 test('a deleted key stays deleted wherever its garbage collection is interrupted', async () => {
   let records = [version('a', 1), version('a', 2), version('a', 3, 'delete')];
-  const found = await findCollectable(snapshotOf(records), 5n, () => {}).next();
+  const pass = { safePoint: 5n, passesHeads: true, converts: false, onLeft() {}, onFormerLayout() {} };
+  const found = await findCollectable(snapshotOf(records), pass).next();
   const seen = [];
   for (const { key } of deleteCollectable(found.value)) {
     records = records.filter((one) => Buffer.compare(one.key, key) !== 0);

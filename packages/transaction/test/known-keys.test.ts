@@ -3,13 +3,22 @@ import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { KnownKeys } from '../src/store/memory/known-keys.ts';
 
 const regionTerm = { regionId: 2, term: 6, version: 1 };
-const at = (commit: bigint) => ({ commit, rollback: 0n, lock: undefined });
+const at = (commit: bigint) => ({ commit, rollback: 0n, form: 'full' as const, lock: undefined });
 
 test('a commit is known only in the region, term and version in which it was made', () => {
   const keys = new KnownKeys(limits);
   keys.note('a', regionTerm, at(5n));
   expect(keys.get('a', regionTerm)).toMatchObject(at(5n));
   for (const field of Object.keys(regionTerm)) expect(keys.get('a', { ...regionTerm, [field]: 9 })).toBeUndefined();
+});
+
+test('a large commit is not kept, but the locks of a large prewrite are', () => {
+  const keys = new KnownKeys({ ...limits, knownKeysPerCommit: 2 });
+  const statesOf = (names: string, lock?: Uint8Array) => [...names].map((name) => ({ ...at(5n), lock, name }));
+  keys.noteWritten(regionTerm, statesOf('ab'));
+  keys.noteWritten(regionTerm, statesOf('cde'));
+  keys.noteWritten(regionTerm, statesOf('fgh', Buffer.from('lock')));
+  expect([...'abcdefgh'].filter((name) => keys.get(name, regionTerm) !== undefined).join('')).toBe('abfgh');
 });
 
 test('the older generation never brings a former commit back, and goes in the end', () => {

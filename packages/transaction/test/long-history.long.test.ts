@@ -8,7 +8,7 @@ const { Op } = kvrpcpb;
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
 /** A store that counts the records that it reads: one by one on its thread, and in pages of snapshots. */
-function countingStore(maxWalkedVersions?: number) {
+function countingStore(maxWalkedVersions?: number, isUpgraded = () => true) {
   const inner = createEngineRegionStorage(new MemoryEngine());
   const reads = { single: 0, paged: 0 };
   const storage: RegionStorage = {
@@ -33,9 +33,16 @@ function countingStore(maxWalkedVersions?: number) {
       return { ...opened, value: { ...opened.value, scan } };
     },
   };
-  const store = new TransactionStore({ storage, runtime: new SimulatedWorld(1).createRuntime('s'), maxWalkedVersions });
+  const runtime = new SimulatedWorld(1).createRuntime('s');
+  let nowMs = 0;
+  // Each question for the cluster's versions comes late enough to be asked.
+  const clock = { wallMs: () => 0, monotonicMs: () => ++nowMs * 10_000 };
+  const hasHistoryFamily = async () => isUpgraded();
+  const store = new TransactionStore({ storage, runtime: { ...runtime, clock }, maxWalkedVersions, hasHistoryFamily });
   return {
     store,
+    /** Lets the store learn whether the cluster is upgraded. */
+    refresh: () => store.scanLocks(kvrpcpb.ScanLocksRequest.create({ limit: 1 })),
     async readsOf(work: () => Promise<unknown>) {
       Object.assign(reads, { single: 0, paged: 0 });
       await work();
@@ -66,30 +73,35 @@ function countingStore(maxWalkedVersions?: number) {
   };
 }
 
-test('the cost of a read does not grow with the versions of its key', async () => {
-  const { commit, get, readsOf, scan } = countingStore();
-  for (const key of ['guard', 'hot', 'quiet']) await commit(key, Op.Put, 'first', 1n, 2n);
-  for (let start = 10n; start < 4_010n; start += 2n) {
-    await commit('hot', Op.Put, String(start), start, start + 1n);
-    await commit('guard', Op.Lock, '', start, start + 1n);
-  }
-  const pairs = ['guard=first', 'hot=2000', 'quiet=first'];
-  const cases = [
-    async () => expect(await get('hot', 2_001n)).toBe('2000'),
-    async () => expect(await get('guard', 2_001n)).toBe('first'),
-    async () => expect(await get('guard', 9_000n)).toBe('first'),
-    async () => expect(await scan(2_001n, false)).toEqual(pairs),
-    async () => expect(await scan(2_001n, true)).toEqual(pairs.toReversed()),
-    () => commit('guard', Op.Lock, '', 9_000n, 9_001n),
-  ];
-  for (const [index, work] of cases.entries()) {
-    const { paged, single } = await readsOf(work);
-    expect(single + paged, `case ${index}`).toBeLessThan(200);
-  }
-});
+test.each([false, true])(
+  'the cost of a read does not grow with the versions of its key; upgraded: %s',
+  async (isUpgraded) => {
+    const { commit, get, readsOf, refresh, scan } = countingStore(undefined, () => isUpgraded);
+    await refresh();
+    for (const key of ['guard', 'hot', 'quiet']) await commit(key, Op.Put, 'first', 1n, 2n);
+    for (let start = 10n; start < 4_010n; start += 2n) {
+      await commit('hot', Op.Put, String(start), start, start + 1n);
+      await commit('guard', Op.Lock, '', start, start + 1n);
+    }
+    const pairs = ['guard=first', 'hot=2000', 'quiet=first'];
+    const cases = [
+      async () => expect(await get('hot', 2_001n)).toBe('2000'),
+      async () => expect(await get('guard', 2_001n)).toBe('first'),
+      async () => expect(await get('guard', 9_000n)).toBe('first'),
+      async () => expect(await scan(2_001n, false)).toEqual(pairs),
+      async () => expect(await scan(2_001n, true)).toEqual(pairs.toReversed()),
+      () => commit('guard', Op.Lock, '', 9_000n, 9_001n),
+    ];
+    for (const [index, work] of cases.entries()) {
+      const { paged, single } = await readsOf(work);
+      expect(single + paged, `case ${index}`).toBeLessThan(200);
+    }
+  },
+);
 
 test("an old transaction's fate is searched for beside the thread, and only once", async () => {
-  const { commit, commitOf, readsOf } = countingStore();
+  const { commit, commitOf, readsOf, refresh } = countingStore();
+  await refresh();
   for (let start = 10n; start < 2_010n; start += 2n) await commit('hot', Op.Put, '', start, start + 1n);
   const found = await readsOf(async () => expect(await commitOf('hot', 10n)).toBe(11n));
   expect(found.single + found.paged).toBeLessThan(300);
@@ -104,7 +116,10 @@ test("an old transaction's fate is searched for beside the thread, and only once
 test.each([1, 3, 128])('random histories read as a model does, with %i versions walked', async (walked) => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const random = createSeededRandom(seed);
-    const { commit, commitOf, get, scan, store } = countingStore(walked);
+    // The cluster is upgraded from the start, in the middle, or never.
+    let isUpgraded = false;
+    const upgradeStep = [1, 100, 200, 0][seed % 4];
+    const { commit, commitOf, get, refresh, scan, store } = countingStore(walked, () => isUpgraded);
     const keys = ['a', 'b', 'c'];
     const model: { key: string; op: kvrpcpb.Op; value: string; start: bigint; at: bigint }[] = [];
     const lockShare = random.fraction();
@@ -115,6 +130,8 @@ test.each([1, 3, 128])('random histories read as a model does, with %i versions 
       return newest?.op === Op.Put ? newest.value : undefined;
     };
     for (let step = 1; step <= 300; step += 1) {
+      isUpgraded ||= step === upgradeStep;
+      if (step === upgradeStep) await refresh();
       const now = BigInt(step * 1_000);
       const key = keys[random.integer(0, keys.length)]!;
       const op = random.fraction() < lockShare ? Op.Lock : random.fraction() < 0.2 ? Op.Del : Op.Put;
@@ -148,7 +165,8 @@ test.each([1, 3, 128])('random histories read as a model does, with %i versions 
 });
 
 test('a commit at the timestamp of an earlier one leaves the older versions in reach', async () => {
-  const { commit, get } = countingStore();
+  const { commit, get, refresh } = countingStore();
+  await refresh();
   await commit('a', Op.Put, 'old', 1n, 2n);
   await commit('a', Op.Put, 'replaced', 3n, 9n);
   await commit('a', Op.Put, 'new', 4n, 9n);

@@ -5,6 +5,7 @@ import { Latches } from '../src/store/latches.ts';
 import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { CommitSearches } from '../src/store/memory/commit-searches.ts';
 import { KnownKeys } from '../src/store/memory/known-keys.ts';
+import { LockedKeys } from '../src/store/memory/locked-keys.ts';
 import { readKey } from '../src/store/read.ts';
 import { RequestScope } from '../src/store/request-scope.ts';
 import { createShortcutHits } from '../src/store/transaction-figures.ts';
@@ -19,19 +20,21 @@ function createRegion() {
   const shared = {
     known: new KnownKeys(limits),
     latches,
+    historyFamily: { isOpen: true },
     searches: new CommitSearches(),
     limits,
     hits: createShortcutHits(),
   };
+  const memory = { locked: new LockedKeys(limits, shared.hits), isConverted: false };
   const write = (value: string, commit: bigint) => {
-    const scope = new RequestScope(view, 0n, shared);
+    const scope = new RequestScope(view, 0n, memory, shared);
     scope
       .records(key)
       .commitAtOnce(scope.changes, { kind: 'put', start: commit - 1n, value: Buffer.from(value) }, commit);
     for (const change of scope.changes.list) records.set(change.family + keyText(change.key), change.value);
   };
   const read = (version: bigint) =>
-    keyText(readKey(kvrpcpb.GetRequest.create({ key, version }), new RequestScope(view, 0n, shared))!.value);
+    keyText(readKey(kvrpcpb.GetRequest.create({ key, version }), new RequestScope(view, 0n, memory, shared))!.value);
   return { get, latches, read, write };
 }
 

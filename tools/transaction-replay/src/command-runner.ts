@@ -27,13 +27,29 @@ const calls: Readonly<Record<string, Call>> = {
   KvGc: (store, fields) => store.gc(kvrpcpb.GcRequest.create(fields)),
 };
 
-/** Plays a case against a store of its own; the first difference, or nothing. */
+/** A case's records are given in the former layout. The store keeps that, or leaves it as it writes, or converts the records first. */
+const layouts = ['former', 'mixed', 'converted'] as const;
+
+/** Plays a case in each layout, against a store of its own; the first difference, or nothing. */
 export async function playCommands(one: CommandCase): Promise<string | undefined> {
+  for (const layout of layouts) {
+    const difference = await playIn(layout, one);
+    if (difference !== undefined) return layout === 'former' ? difference : `${difference} (${layout} layout)`;
+  }
+  return undefined;
+}
+
+async function playIn(layout: (typeof layouts)[number], one: CommandCase): Promise<string | undefined> {
   const engine = new MemoryEngine();
   const runtime = new SimulatedWorld(1).createRuntime('store');
-  const store = new TransactionStore({ storage: createEngineRegionStorage(engine), runtime });
+  const store = new TransactionStore({
+    storage: createEngineRegionStorage(engine),
+    runtime,
+    hasHistoryFamily: layout !== 'former',
+  });
   const { given = [], steps } = one;
   await loadContent(engine, given);
+  if (layout === 'converted') await store.gc(kvrpcpb.GcRequest.create({ safePoint: 0n }));
   let before = normaliseContent(given);
   for (const [position, { after, answer, request }] of steps.entries()) {
     const call = calls[request.type];

@@ -1,7 +1,8 @@
-import { dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
+import { columnFamilies, dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
 import { withoutVersion } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf, versionKeyOf, versionOf } from '@flotilla/transaction';
 import {
+  decodeHead,
   decodeLock,
   decodeWrite,
   encodeLock,
@@ -56,12 +57,15 @@ export async function loadContent(engine: Engine, lines: readonly string[]): Pro
 /** All records of an engine as sorted lines; a value that lives inside another record as one of its own. */
 export async function printContent(engine: Engine): Promise<string[]> {
   const lines: string[] = [];
-  for (const family of ['default', 'lock', 'write'] as const) {
+  for (const family of columnFamilies) {
     for (const pair of await engine.scan(dataRange(family, noKey, noKey))) {
       const key = userKey(family, pair.key);
       const name = formatBytes(userKeyOf(key) ?? key);
+      const isUnversioned = withoutVersion(key).length === key.length;
+      const head = family === 'write' && isUnversioned ? decodeHead(pair.value) : undefined;
+      if (head?.write !== undefined) lines.push(...printWrite(name, head.commit, decodeWrite(head.write)));
       // What is newest of a key, and up to where versions are collected, tell nothing that the other records do not.
-      if (family !== 'lock' && withoutVersion(key).length === key.length) continue;
+      if (family !== 'lock' && isUnversioned) continue;
       if (family === 'default')
         lines.push(`default ${name} @${formatTimestamp(versionOf(key))} ${formatBytes(pair.value)}`);
       else if (family === 'lock') lines.push(...printLock(name, decodeLock(pair.value)));

@@ -7,7 +7,10 @@ export interface BeginOptions {
    * transactions apart that read what the other writes.
    */
   readonly isolation?: 'snapshot' | 'serializable' | undefined;
-  /** How long one call waits for others' locks; the configured time unless given. */
+  /**
+   * The whole time of `transaction`, its closure included; with `begin`, the time of each call. With 0 no call waits for a lock. Unless
+   * given, the closure may take any time, and each of its calls has the configured time.
+   */
   readonly timeoutMs?: number | undefined;
   /** Gives up what is under way. */
   readonly signal?: AbortSignal | undefined;

@@ -1,10 +1,28 @@
 import type { Runtime } from '@flotilla/runtime';
 import type { TimestampSource } from '../timestamp-source.ts';
+import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
+
+/** The generation of indexes that a transaction keeps for each of its entries, by their `keyText`. */
+export type KeptGenerations = ReadonlyMap<string, bigint>;
+
+/** The writes of a transaction, by the `keyText` of their keys. A deletion has no value. */
+export interface OwnWrites {
+  readonly byKey: ReadonlyMap<string, { readonly key: Uint8Array; readonly value: Uint8Array | undefined }>;
+  set(key: Uint8Array, value: Uint8Array | undefined): void;
+}
+
+/** What a commit needs to keep the indexes of collections true. */
+export interface IndexUpkeep {
+  /** Adds the rows of indexes to a transaction's writes; `undefined` if none of its collections is known to have an index. */
+  addRows(writes: OwnWrites, version: bigint, time: CallTime): Promise<KeptGenerations> | undefined;
+  /** Reads the indexes for whose sake a store has refused a write. Resolves with false for any other failure. */
+  learnFrom(error: unknown, time: CallTime): Promise<boolean>;
+}
 
 /** A reader of a snapshot; it has no version once it has finished reading. */
 export interface Reader {
@@ -17,6 +35,7 @@ export interface ClientParts {
   readonly timestamps: TimestampSource;
   readonly resolver: LockResolver;
   readonly secondaries: SecondaryCommits;
+  readonly indexes: IndexUpkeep;
   readonly heartBeats: HeartBeats;
   readonly config: TransactionConfig;
   /** How long a store may be asked to wait before it answers. */
@@ -25,7 +44,9 @@ export interface ClientParts {
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
   /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
-  readonly requireCollections: (signal?: AbortSignal) => Promise<void> | undefined;
+  readonly requireCollections: (time: CallTime) => Promise<void> | undefined;
+  /** Whether that check has found all stores to be of format 5 or later. */
+  readonly areStoresUpgraded: () => boolean;
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;
   /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */

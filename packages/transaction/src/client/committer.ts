@@ -1,7 +1,9 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
+import { wideLimitOf } from './parting.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -12,13 +14,13 @@ import {
   refusalOf,
   sizeOf,
 } from './prewriter.ts';
-import { type GroupAnswer, type GroupRequest, without } from './region-requests.ts';
+import { type GroupRequest, without } from './region-requests.ts';
+import { maxReservedKeys, type Reservation } from './reservation.ts';
 import type { CommittedKey } from './secondary-commits.ts';
-import { TimeBudget, unlessCancelled } from './time-budget.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
-export type Validation = (commit: bigint, round: number, budget: TimeBudget) => Promise<void>;
+export type Validation = (commit: bigint, round: number, time: CallTime) => Promise<void>;
 
 /** The mutations of a transaction, in parts that each fit into a request. */
 type Groups = readonly (readonly PlacedMutation[])[];
@@ -50,37 +52,57 @@ export class Committer {
    * @throws {TransactionError} with code `outcomeUnknown` when nobody could tell; with any other, nothing of it is written, or ever
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
-  async run(budget: TimeBudget): Promise<void> {
+  async run(time: CallTime): Promise<void> {
     const { requests, timestamps } = this.#parts;
-    const { commitsAtStart, mutations, start } = this.#plan;
-    const parting = requests.partByRegion(mutations, sizeOf, budget.anySignal);
+    const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
+    const maxItems = this.#parts.areStoresUpgraded() ? wideLimitOf(mutations) : undefined;
+    const parting = requests.partByRegion(mutations, sizeOf, time, maxItems);
     const groups = parting instanceof Promise ? await parting : parting;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
+    const reservation = this.#reservationFor(groups);
+    const reserving = reservation?.beforePrewrite(groups, start, time);
+    const loss = reserving && (await reserving);
+    if (loss !== undefined) {
+      this.leftByConflict = 'nothing';
+      throw loss;
+    }
+    this.#plan.keepAlive();
     // Whoever has a snapshot from before this commit was called must not see it; in one go, nobody could tell which came first.
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
-    const minCommitTs =
-      isComputed && !commitsAtStart ? await unlessCancelled(timestamps.next(budget), budget.signal) : start + 1n;
-    const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts);
+    const minCommitTs = isComputed && !commitsAtStart ? await time.timestamp(timestamps) : start + 1n;
+    const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts, time);
     try {
-      await prewriter.run(groups, budget);
+      await prewriter.run(groups);
+      reservation?.afterPrewrite(false);
     } catch (error) {
+      reservation?.afterPrewrite(prewriter.leftByConflict !== undefined);
       this.leftByConflict = prewriter.leftByConflict;
       // After a lost answer, another's lock proves nothing: it may have been taken after this transaction's commit.
+      // Without a lost answer, the request that has failed has left a key unlocked, unless an earlier try had locked that key.
       const isCertain =
-        error instanceof TransactionError && (this.leftByConflict !== undefined || !prewriter.hasLostAnswer);
+        error instanceof TransactionError
+          ? this.leftByConflict !== undefined || !prewriter.hasLostAnswer
+          : !(prewriter.hasLostAnswer || isSecondTry || error instanceof LockLostError);
       if (!isCertain && isComputed) {
         await this.#findOut(groups, error);
         return;
       }
-      if (!(error instanceof LockLostError)) throw toTransactionError(error);
+      if (!(error instanceof LockLostError)) throw time.explain(error);
       throw new TransactionError('conflict', 'others have undone this transaction', { cause: error });
     }
     const { result } = prewriter;
     this.committedAt = result.committedAt ?? 0n;
     if (result.committedAt === undefined)
-      await this.#commitPrimary(groups, budget, isComputed && prewriter.hasLostAnswer);
+      await this.#commitPrimary(groups, prewriter.time.renewed(), isComputed && prewriter.hasLostAnswer);
     else if (result.hasLocks) this.#commitRest(groups, result.committedAt);
+  }
+
+  /** Within one region a conflict leaves no locks behind. A closure that waits for anything would hold reserved keys for too long. */
+  #reservationFor(groups: Groups): Reservation | undefined {
+    const { commitsAtStart, isRepeatable, mayHaveLocks, mutations, reservation } = this.#plan;
+    const isQuick = commitsAtStart && isRepeatable && !mayHaveLocks && mutations.length <= maxReservedKeys;
+    return isQuick && groups.length > 1 ? reservation : undefined;
   }
 
   #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
@@ -97,7 +119,7 @@ export class Committer {
    * Commits the part with the primary key, which decides, and then the others in the background. With `mayBeCommitted`, a prewrite whose
    * answer was lost may have done so at another timestamp, which the answer to a commit does not tell.
    */
-  async #commitPrimary(groups: Groups, budget: TimeBudget, mayBeCommitted: boolean): Promise<void> {
+  async #commitPrimary(groups: Groups, time: CallTime, mayBeCommitted: boolean): Promise<void> {
     const { requests, timestamps } = this.#parts;
     const { primary, start } = this.#plan;
     const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
@@ -107,36 +129,28 @@ export class Committer {
     const onUnknownOutcome = (): void => {
       hasLostAnswer = true;
     };
-    for (let round = 1; ; round += 1) {
-      const commit = await unlessCancelled(timestamps.next(budget), budget.signal);
-      await this.#validate?.(commit, round, budget);
-      let answer: GroupAnswer<PlacedMutation, kvrpcpb.CommitResponse>;
-      try {
-        answer = await requests.group(ordered, { ...this.#commitRequest(commit), onUnknownOutcome }, budget.options);
-      } catch (error) {
-        await this.#findOut(groups, error);
-        return;
+    try {
+      for (let round = 1; ; round += 1) {
+        const commit = await time.timestamp(timestamps);
+        await this.#validate?.(commit, round, time);
+        const request = { ...this.#commitRequest(commit), onUnknownOutcome };
+        const { items, response } = await requests.group(ordered, request, time.renewed().options);
+        if (response.error === undefined) {
+          if (mayBeCommitted) return this.#findOut(groups, undefined);
+          this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
+          return;
+        }
+        if (response.error.commitTsExpired === undefined) throw refusalOf(response.error);
+        // A reader has pushed the transaction ahead of its snapshot, so that no earlier copy of the commit can succeed either.
+        hasLostAnswer = false;
+        const text = 'readers kept pushing the commit timestamp ahead';
+        const pushed = new TransactionError('lockTimeout', text, { other: start });
+        time.heldUpBy(() => pushed);
+        if (time.waitLeftMs === 0 || time.isTooLateToAsk) throw time.named(pushed);
       }
-      const { items, response } = answer;
-      if (response.error === undefined) {
-        if (mayBeCommitted) return this.#findOut(groups, undefined);
-        this.#commitRest([without(ordered, items), ...without(groups, [first])], commit);
-        return;
-      }
-      if (response.error.commitTsExpired === undefined) {
-        if (hasLostAnswer) return this.#findOut(groups, refusalOf(response.error));
-        throw refusalOf(response.error);
-      }
-      // A reader has pushed the transaction ahead of its snapshot.
-      if (budget.remainingMs <= 0) {
-        throw new TransactionError(
-          'lockTimeout',
-          'readers kept pushing the commit timestamp ahead until the time ran out',
-          {
-            other: start,
-          },
-        );
-      }
+    } catch (error) {
+      if (!hasLostAnswer && !mayBeCommitted) throw time.explain(error);
+      await this.#findOut(groups, error);
     }
   }
 
@@ -172,16 +186,17 @@ export class Committer {
    * could be asked or the record of the commit may have been collected.
    */
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
-    const { config, resolver, runtime } = this.#parts;
+    const { config, resolver } = this.#parts;
     const { primary, start } = this.#plan;
-    const budget = new TimeBudget(runtime.clock, config, config.requestTimeoutMs);
+    const time = new CallTime(this.#parts, { timeoutMs: config.requestTimeoutMs });
+    const reason = cause instanceof Error ? ` (${cause.message})` : '';
     let fate: Awaited<ReturnType<typeof resolver.finish>>;
     try {
-      fate = await resolver.finish(start, primary, budget.options);
+      fate = await resolver.finish(start, primary, time);
       // Below the safe point the record of a commit may have been collected; a read there is refused.
-      if (fate.type !== 'committed') await this.#checkNotCollected(budget);
+      if (fate.type !== 'committed') await this.#checkNotCollected(time);
     } catch {
-      const text = 'the commit was sent and no answer came; it may or may not have been applied';
+      const text = `the commit was sent and no answer came; it may or may not have been applied${reason}`;
       throw new TransactionError('outcomeUnknown', text, { cause });
     }
     if (fate.type === 'committed') {
@@ -192,15 +207,14 @@ export class Committer {
     // Running the transaction again helps nothing on a full disk, and the refusal says what does.
     const isDiskFull = cause instanceof RegionRefusalError && isBusyBy(cause.regionError, 'diskFull');
     if (error.code === 'cancelled' || isDiskFull) throw error;
-    throw new TransactionError('conflict', 'the commit did not arrive in time, and the transaction was undone', {
-      cause,
-    });
+    const text = `the commit did not arrive in time, and the transaction was undone${reason}`;
+    throw new TransactionError('conflict', text, { cause });
   }
 
-  async #checkNotCollected(budget: TimeBudget): Promise<void> {
+  async #checkNotCollected(time: CallTime): Promise<void> {
     const { primary: key, start: version } = this.#plan;
     const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version });
-    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, budget.options);
+    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, time.options);
     if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
 }

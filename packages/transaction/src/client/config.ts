@@ -3,9 +3,9 @@ import { ConfigError, checkConfig, wholeNumberViolations } from '@flotilla/runti
 
 /** How transactions behave. Sizes are in bytes, times in milliseconds. */
 export interface TransactionConfig {
-  /** The whole time that `transaction` goes on trying, and that a commit waits for locks, unless the call brings its own. */
+  /** The time of a call that brings none of its own. `transaction` goes on trying for this long, and each of its steps has as much. */
   readonly timeoutMs: number;
-  /** The least time of one request of a transaction, whoever leads its region. A request has longer if more of `timeoutMs` is left. */
+  /** The time of each request that follows a call's end: to find out the outcome of a commit, or to remove locks. */
   readonly requestTimeoutMs: number;
   /** How often the closure of `transaction` is run at most. */
   readonly maxAttempts: number;
@@ -31,8 +31,15 @@ export interface TransactionConfig {
   readonly maxAsyncCommitBytes: number;
   /** Whether a transaction within one region may be committed by a single request. */
   readonly onePhaseCommit: boolean;
+  /**
+   * While this many percent of a client's transactions over several regions meet conflicts, they reserve their keys first; 10 unless given.
+   * 0 means always, and more than 100 never.
+   */
+  readonly reserveAtConflictPercent?: number | undefined;
   /** Pairs that one request of a scan asks for. */
   readonly scanPagePairs: number;
+  /** Once its caller has taken this many pairs, a scan reads one page ahead; 1,024 unless given. */
+  readonly scanAheadAfterPairs?: number | undefined;
   /** A transaction that lives longer than this registers a hold, which keeps its snapshot from garbage collection. */
   readonly holdAfterMs: number;
 }
@@ -76,16 +83,22 @@ export function resolveTransactionConfig(partial: Partial<TransactionConfig> = {
 
 /** Requests of transactions may be sent again, whatever became of them. */
 export function routingConfigOf(partial: Partial<RawClientConfig> = {}): RawClientConfig {
-  return resolveRawClientConfig({ ...partial, readPreference: 'leader', retryUnknownWrites: false });
+  // A leader that is cut off may keep a request waiting for a timestamp or a latch. After two election timeouts there is another leader.
+  const attemptTimeoutMs = 2_000;
+  return resolveRawClientConfig({ attemptTimeoutMs, ...partial, readPreference: 'leader', retryUnknownWrites: false });
 }
 
 const refuse = (violations: readonly string[]) => new TransactionConfigError(violations);
 
-function violationsOf({ maxAsyncCommitKeys, onePhaseCommit, ...numbers }: TransactionConfig): string[] {
-  const violations = wholeNumberViolations(numbers);
+function violationsOf(config: TransactionConfig): string[] {
+  const { maxAsyncCommitKeys, onePhaseCommit, reserveAtConflictPercent = 0, ...numbers } = config;
+  const violations = wholeNumberViolations({ ...numbers, scanAheadAfterPairs: numbers.scanAheadAfterPairs ?? 1 });
   if (typeof onePhaseCommit !== 'boolean') violations.push('onePhaseCommit: must be true or false');
   if (!Number.isSafeInteger(maxAsyncCommitKeys) || maxAsyncCommitKeys < 0) {
     violations.push('maxAsyncCommitKeys: must be a whole number of at least 0');
+  }
+  if (!Number.isSafeInteger(reserveAtConflictPercent) || reserveAtConflictPercent < 0) {
+    violations.push('reserveAtConflictPercent: must be a whole number of at least 0');
   }
   if (numbers.retryMaxMs < numbers.retryInitialMs) violations.push('retryMaxMs: must be at least retryInitialMs');
   return violations;

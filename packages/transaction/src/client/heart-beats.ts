@@ -26,6 +26,7 @@ export class HeartBeats {
     if (this.#isClosed) return;
     this.#later.set(transaction, transaction);
     this.#timer ??= this.#timers.every(this.#tickMs, () => this.#tick());
+    this.#timer.keepAlive?.(false);
   }
 
   delete(transaction: Beating): void {

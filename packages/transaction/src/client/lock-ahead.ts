@@ -1,9 +1,9 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { yieldTo } from './lock-wait.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
-import { type TimeBudget, unlessCancelled } from './time-budget.ts';
 
 /** A transaction that locks keys before it reads anything. */
 export interface EarlyLocker {
@@ -19,13 +19,13 @@ export async function lockAhead(
   keys: readonly Uint8Array[],
   { start, ttlMs }: EarlyLocker,
   parts: ClientParts,
-  budget: TimeBudget,
+  time: CallTime,
 ): Promise<void> {
   const { requests, timestamps } = parts;
   const [primaryLock] = keys as readonly [Uint8Array];
   let open: readonly PlacedKey[] = keys.map((key) => placed({ key }));
   while (open.length > 0) {
-    const forUpdateTs = await unlessCancelled(timestamps.next(budget), budget.signal);
+    const forUpdateTs = await time.timestamp(timestamps);
     const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {
       const locked = some.map(({ key }) => key);
       const lockTtl = ttlMs();
@@ -40,18 +40,16 @@ export async function lockAhead(
       });
     };
     const request = { name: 'lock', method: flotillapb.Transactions.kvPessimisticLock, build };
-    const { items, response } = await requests.group(open, request, budget.options);
+    const { items, response } = await requests.group(open, request, time.options);
     const [error] = response.errors;
     if (error === undefined) {
       open = without(open, items);
     } else if (error.locked !== undefined) {
       const primary = open.length < keys.length ? primaryLock : undefined;
-      await yieldTo([error.locked], { start, primary }, parts, budget);
+      await yieldTo([error.locked], { start, primary }, parts, time);
     } else if (error.conflict === undefined) {
       throw refusalOf(error);
-    } else {
-      // Written since the timestamp was given out.
-      budget.check();
     }
+    // Otherwise a key was written since the timestamp was given out.
   }
 }

@@ -1,6 +1,7 @@
 import { createRouting, type RoutingOptions } from '@flotilla/client/routing';
 import type { kvrpcpb } from '@flotilla/protocol';
 import type { TimestampSource } from '../timestamp-source.ts';
+import { CallTime } from './call-time.ts';
 import { defaultTransactionConfig, routingConfigOf } from './config.ts';
 import { LockResolver, type TransactionFate } from './lock-resolver.ts';
 import { RegionRequests } from './region-requests.ts';
@@ -27,8 +28,9 @@ export class LockArbiter {
       new RegionRequests(this.#routing.caller, this.#routing.directory),
       this.#timestamps,
     );
-    if (finishes) return resolver.finish(lock.lockVersion, lock.primaryLock, {});
-    return resolver.fateOf({ ...lock, lockTtl: lock.lockTtl || defaultTransactionConfig.lockTtlMs }, reader, {});
+    const time = new CallTime({ config: defaultTransactionConfig, runtime: this.#options.runtime });
+    if (finishes) return resolver.finish(lock.lockVersion, lock.primaryLock, time);
+    return resolver.fateOf({ ...lock, lockTtl: lock.lockTtl || defaultTransactionConfig.lockTtlMs }, reader, time);
   }
 
   close(): void {

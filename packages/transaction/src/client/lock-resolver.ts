@@ -1,10 +1,10 @@
-import { type CallOptions, InvalidArgumentError } from '@flotilla/client';
+import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
+import type { CallTime } from './call-time.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
-import { neverAborted, unlessCancelled } from './time-budget.ts';
 
 /** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =
@@ -61,28 +61,28 @@ export class LockResolver {
    * Asks for the fate of a lock's transaction, and ends it when its client has been silent for too long. `reader` is the snapshot
    * that the lock is in the way of; 0 for a writer.
    */
-  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, options: CallOptions): Promise<TransactionFate> {
+  async fateOf(lock: kvrpcpb.LockInfo, reader: bigint, time: CallTime): Promise<TransactionFate> {
     const known = this.#knownFateOf(lock);
     if (known !== undefined) return known;
-    const now = await unlessCancelled(this.#timestamps.next(), options.signal);
+    const now = await time.timestamp(this.#timestamps);
     const question = { currentTs: now, callerStartTs: reader };
-    const fate = await this.#ask(lock, { ...question, failIfNotExist: true }, options);
+    const fate = await this.#ask(lock, { ...question, failIfNotExist: true }, time);
     if (fate !== undefined) return fate;
     // The primary is not locked yet, so that the commit is later than this question, and the question later than the reader's snapshot.
     if (reader !== 0n) return { type: 'alive', mayPass: true };
     // A writer gives the transaction the time that its other lock tells, and its client a chance to say that it lives.
     const isExpired = physicalOf(lock.lockVersion) + lock.lockTtl < physicalOf(now);
-    if (!isExpired || (await this.#isAlive(lock, options))) return { type: 'alive', mayPass: false };
-    return (await this.#ask(lock, question, options)) ?? { type: 'alive', mayPass: false };
+    if (!isExpired || (await this.#isAlive(lock, time))) return { type: 'alive', mayPass: false };
+    return (await this.#ask(lock, question, time)) ?? { type: 'alive', mayPass: false };
   }
 
   /**
    * Settles a transaction without regard to its ttl: rolls it back, unless it turns out to be
    * committed. Other clients would do the same after its ttl, so all reach the same outcome.
    */
-  async finish(start: bigint, primary: Uint8Array, options: CallOptions): Promise<TransactionFate> {
+  async finish(start: bigint, primary: Uint8Array, time: CallTime): Promise<TransactionFate> {
     const lock = kvrpcpb.LockInfo.create({ primaryLock: primary, lockVersion: start });
-    return (await this.#ask(lock, { currentTs: maxTimestamp }, options)) ?? { type: 'rolledBack' };
+    return (await this.#ask(lock, { currentTs: maxTimestamp }, time)) ?? { type: 'rolledBack' };
   }
 
   /** Whether a transaction is known to have ended. */
@@ -91,7 +91,7 @@ export class LockResolver {
   }
 
   /** Ends locks of a transaction that has ended. */
-  async resolve(locks: Locks, fate: TransactionFate, options: CallOptions): Promise<void> {
+  async resolve(locks: Locks, fate: TransactionFate, time: CallTime): Promise<void> {
     if (fate.type === 'alive') return;
     const startVersion = locks[0].lockVersion;
     this.#remember(locks[0], fate);
@@ -105,36 +105,38 @@ export class LockResolver {
       });
     };
     const request = { name: 'resolve lock', method: TinyKv.kvResolveLock, build };
-    const parts = await this.#requests.partByRegion(
-      locks.map(placed),
-      ({ key }) => key.length,
-      options.signal ?? neverAborted,
-    );
-    await eachPart(parts, (part) => this.#requests.sendAll(part, request, options));
+    const parts = await this.#requests.partByRegion(locks.map(placed), ({ key }) => key.length, time);
+    await eachPart(parts, (part) => this.#requests.sendAll(part, request, time.options));
   }
 
-  async #isAlive(lock: kvrpcpb.LockInfo, options: CallOptions): Promise<boolean> {
+  async #isAlive(lock: kvrpcpb.LockInfo, time: CallTime): Promise<boolean> {
     const { lockVersion: startVersion, primaryLock } = lock;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.TxnWaitRequest.create({ context, waiter: { startVersion, primaryLock } });
     };
-    return (await this.#requests.single('txn wait', primaryLock, Transactions.kvTxnWait, build, options)).isAlive;
+    return (await this.#requests.single('txn wait', primaryLock, Transactions.kvTxnWait, build, time.options)).isAlive;
   }
 
   /** `undefined` when the primary's store knows nothing, and was not to decide. */
   async #ask(
     lock: kvrpcpb.LockInfo,
     question: Partial<kvrpcpb.CheckTxnStatusRequest>,
-    options: CallOptions,
+    time: CallTime,
   ): Promise<TransactionFate | undefined> {
     const { lockVersion: lockTs, primaryLock: primaryKey } = lock;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.CheckTxnStatusRequest.create({ context, primaryKey, lockTs, ...question });
     };
-    const status = await this.#requests.single('check txn status', primaryKey, TinyKv.kvCheckTxnStatus, build, options);
+    const status = await this.#requests.single(
+      'check txn status',
+      primaryKey,
+      TinyKv.kvCheckTxnStatus,
+      build,
+      time.options,
+    );
     if (status.error?.txnNotFound !== undefined) return undefined;
     if (status.commitVersion > 0n) return this.#remember(lock, { type: 'committed', commit: status.commitVersion });
-    if (status.lockInfo !== undefined) return this.#askSecondaries(lock, status, question, options);
+    if (status.lockInfo !== undefined) return this.#askSecondaries(lock, status, question, time);
     if (status.lockTtl > 0) {
       return { type: 'alive', mayPass: status.action === kvrpcpb.Action.MinCommitTsPushed };
     }
@@ -149,7 +151,7 @@ export class LockResolver {
     lock: kvrpcpb.LockInfo,
     status: kvrpcpb.CheckTxnStatusResponse,
     question: Partial<kvrpcpb.CheckTxnStatusRequest>,
-    options: CallOptions,
+    time: CallTime,
   ): Promise<TransactionFate> {
     const { lockVersion: start, primaryLock } = lock;
     const { currentTs = 0n } = question;
@@ -168,24 +170,24 @@ export class LockResolver {
             return kvrpcpb.CheckSecondaryLocksRequest.create({ context, keys, startVersion: start });
           },
         },
-        options,
+        time.options,
       );
-      if (response.commitTs > 0n) return this.#settle(lock, { type: 'committed', commit: response.commitTs }, options);
-      if (response.locks.length < items.length) return this.#settle(lock, { type: 'rolledBack' }, options);
+      if (response.commitTs > 0n) return this.#settle(lock, { type: 'committed', commit: response.commitTs }, time);
+      if (response.locks.length < items.length) return this.#settle(lock, { type: 'rolledBack' }, time);
       // A key that was prewritten plainly after all: the primary's commit decides, as in any other transaction.
       if (response.locks.some(({ useAsyncCommit }) => !useAsyncCommit)) {
-        const fate = await this.#ask(lock, { ...question, forceSyncCommit: true }, options);
+        const fate = await this.#ask(lock, { ...question, forceSyncCommit: true }, time);
         return fate ?? { type: 'alive', mayPass: false };
       }
       for (const { minCommitTs } of response.locks) commit = laterOf(commit, minCommitTs);
       open = without(open, items);
     }
-    return this.#settle({ ...lock, key: primaryLock }, { type: 'committed', commit }, options);
+    return this.#settle({ ...lock, key: primaryLock }, { type: 'committed', commit }, time);
   }
 
   /** Records at the primary key the outcome that the transaction's keys have decided. */
-  async #settle(lock: kvrpcpb.LockInfo, fate: TransactionFate, options: CallOptions): Promise<TransactionFate> {
-    await this.resolve([{ ...lock, key: lock.primaryLock }], fate, options);
+  async #settle(lock: kvrpcpb.LockInfo, fate: TransactionFate, time: CallTime): Promise<TransactionFate> {
+    await this.resolve([{ ...lock, key: lock.primaryLock }], fate, time);
     return fate;
   }
 

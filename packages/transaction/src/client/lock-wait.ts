@@ -1,10 +1,10 @@
-import { DeadlineExceededError } from '@flotilla/client';
+import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { isShortlyBefore } from '../timestamp.ts';
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Locks } from './lock-resolver.ts';
-import type { TimeBudget } from './time-budget.ts';
-import { TransactionError, toTransactionError } from './transaction-error.ts';
+import { TransactionError } from './transaction-error.ts';
 
 /** A chain of waits that is longer is followed no further now; whoever is last in it asks again. */
 const maxChainLength = 64;
@@ -27,11 +27,11 @@ export interface WaitingTransaction {
 export async function awaitUnlock(
   lock: kvrpcpb.LockInfo,
   parts: ClientParts,
-  budget: TimeBudget,
+  time: CallTime,
   mostMs = parts.maxWaitMs,
 ): Promise<boolean> {
   const { key, lockVersion } = lock;
-  const waitMs = Math.ceil(Math.min(mostMs, budget.remainingMs));
+  const waitMs = Math.ceil(Math.min(mostMs, time.waitLeftMs));
   if (waitMs === 0) return false;
   const build = (context: kvrpcpb.Context) => {
     return kvrpcpb.AwaitUnlockRequest.create({ context, key, lockVersion, waitMs });
@@ -39,8 +39,8 @@ export async function awaitUnlock(
   const { clock } = parts.runtime;
   const beganMs = clock.monotonicMs();
   // Whether or not it was told, the caller looks again.
-  await parts.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, budget.options).catch(() => {});
-  budget.check();
+  await parts.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, time.options).catch(() => {});
+  time.throwIfCancelled();
   return clock.monotonicMs() - beganMs < waitMs;
 }
 
@@ -50,35 +50,22 @@ export async function awaitUnlock(
  * @throws {TransactionError} with code `lockTimeout` when the time to wait is over, `deadlock` when the holder, or one
  * that it waits for, waits for this transaction.
  */
-export function yieldTo(
-  locks: Locks,
-  waiter: WaitingTransaction,
-  parts: ClientParts,
-  budget: TimeBudget,
-): Promise<void> {
-  return asLockWait(locks[0], parts, budget, makeWay(locks, waiter, parts, budget));
+export function yieldTo(locks: Locks, waiter: WaitingTransaction, parts: ClientParts, time: CallTime): Promise<void> {
+  return asLockWait(locks[0], parts, time, makeWay(locks, waiter, parts, time));
 }
 
-/** Ends a wait for a lock with `lockTimeout` where the time ends during one of its requests, or leaves none for the caller's next. */
+/** Makes a wait for a lock the reason of a timeout, and ends the call if the wait leaves no time for its next request. */
 export async function asLockWait(
   lock: kvrpcpb.LockInfo,
   parts: ClientParts,
-  budget: TimeBudget,
+  time: CallTime,
   wait: Promise<void>,
 ): Promise<void> {
-  await wait.catch((error: unknown) => {
-    const isCutOff = error instanceof DeadlineExceededError || toTransactionError(error).code === 'cancelled';
-    if (!isCutOff || !budget.isTooLateToAsk) throw error;
-  });
-  if (budget.isTooLateToAsk) throw lockTimeout(lock, parts, budget.spentMs);
+  await wait.finally(() => time.heldUpBy(() => lockTimeout(lock, parts, time)));
+  if (time.isTooLateToAsk) throw lockTimeout(lock, parts, time);
 }
 
-async function makeWay(
-  locks: Locks,
-  waiter: WaitingTransaction,
-  parts: ClientParts,
-  budget: TimeBudget,
-): Promise<void> {
+async function makeWay(locks: Locks, waiter: WaitingTransaction, parts: ClientParts, time: CallTime): Promise<void> {
   const [lock] = locks;
   const { primary, start } = waiter;
   const { key, lockVersion: other } = lock;
@@ -89,58 +76,55 @@ async function makeWay(
   const isInCircle = async (): Promise<boolean> => {
     if (primary === undefined) return false;
     isNoted = true;
-    await noteWait({ start, primary }, holder, parts, budget);
-    return waitsFor(holder, start, parts, budget);
+    await noteWait({ start, primary }, holder, parts, time.options);
+    return waitsFor(holder, start, parts, time);
   };
   try {
     const mayGoSoon = (other >= start || isShortlyBefore(other, start)) && !parts.resolver.hasEnded(other);
-    if (mayGoSoon && budget.meetsFirst(other) && !(await isInCircle())) {
-      if (await awaitUnlock(lock, parts, budget, Math.min(briefMs, parts.maxWaitMs))) return;
+    if (mayGoSoon && time.meetsFirst(other) && !(await isInCircle())) {
+      if (await awaitUnlock(lock, parts, time, Math.min(briefMs, parts.maxWaitMs))) return;
       isOurs = false;
     }
     do {
       if (waiter.hasLost?.() === true) return;
-      budget.check();
-      const fate = await parts.resolver.fateOf(lock, 0n, budget.options);
-      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, budget.options);
-      if (budget.remainingMs <= 0) throw lockTimeout(lock, parts, budget.spentMs);
+      time.throwIfCancelled();
+      const fate = await parts.resolver.fateOf(lock, 0n, time);
+      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, time);
+      if (time.waitLeftMs === 0) throw lockTimeout(lock, parts, time);
       const isCircle = await isInCircle();
       if (isCircle && isOurs) {
         throw new TransactionError('deadlock', 'transactions wait for each other in a circle', { key, other });
       }
       isOurs = isCircle;
-    } while (!(await awaitUnlock(lock, parts, budget)));
+    } while (!(await awaitUnlock(lock, parts, time)));
   } finally {
-    if (isNoted) await noteWait({ start, primary: primary as Uint8Array }, nobody, parts, budget).catch(() => {});
+    // A wait that stays noted would look like a deadlock, so the request may outlast the call.
+    const options = { timeoutMs: parts.config.requestTimeoutMs };
+    const endWait = () => noteWait({ start, primary: primary as Uint8Array }, nobody, parts, options);
+    if (isNoted) await time.waitFor('a store', endWait).catch(() => {});
   }
 }
 
-function lockTimeout(
-  { key, lockVersion: other }: kvrpcpb.LockInfo,
-  parts: ClientParts,
-  waitedMs: number,
-): TransactionError {
+/** The error of a call that has waited for a lock as long as it may. */
+export function lockTimeout(lock: kvrpcpb.LockInfo, parts: ClientParts, time: CallTime): TransactionError {
+  const { key, lockVersion: other } = lock;
+  const waitedMs = time.spentMs;
   const who = parts.isOwn(other)
     ? 'another transaction of this client, which goes on (was one begun inside the closure of the other?)'
     : 'a transaction that goes on';
   const text = `a key is locked by ${who}; waited for ${Math.round(waitedMs)} ms`;
-  return new TransactionError('lockTimeout', text, { key, other, waitedMs });
+  return time.named(new TransactionError('lockTimeout', text, { key, other, waitedMs }));
 }
 
 /** Whether a transaction waits for another, over any number of others. */
-async function waitsFor(
-  from: kvrpcpb.TxnName,
-  start: bigint,
-  parts: ClientParts,
-  budget: TimeBudget,
-): Promise<boolean> {
+async function waitsFor(from: kvrpcpb.TxnName, start: bigint, parts: ClientParts, time: CallTime): Promise<boolean> {
   let current: kvrpcpb.TxnName | undefined = from;
   for (let length = 0; current !== undefined && length < maxChainLength; length += 1) {
     if (current.startVersion === start) return true;
     const waiter: kvrpcpb.TxnName = current;
     const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter });
     const { kvTxnWait } = Transactions;
-    current = (await parts.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, budget.options)).holder;
+    current = (await parts.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, time.options)).holder;
   }
   return false;
 }
@@ -149,11 +133,11 @@ async function noteWait(
   { primary, start }: { readonly start: bigint; readonly primary: Uint8Array },
   holder: kvrpcpb.TxnName,
   parts: ClientParts,
-  budget: TimeBudget,
+  options: CallOptions,
 ): Promise<void> {
   const waiter = { startVersion: start, primaryLock: primary };
   const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter, holder });
-  await parts.requests.single('txn wait', primary, Transactions.kvTxnWait, build, budget.options);
+  await parts.requests.single('txn wait', primary, Transactions.kvTxnWait, build, options);
 }
 
 const nobody: kvrpcpb.TxnName = kvrpcpb.TxnName.create();

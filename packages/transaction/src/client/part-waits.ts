@@ -1,7 +1,7 @@
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { Locks } from './lock-resolver.ts';
 import { type WaitingTransaction, yieldTo } from './lock-wait.ts';
-import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /**
@@ -30,11 +30,11 @@ export class PartWaits {
   }
 
   /** As the function `yieldTo`, once the earlier waits have ended. */
-  yieldTo(locks: Locks, waiter: WaitingTransaction, budget: TimeBudget): Promise<void> {
+  yieldTo(locks: Locks, waiter: WaitingTransaction, time: CallTime): Promise<void> {
     // The locks of a transaction that has ended are only removed, which the parts of a large prewrite do side by side.
     const isOver = this.#loss === undefined && this.#parts.resolver.hasEnded(locks[0].lockVersion);
-    if (isOver) return yieldTo(locks, waiter, this.#parts, budget);
-    const wait = () => this.#wait(locks, waiter, budget);
+    if (isOver) return yieldTo(locks, waiter, this.#parts, time);
+    const wait = () => this.#wait(locks, waiter, time);
     const waited = this.#last?.then(wait) ?? wait();
     this.#last = waited.catch((error: unknown) => {
       if (error instanceof TransactionError && error.code === 'deadlock') this.lose(error);
@@ -42,12 +42,12 @@ export class PartWaits {
     return waited;
   }
 
-  #wait(locks: Locks, waiter: WaitingTransaction, budget: TimeBudget): Promise<void> {
+  #wait(locks: Locks, waiter: WaitingTransaction, time: CallTime): Promise<void> {
     if (this.#loss !== undefined) return Promise.reject(this.#loss);
     return new Promise((resolve, reject) => {
       this.#endWait = reject;
       const hasLost = () => this.#loss !== undefined;
-      yieldTo(locks, { ...waiter, hasLost }, this.#parts, budget).then(resolve, reject);
+      yieldTo(locks, { ...waiter, hasLost }, this.#parts, time).then(resolve, reject);
     });
   }
 }

@@ -1,22 +1,33 @@
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 const maxPartItems = 256;
 const maxPartBytes = 1024 * 1024;
+/** Stores from format 5 on take this many keys in a step. Each lock holds the primary key, so that the keys have to be short. */
+const maxWideItems = 1_024;
+const maxWideKeyBytes = 512;
+
+/** The most items of a part when a transaction's writes go to upgraded stores: all, if a single request can then commit them. */
+export function wideLimitOf(items: readonly { readonly clusterKey: Uint8Array }[]): number {
+  const isWide = items.length > maxPartItems && items.length <= maxWideItems;
+  return isWide && items.every(({ clusterKey }) => clusterKey.length <= maxWideKeyBytes) ? maxWideItems : maxPartItems;
+}
 
 /** Sorts items into parts, each of which fits into one request to one region. */
 export class Parting<Item> {
   readonly parts: Item[][] = [];
   readonly #sizeOf: (item: Item) => number;
+  readonly #maxItems: number;
   /** The part that takes a region's next item. */
   readonly #open = new Map<number, { readonly part: Item[]; bytes: number }>();
 
-  constructor(sizeOf: (item: Item) => number) {
+  constructor(sizeOf: (item: Item) => number, maxItems: number = maxPartItems) {
+    this.#maxItems = maxItems;
     this.#sizeOf = sizeOf;
   }
 
   add(item: Item, regionId: number): void {
     const bytes = this.#sizeOf(item);
     const open = this.#open.get(regionId);
-    if (open !== undefined && open.part.length < maxPartItems && open.bytes + bytes <= maxPartBytes) {
+    if (open !== undefined && open.part.length < this.#maxItems && open.bytes + bytes <= maxPartBytes) {
       open.part.push(item);
       open.bytes += bytes;
       return;

@@ -1,14 +1,15 @@
 import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { laterOf, timestampOf } from '../timestamp.ts';
+import { isShortlyBefore, laterOf, timestampOf } from '../timestamp.ts';
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction } from './lock-resolver.ts';
 import { PartWaits } from './part-waits.ts';
 import { type GroupAnswer, type Placed, without } from './region-requests.ts';
+import type { Reservation } from './reservation.ts';
 import { eachPart } from './side-by-side.ts';
-import type { TimeBudget } from './time-budget.ts';
-import { TransactionError, toTransactionError } from './transaction-error.ts';
+import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A mutation with its place in the cluster. */
 export interface PlacedMutation extends Placed {
@@ -31,8 +32,14 @@ export interface CommitPlan {
   readonly isRepeatable: boolean;
   /** Whether keys may be locked already: for update, or by an earlier try of the commit. */
   readonly mayHaveLocks: boolean;
+  /** Whether the commit was tried before. That try may have prewritten any of the keys. */
+  readonly isSecondTry: boolean;
+  /** That of the call which runs the transaction, if there is one. */
+  readonly reservation: Reservation | undefined;
   /** How long the transaction is to live from its start, as of now, in milliseconds. */
   readonly ttlMs: () => number;
+  /** Begins the heart-beats. */
+  readonly keepAlive: () => void;
 }
 
 /** The shortcuts of the commit protocol that a prewrite may take. */
@@ -63,6 +70,8 @@ export class Prewriter {
   leftByConflict: LeftByConflict | undefined;
   /** Whether the answer to a prewrite was lost. That prewrite may have locked or committed its keys, or may yet. */
   hasLostAnswer = false;
+  /** The time of the next part. A large transaction may outlast the default time while its parts succeed. */
+  time: CallTime;
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
   readonly #parts: ClientParts;
@@ -71,7 +80,8 @@ export class Prewriter {
   #isAllAsync = true;
   #committedAt: bigint | undefined;
 
-  constructor(plan: CommitPlan, mode: PrewriteMode, parts: ClientParts) {
+  constructor(plan: CommitPlan, mode: PrewriteMode, parts: ClientParts, time: CallTime) {
+    this.time = time;
     this.#plan = plan;
     this.#mode = mode;
     this.#parts = parts;
@@ -79,9 +89,13 @@ export class Prewriter {
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
-  run(groups: readonly (readonly PlacedMutation[])[], budget: TimeBudget): Promise<void> {
-    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[], budget);
-    return eachPart(groups, (group) => this.#prewrite(group, budget), { choose: mostCertain, sizeOf });
+  run(groups: readonly (readonly PlacedMutation[])[]): Promise<void> {
+    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[]);
+    const prewritePart = async (group: readonly PlacedMutation[]): Promise<void> => {
+      await this.#prewrite(group);
+      this.time = this.time.renewed();
+    };
+    return eachPart(groups, prewritePart, { choose: mostCertain, sizeOf });
   }
 
   /** The outcome, once `run` has resolved. */
@@ -91,10 +105,11 @@ export class Prewriter {
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
   }
 
-  async #prewrite(group: readonly PlacedMutation[], budget: TimeBudget): Promise<void> {
+  async #prewrite(group: readonly PlacedMutation[]): Promise<void> {
+    const { time } = this;
     const { requests } = this.#parts;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
-    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context, budget);
+    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context, time);
     const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
     };
@@ -103,7 +118,7 @@ export class Prewriter {
     while (open.length > 0) {
       let answer: GroupAnswer<PlacedMutation, kvrpcpb.WholePrewriteResponse>;
       try {
-        answer = await requests.group(open, request, budget.options);
+        answer = await requests.group(open, request, time.options);
       } catch (error) {
         if (!(error instanceof DamagedDataError) || this.hasLostAnswer) throw error;
         // As after a conflict, one key can never be locked, so that the transaction is certainly not committed.
@@ -113,7 +128,7 @@ export class Prewriter {
       const { items, response } = answer;
       if (response.errors.length > 0) {
         const { mayHaveLocks, mutations } = this.#plan;
-        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, budget);
+        await this.#makeWay(response.errors, mayHaveLocks || items.length < mutations.length, time);
         continue;
       }
       if (response.onePcCommitTs > 0n) this.#committedAt = response.onePcCommitTs;
@@ -123,7 +138,7 @@ export class Prewriter {
     }
   }
 
-  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, budget: TimeBudget): kvrpcpb.PrewriteRequest {
+  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
     const { commitsAtStart, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];
@@ -146,14 +161,13 @@ export class Prewriter {
       useAsyncCommit: isAsync,
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
-      waitMs: commitsAtStart
-        ? Math.floor(Math.min(this.#parts.maxWaitMs, this.#parts.config.requestTimeoutMs / 2, budget.remainingMs))
-        : 0,
+      // A wait until the deadline would leave the outcome unknown.
+      waitMs: commitsAtStart ? Math.floor(Math.min(this.#parts.maxWaitMs, time.waitLeftMs / 2)) : 0,
     });
   }
 
   /** Waits for the locks that block the prewrite, unless there is another error, which waiting would not clear. */
-  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, budget: TimeBudget): Promise<void> {
+  async #makeWay(errors: readonly kvrpcpb.KeyError[], mayHaveLocks: boolean, time: CallTime): Promise<void> {
     const lost = errors.find(({ conflict }) => conflict !== undefined);
     if (lost !== undefined) {
       this.leftByConflict = mayHaveLocks ? 'locks' : 'nothing';
@@ -163,11 +177,14 @@ export class Prewriter {
       if (error.retryable !== '') throw new LockLostError(error.retryable);
       if (error.locked === undefined) throw refusalOf(error);
     }
-    const { commitsAtStart, isRepeatable, primary, start } = this.#plan;
-    const later = errors.find(({ locked }) => locked !== undefined && locked.lockVersion > start)?.locked;
-    if (later !== undefined && mayHaveLocks && commitsAtStart && isRepeatable && !this.hasLostAnswer) {
-      // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
-      const { key, lockVersion: other } = later;
+    const { commitsAtStart, isRepeatable, primary, reservation, start } = this.#plan;
+    // The commit of a later transaction will be a conflict. Waiting for it would only keep others from this transaction's keys.
+    // Under contention such waits form long chains, so a transaction also gives way to an earlier one, and waits with its next reservation.
+    const mayReserve = reservation?.isWanted === true && !this.#plan.mayHaveLocks;
+    const goesFirst = (other: bigint) => other > start || (mayReserve && isShortlyBefore(other, start));
+    const first = errors.find(({ locked }) => locked !== undefined && goesFirst(locked.lockVersion))?.locked;
+    if (first !== undefined && mayHaveLocks && commitsAtStart && isRepeatable && !this.hasLostAnswer) {
+      const { key, lockVersion: other } = first;
       this.leftByConflict = 'locks';
       throw this.#waits.lose(
         new TransactionError('conflict', 'another transaction was first with a key', { key, other }),
@@ -175,7 +192,7 @@ export class Prewriter {
     }
     const waiter = { start, primary: mayHaveLocks ? primary : undefined };
     for (const locks of byTransaction(errors.flatMap(({ locked }) => locked ?? []))) {
-      await this.#waits.yieldTo(locks, waiter, budget);
+      await this.#waits.yieldTo(locks, waiter, time);
     }
   }
 }
@@ -192,7 +209,8 @@ function mostCertain(failures: readonly unknown[]): unknown {
 export class LockLostError extends Error {}
 
 /** Why a key can no longer be written by its transaction. */
-export function refusalOf({ abort, conflict, retryable }: kvrpcpb.KeyError): TransactionError {
+export function refusalOf({ abort, conflict, indexedCollection, retryable }: kvrpcpb.KeyError): TransactionError {
+  if (indexedCollection) return new IndexMismatchError(indexedCollection, abort);
   if (conflict !== undefined) {
     const { conflictTs: other, key, startTs } = conflict;
     const text = other === startTs ? 'others have undone this transaction' : 'another transaction was first with a key';

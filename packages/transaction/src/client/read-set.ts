@@ -2,12 +2,12 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
 import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
-import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** Keys that were read, whether or not they were there; an absent end is open. */
@@ -52,10 +52,10 @@ export class ReadSet {
     start: bigint,
     { commit, round }: { readonly commit: bigint; readonly round: number },
     parts: ClientParts,
-    budget: TimeBudget,
+    time: CallTime,
   ): Promise<void> {
     const reader = new SnapshotReader(commit, parts);
-    const check = async (error: kvrpcpb.KeyError | undefined): Promise<boolean> => {
+    const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
       if (error === undefined) return true;
       const { locked } = error;
       if (locked === undefined) throw refusalOf(error);
@@ -66,14 +66,14 @@ export class ReadSet {
           other: locked.lockVersion,
         });
       }
-      await reader.settle([error], budget);
+      await reader.settle([error], step);
       return false;
     };
     const keys = [...this.#keys.values()].map(placed);
-    const signal = budget.anySignal;
-    const groups = await parts.requests.partByRegion(keys, ({ key }) => key.length, signal);
+    const groups = await parts.requests.partByRegion(keys, ({ key }) => key.length, time);
     const base = { startVersion: start, version: commit };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
+      const step = time.renewed();
       for (let open = group; open.length > 0; ) {
         const build = (items: readonly PlacedKey[], context: kvrpcpb.Context) => {
           const { passLocks } = reader;
@@ -85,24 +85,25 @@ export class ReadSet {
           });
         };
         const request = { name: 'validate reads', method: Transactions.kvValidateReads, build };
-        const { items, response } = await parts.requests.group(open, request, budget.options);
-        if (await check(response.error)) open = without(open, items);
+        const { items, response } = await parts.requests.group(open, request, step.options);
+        if (await check(response.error, step)) open = without(open, items);
       }
     };
     const checkRange = async (range: ReadRange): Promise<void> => {
       const end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
       let from = range.start.length === 0 ? transactionKeyStart : clusterKeyOf(range.start);
-      while (compareKeys(from, end) < 0) {
+      for (let step = time.renewed(); compareKeys(from, end) < 0; ) {
         const build = (context: kvrpcpb.Context) => {
           const ranges = [{ startKey: userKeyOf(from) ?? range.start, endKey: range.end ?? noKey }];
           return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: reader.passLocks, ranges });
         };
         const { kvValidateReads } = Transactions;
         const { requests } = parts;
-        const answer = await requests.byClusterKey('validate reads', from, kvValidateReads, build, budget.options);
-        if (!(await check(answer.response.error))) continue;
+        const answer = await requests.byClusterKey('validate reads', from, kvValidateReads, build, step.options);
+        if (!(await check(answer.response.error, step))) continue;
         if (answer.region.endKey.length === 0) return;
         from = answer.region.endKey;
+        step = time.renewed();
       }
     };
     const scanned = this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);

@@ -1,13 +1,10 @@
 import { compareKeys, isReservedKey, isReservedRange, prefixEnd } from '@flotilla/region';
 import { optionCheck, runBounded, withOwnBytes } from '@flotilla/runtime';
-import type { Collection } from '../collection/collection-calls.ts';
-import { shapeOf } from '../collection/collection-shape.ts';
-import { CollectionView } from '../collection/collection-view.ts';
+import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import { type DataCodec, type DataInput, toKey } from './data-codec.ts';
 import type { ReadSet, ScanProgress } from './read-set.ts';
 import type { BytePair, ByteRange, SnapshotReader } from './snapshot-reader.ts';
-import type { TimeBudget } from './time-budget.ts';
 import { TransactionError } from './transaction-error.ts';
 import { type BufferedWrite, checkKeySize, type WriteBuffer } from './write-buffer.ts';
 
@@ -41,16 +38,11 @@ export interface ReadView<Data> {
   scan(options?: ScanOptions): AsyncIterable<Pair<Data>>;
 }
 
-/** A snapshot of the transactional keys and of all collections. */
-export interface Snapshot<Data> extends ReadView<Data> {
-  /** Reads a collection in this snapshot. */
-  in<Value, Key>(collection: Collection<Value, Key>): CollectionView<Value, Key>;
-}
-
 /** The dependencies of a view. */
 export interface ViewOptions {
   readonly config: TransactionConfig;
-  readonly budget: () => TimeBudget;
+  /** Begins the time of a call. */
+  readonly time: () => CallTime;
   /** The reader's own writes, which it sees. */
   readonly writes?: WriteBuffer | undefined;
   /** Takes note of what is read. */
@@ -78,7 +70,7 @@ const firstPagePairs = 64;
 export const maxReadsUnderWay = 256;
 
 /** Reads a snapshot together with the reader's own writes. */
-export class ViewReader<Data> implements Snapshot<Data> {
+export class ViewReader<Data> implements ReadView<Data> {
   readonly #reader: SnapshotReader;
   readonly #codec: DataCodec<Data>;
   readonly #options: ViewOptions;
@@ -113,10 +105,6 @@ export class ViewReader<Data> implements Snapshot<Data> {
     }
   }
 
-  in<Value, Key>(collection: Collection<Value, Key>): CollectionView<Value, Key> {
-    return new CollectionView(shapeOf(collection), () => this);
-  }
-
   /** Scans keys as they are stored. */
   async *scanPairs(range: ByteRange, limit: number = Number.POSITIVE_INFINITY): AsyncGenerator<BytePair> {
     if (limit === 0) return;
@@ -132,12 +120,18 @@ export class ViewReader<Data> implements Snapshot<Data> {
     progress.isWhole = true;
   }
 
+  /** The reader's own writes in a range of stored keys. */
+  ownWrites(range: ByteRange): readonly BufferedWrite[] {
+    return [...(this.#options.writes?.within(range) ?? [])];
+  }
+
   /** Reads keys as they are stored. */
   async readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
     const lookups = keys.map((key) => ({ key, own: this.#options.writes?.get(key) }));
     const pairs = new Array<BytePair | undefined>(keys.length);
+    const time = this.#options.time();
     await runBounded(lookups, maxReadsUnderWay, async (lookup, position) => {
-      pairs[position] = await this.#readPair(lookup);
+      pairs[position] = await this.#readPair(lookup, time.renewed());
     });
     return pairs;
   }
@@ -149,27 +143,27 @@ export class ViewReader<Data> implements Snapshot<Data> {
   }
 
   async #read(lookup: Lookup): Promise<Data | undefined> {
-    const pair = await this.#readPair(lookup);
+    const pair = await this.#readPair(lookup, this.#options.time());
     return pair && this.#codec.decode(pair.value);
   }
 
-  #readPair({ key, own }: Lookup): Promise<BytePair | undefined> | BytePair | undefined {
-    const { guard, budget, reads } = this.#options;
+  #readPair({ key, own }: Lookup, time: CallTime): Promise<BytePair | undefined> | BytePair | undefined {
+    const { guard, reads } = this.#options;
     if (own !== undefined) return own.value && { key, value: own.value };
     reads?.addKey(key);
-    return guard(() => this.#reader.getPair(key, budget()));
+    return guard(() => this.#reader.getPair(key, time));
   }
 
   /** The snapshot's pairs with the own writes in their places. */
   async *#merged(range: ByteRange, limit: number): AsyncGenerator<BytePair> {
-    const { guard, budget, writes } = this.#options;
+    const { guard, time, writes } = this.#options;
     const own = visibleWrites(writes, range);
     const isBefore = (left: Uint8Array, right: Uint8Array): boolean => {
       const order = compareKeys(left, right);
       return range.isReverse ? order > 0 : order < 0;
     };
     const firstPairs = Number.isFinite(limit) ? limit + Math.min(limit, writes?.size ?? 0) : firstPagePairs;
-    const pages = this.#reader.scan(range, budget, firstPairs);
+    const pages = this.#reader.scan(range, time, firstPairs);
     let write = own.next();
     while (true) {
       const page = await guard(() => pages.next());

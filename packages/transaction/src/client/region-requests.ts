@@ -1,8 +1,9 @@
 import type { CallOptions } from '@flotilla/client';
 import type { CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
-import type { kvrpcpb, MethodDefinition, metapb } from '@flotilla/protocol';
+import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
+import type { CallTime } from './call-time.ts';
 import { Parting } from './parting.ts';
 
 /** A request for the regions of some items' keys. */
@@ -35,6 +36,8 @@ export interface PlacedKey extends Placed {
 export function placed({ key }: { readonly key: Uint8Array }): PlacedKey {
   return { key, clusterKey: clusterKeyOf(key) };
 }
+
+const neverAborted = new AbortController().signal;
 
 /** Sends the requests of transactions to the regions of their keys. All of them may be repeated: a store notices. */
 export class RegionRequests {
@@ -106,6 +109,17 @@ export class RegionRequests {
     for (let open = part; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
   }
 
+  /** The context of a request to the leader of an item's region, if the client knows that leader. */
+  leaderOf({ clusterKey }: Placed): kvrpcpb.Context | undefined {
+    const known = this.#directory.cache.find(clusterKey);
+    if (known?.leader === undefined) return undefined;
+    return kvrpcpb.Context.create({
+      regionId: known.region.id,
+      regionEpoch: known.region.regionEpoch,
+      peer: known.leader,
+    });
+  }
+
   /** The region of a key of the cluster, as far as the client knows. */
   async regionOf(key: Uint8Array, signal: AbortSignal): Promise<metapb.Region | undefined> {
     return (await this.#directory.locate(key, signal))?.region;
@@ -115,11 +129,13 @@ export class RegionRequests {
   partByRegion<Item extends Placed>(
     items: readonly Item[],
     sizeOf: (item: Item) => number,
-    signal: AbortSignal,
+    time?: CallTime,
+    maxItems?: number,
   ): Item[][] | Promise<Item[][]> {
-    const parting = new Parting(sizeOf);
-    const from = this.#partKnown(items, 0, parting);
-    return from === items.length ? parting.parts : this.#partRest(items, from, parting, signal);
+    const parting = new Parting(sizeOf, maxItems);
+    if (this.#partKnown(items, 0, parting) === items.length) return parting.parts;
+    const part = () => this.#partAll(items, new Parting(sizeOf, maxItems));
+    return time?.waitFor('the scheduler to tell the regions', part) ?? part();
   }
 
   /** Returns the position of the first item whose region is not cached. */
@@ -136,15 +152,10 @@ export class RegionRequests {
     return items.length;
   }
 
-  async #partRest<Item extends Placed>(
-    items: readonly Item[],
-    from: number,
-    parting: Parting<Item>,
-    signal: AbortSignal,
-  ): Promise<Item[][]> {
-    for (let at = from; at < items.length; at = this.#partKnown(items, at + 1, parting)) {
+  async #partAll<Item extends Placed>(items: readonly Item[], parting: Parting<Item>): Promise<Item[][]> {
+    for (let at = this.#partKnown(items, 0, parting); at < items.length; at = this.#partKnown(items, at + 1, parting)) {
       const item = items[at] as Item;
-      parting.add(item, (await this.#directory.locate(item.clusterKey, signal))?.region.id ?? 0);
+      parting.add(item, (await this.#directory.locate(item.clusterKey, neverAborted))?.region.id ?? 0);
     }
     return parting.parts;
   }

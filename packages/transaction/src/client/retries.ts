@@ -1,7 +1,7 @@
-import { Deadline, onceAborted, retryPauseMs } from '@flotilla/runtime';
+import { retryPauseMs } from '@flotilla/runtime';
+import type { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { RetryTicket } from './retry-queue.ts';
-import type { TimeBudget } from './time-budget.ts';
 
 /** A run of a closure that has met a conflict or a deadlock. */
 export interface LostRun {
@@ -19,13 +19,13 @@ export class Retries {
   keysAhead: readonly Uint8Array[] = [];
   readonly #ticket: RetryTicket;
   readonly #parts: ClientParts;
-  readonly #budget: TimeBudget;
+  readonly #time: CallTime;
   readonly #mayLockAhead: boolean;
 
-  constructor(ticket: RetryTicket, parts: ClientParts, budget: TimeBudget, mayLockAhead: boolean) {
+  constructor(ticket: RetryTicket, parts: ClientParts, time: CallTime, mayLockAhead: boolean) {
     this.#ticket = ticket;
     this.#parts = parts;
-    this.#budget = budget;
+    this.#time = time;
     this.#mayLockAhead = mayLockAhead;
   }
 
@@ -38,10 +38,10 @@ export class Retries {
     const keys = ownKeys.length <= maxContendedKeys ? ownKeys : [];
     if (this.#mayLockAhead && attempt >= this.#parts.config.lockAheadAfter) this.keysAhead = keys;
     if (attempt > 1) await this.#backOff(attempt - 1);
-    this.#budget.check();
     // Without reads, the second run is too short to be likely to meet another writer.
-    if (attempt > 1 || hasRead) await this.#awaitTurn(keys);
-    this.#budget.check();
+    if (attempt > 1 || hasRead)
+      await this.#time.waitFor('its turn', () => this.#ticket.awaitTurn(keys)).catch(() => {});
+    this.#time.throwIfCancelled();
   }
 
   end(): void {
@@ -51,16 +51,8 @@ export class Retries {
   /** Waits longer each time and with jitter, so that transactions of different clients do not collide again. */
   async #backOff(count: number): Promise<void> {
     const { config, runtime } = this.#parts;
-    const { remainingMs, signal } = this.#budget;
+    const { options, remainingMs } = this.#time;
     const delayMs = Math.min(remainingMs, retryPauseMs(count, config, runtime.random));
-    await runtime.timers.sleep(delayMs, signal).catch(() => {});
-  }
-
-  async #awaitTurn(keys: readonly Uint8Array[]): Promise<void> {
-    const { remainingMs, signal } = this.#budget;
-    const deadline = new Deadline(this.#parts.runtime, { signal, timeoutMs: remainingMs });
-    onceAborted(deadline.signal, () => this.#ticket.leave());
-    await this.#ticket.awaitTurn(keys);
-    deadline.dispose();
+    await runtime.timers.sleep(delayMs, options.signal).catch(() => {});
   }
 }

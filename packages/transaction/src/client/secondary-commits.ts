@@ -2,7 +2,6 @@ import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { nextTurn, type Timers } from '@flotilla/runtime';
 import { type PlacedKey, type RegionRequests, without } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
-import { neverAborted } from './time-budget.ts';
 
 /** A key that is still locked although its transaction is committed. */
 export interface CommittedKey extends PlacedKey {
@@ -42,7 +41,7 @@ export class SecondaryCommits {
   }
 
   async #send(keys: readonly CommittedKey[]): Promise<void> {
-    const parts = await this.#requests.partByRegion(keys, ({ key }) => key.length, neverAborted);
+    const parts = await this.#requests.partByRegion(keys, ({ key }) => key.length);
     await eachPart(parts, (part) => this.#sendPart(part));
   }
 

@@ -10,7 +10,6 @@ import {
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
 import type { ClientParts, Reader } from './client-parts.ts';
-import { TimeBudget } from './time-budget.ts';
 
 /**
  * The record of a client that keeps old versions from being collected: until when the client lives, and the oldest snapshot that it
@@ -55,6 +54,7 @@ export class SnapshotHold {
     this.#live.set(transaction, transaction);
     const { config, inBackground, runtime } = this.#parts;
     this.#timer ??= runtime.timers.every(config.holdAfterMs / 2, () => inBackground(() => this.#renew()));
+    this.#timer.keepAlive?.(false);
   }
 
   /** Forgets a transaction that has ended: most live for a few milliseconds. */
@@ -118,13 +118,12 @@ export class SnapshotHold {
 
 /** The holds of all clients, those of dead ones among them. */
 export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
-  const budget = new TimeBudget(parts.runtime.clock, parts.config, 0);
   const holds: Hold[] = [];
   const limit = 1_024;
   for (let startKey: Uint8Array = holdPrefix; ; ) {
     const from = startKey;
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
-    const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, budget.options);
+    const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, {});
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
     for (const { key, value } of ours.filter(isSnapshotHold)) holds.push({ key, ...readSnapshotHold(value) });
     const last = ours.at(-1)?.key;

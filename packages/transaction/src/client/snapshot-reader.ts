@@ -1,10 +1,11 @@
 import { kvrpcpb, type metapb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } from '@flotilla/region';
+import { nextTurn } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
+import { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
-import { asLockWait, awaitUnlock } from './lock-wait.ts';
-import type { TimeBudget } from './time-budget.ts';
+import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** One pair as bytes. */
@@ -28,7 +29,23 @@ export interface ByteRange {
   readonly maxLockWaitMs?: number | undefined;
 }
 
+/** The rest of a scan, in keys of the cluster. */
+interface ScanPage {
+  readonly range: ByteRange;
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  readonly limit: number;
+  /** The transactions whose locks do not block the scan. */
+  readonly passed: Set<bigint>;
+}
+
+interface ScanAnswer {
+  readonly region: metapb.Region;
+  readonly response: kvrpcpb.WholeScanResponse;
+}
+
 const { TinyKv } = tinykvpb;
+const defaultScanAheadAfterPairs = 1_024;
 
 /**
  * Reads the cluster as it was at one timestamp, and passes the locks of transactions that do not concern it.
@@ -47,49 +64,65 @@ export class SnapshotReader {
   }
 
   /** The value of a key; `undefined` when there is none. */
-  async get(key: Uint8Array, budget: TimeBudget): Promise<Uint8Array | undefined> {
-    return (await this.getPair(key, budget))?.value;
+  async get(key: Uint8Array, time: CallTime): Promise<Uint8Array | undefined> {
+    return (await this.getPair(key, time))?.value;
   }
 
   /** As `get`, with the timestamps of an entry. */
-  async getPair(key: Uint8Array, budget: TimeBudget): Promise<BytePair | undefined> {
-    if (isReservedKey(key)) await this.#parts.requireCollections(budget.signal);
+  async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+    if (isReservedKey(key)) await this.#parts.requireCollections(time);
     let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...(passed ?? [])] });
     };
-    while (true) {
-      const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, budget.options);
-      const { commitTs, error, notFound, startTs, value } = answer;
-      if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
-      passed ??= new Set();
-      await this.settle([error], budget, passed);
+    try {
+      while (true) {
+        const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, time.options);
+        const { commitTs, error, notFound, startTs, value } = answer;
+        if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
+        passed ??= new Set();
+        await this.settle([error], time, passed);
+      }
+    } catch (cause) {
+      throw time.explain(cause);
     }
   }
 
-  /** Pairs of a range in order, in arrays as the regions answer. `firstPairs` is what the first request asks for. */
-  async *scan(range: ByteRange, budget: () => TimeBudget, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
+  /**
+   * Pairs of a range in order, in arrays as the regions answer. `firstPairs` is what the first request asks for. A long scan asks for
+   * its next page while the caller works on one.
+   */
+  async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    if (isOfCollections) await this.#parts.requireCollections(budget().signal);
+    if (isOfCollections) await this.#parts.requireCollections(timeOfPage());
     let start = clusterKeyOf(range.start);
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
     let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
     const passed = new Set<bigint>();
+    const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#parts.config;
+    let taken = 0;
+    let ahead: Promise<ScanAnswer | undefined> | undefined;
     while (compareKeys(start, end) < 0) {
-      const { pairs, region, last } = await this.#scanRegion(start, end, { ...range, limit, passed }, budget());
-      if (pairs.length > 0) yield pairs;
-      if (last === undefined) {
-        const bound = range.isReverse ? region.startKey : region.endKey;
-        if (bound.length === 0) return;
-        if (range.isReverse) end = bound;
-        else start = bound;
-      } else if (range.isReverse) {
-        end = clusterKeyOf(last);
-      } else {
-        start = clusterKeyOf(successorOf(last));
+      const time = timeOfPage();
+      const page = this.#scanRegion({ range, start, end, limit, passed }, time, ahead);
+      const { pairs, region, last } = await page.catch((cause: unknown) => Promise.reject(time.explain(cause)));
+      const bound = range.isReverse ? region.startKey : region.endKey;
+      if (last === undefined && bound.length === 0) start = end;
+      else if (range.isReverse) end = last === undefined ? bound : clusterKeyOf(last);
+      else start = last === undefined ? bound : clusterKeyOf(successorOf(last));
+      limit = Math.min(limit * 2, scanPagePairs);
+      ahead = undefined;
+      if (pairs.length === 0) continue;
+      if (taken >= scanAheadAfterPairs && compareKeys(start, end) < 0) {
+        // A failure is left to the request that is sent when the caller wants the page.
+        ahead = this.#askForPage({ range, start, end, limit, passed }, time).catch(() => undefined);
+        // The caller's loop will not let the event loop turn, and the request needs two turns to reach a socket or LevelDB.
+        await nextTurn(this.#parts.runtime.timers);
+        await nextTurn(this.#parts.runtime.timers);
       }
-      limit = Math.min(limit * 2, this.#parts.config.scanPagePairs);
+      yield pairs;
+      taken += pairs.length;
     }
   }
 
@@ -100,17 +133,17 @@ export class SnapshotReader {
    */
   async settle(
     errors: readonly kvrpcpb.KeyError[],
-    budget: TimeBudget,
+    time: CallTime,
     passed: Set<bigint> = this.#passLocks,
   ): Promise<void> {
-    budget.check();
+    time.throwIfCancelled();
     const refusal = errors.find(({ locked }) => locked === undefined);
     if (refusal !== undefined) {
       throw new TransactionError('snapshotExpired', refusal.abort || 'a store refuses to read the snapshot');
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
     await Promise.all(
-      byTransaction(locks).map((own) => asLockWait(own[0], this.#parts, budget, this.#pass(own, budget, passed))),
+      byTransaction(locks).map((own) => asLockWait(own[0], this.#parts, time, this.#pass(own, time, passed))),
     );
   }
 
@@ -119,41 +152,41 @@ export class SnapshotReader {
     return [...this.#passLocks];
   }
 
-  async #pass(locks: Locks, budget: TimeBudget, passed: Set<bigint>): Promise<void> {
+  async #pass(locks: Locks, time: CallTime, passed: Set<bigint>): Promise<void> {
     const [lock] = locks;
     const { inBackground, resolver } = this.#parts;
-    const { key, lockVersion: other } = lock;
-    const fate = await resolver.fateOf(lock, this.version, budget.options);
+    const { lockVersion: other } = lock;
+    const fate = await resolver.fateOf(lock, this.version, time);
     if (fate.type === 'alive') {
       if (fate.mayPass) passed.add(other);
-      else if (budget.remainingMs > 0) await awaitUnlock(lock, this.#parts, budget);
-      else throw new TransactionError('lockTimeout', 'a transaction is being committed for too long', { key, other });
+      else if (time.waitLeftMs > 0) await awaitUnlock(lock, this.#parts, time);
+      else throw lockTimeout(lock, this.#parts, time);
       return;
     }
     if (fate.type === 'committed' && fate.commit <= this.version) {
-      await resolver.resolve(locks, fate, budget.options);
+      await resolver.resolve(locks, fate, time);
       return;
     }
     passed.add(other);
-    inBackground(() => resolver.resolve(locks, fate, {}));
+    inBackground(() => resolver.resolve(locks, fate, new CallTime(this.#parts)));
   }
 
   /** `last` is the last key that the store has passed, unless it has reached the end of the range or of its region. */
   async #scanRegion(
-    start: Uint8Array,
-    end: Uint8Array,
-    range: ByteRange & { readonly limit: number; readonly passed: Set<bigint> },
-    budget: TimeBudget,
+    page: ScanPage,
+    time: CallTime,
+    ahead: Promise<ScanAnswer | undefined> | undefined,
   ): Promise<{
     readonly pairs: readonly BytePair[];
     readonly region: metapb.Region;
     readonly last: Uint8Array | undefined;
   }> {
-    const { isReverse: reverse, limit, maxLockWaitMs, passed } = range;
-    const lockBudget =
-      maxLockWaitMs === undefined ? budget : budget.waitingFor(Math.min(maxLockWaitMs, budget.remainingMs / 2));
+    const { limit, passed } = page;
+    const { maxLockWaitMs } = page.range;
+    const lockTime =
+      maxLockWaitMs === undefined ? time : time.waitingFor(Math.min(maxLockWaitMs, time.remainingMs / 2));
     const isSettled = (errors: readonly kvrpcpb.KeyError[]): Promise<boolean> =>
-      this.settle(errors, lockBudget, passed).then(
+      this.settle(errors, lockTime, passed).then(
         () => true,
         (error: unknown) => {
           const isLocked = isBadLock(error) || (error instanceof TransactionError && error.code === 'lockTimeout');
@@ -161,7 +194,20 @@ export class SnapshotReader {
           return false;
         },
       );
-    let routed = reverse ? keyBefore(end) : start;
+    for (let answer = ahead && (await ahead); ; answer = undefined) {
+      const { region, response } = answer ?? (await this.#askForPage(page, time));
+      const errors = response.pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
+      if (errors.length === 0 || !(await isSettled(errors))) {
+        const { isCut, pairs, resumeKey } = response;
+        if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
+        return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
+      }
+    }
+  }
+
+  /** Asks the region in which the page begins. */
+  async #askForPage({ end, limit, passed, range, start }: ScanPage, time: CallTime): Promise<ScanAnswer> {
+    const { isReverse: reverse } = range;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.ScanRequest.create({
         context,
@@ -176,19 +222,10 @@ export class SnapshotReader {
         keysOnly: range.keysOnly === true,
       });
     };
-    while (true) {
-      const { requests } = this.#parts;
-      const { region, response } = await requests.byClusterKey('scan', routed, TinyKv.kvScan, build, budget.options);
-      if (reverse && region.endKey.length > 0 && compareKeys(region.endKey, end) < 0) {
-        routed = region.endKey;
-        continue;
-      }
-      const errors = response.pairs.flatMap(({ error }) => error ?? []);
-      if (errors.length === 0 || !(await isSettled(errors))) {
-        const { isCut, pairs, resumeKey } = response;
-        if (resumeKey.length > 0) return { pairs, region, last: resumeKey };
-        return { pairs, region, last: pairs.length < limit && !isCut ? undefined : pairs.at(-1)?.key };
-      }
+    for (let routed = reverse ? keyBefore(end) : start; ; ) {
+      const answer = await this.#parts.requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options);
+      routed = answer.region.endKey;
+      if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }
   }
 }

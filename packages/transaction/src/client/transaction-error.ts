@@ -9,7 +9,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `conflict`: a condition has failed; or another transaction committed a key first, or has undone this one after a long silence.
  * - `deadlock`: this transaction and others waited for each other.
  * - `lockTimeout`: a key stayed locked for as long as the caller was ready to wait; the transaction goes on.
- * - `unavailable`: no store, or no scheduler, could be reached in time.
+ * - `unavailable`: the time was over; the message says what the call has waited for, most often a store or the scheduler.
  *
  * The outcome is open:
  * - `outcomeUnknown`: the commit was sent, its answer was lost, and no store could tell what became of it; it may have taken effect.
@@ -24,7 +24,8 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `rejected`: a store refused for a reason that retrying does not change, such as a missing permission.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction.
- * - `unsupported`: the cluster has nodes of a version without collections.
+ * - `duplicate`: two entries would have the same fields in a unique index.
+ * - `unsupported`: the cluster has nodes of a version without collections, or without indexes.
  */
 export type TransactionErrorCode =
   | 'conflict'
@@ -41,7 +42,14 @@ export type TransactionErrorCode =
   | 'rejected'
   | 'damaged'
   | 'fenced'
+  | 'duplicate'
   | 'unsupported';
+
+/** What a Standard Schema has found wrong with a value. */
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
 
 /** Details of a failure. */
 export interface TransactionErrorFacts extends ErrorOptions {
@@ -51,6 +59,7 @@ export interface TransactionErrorFacts extends ErrorOptions {
   readonly other?: bigint | undefined;
   /** How long the call waited for locks, in milliseconds. */
   readonly waitedMs?: number | undefined;
+  readonly issues?: readonly SchemaIssue[] | undefined;
 }
 
 /** A transaction, or a call of it, that did not succeed. */
@@ -59,6 +68,8 @@ export class TransactionError extends FlotillaError {
   readonly key: Uint8Array | undefined;
   readonly other: bigint | undefined;
   readonly waitedMs: number | undefined;
+  /** The issues with which a collection's schema has refused a value, as the schema gave them. */
+  declare readonly issues?: readonly SchemaIssue[];
   /** How often the closure of `transaction` has run; 1 for a transaction that is run by hand. */
   attempts = 1;
 
@@ -70,11 +81,22 @@ export class TransactionError extends FlotillaError {
     this.key = facts.key && copyBytes(facts.key);
     this.other = facts.other;
     this.waitedMs = facts.waitedMs;
+    if (facts.issues !== undefined) this.issues = facts.issues;
   }
 
   /** Whether nothing was written and running the transaction again can succeed. */
   get isRetryable(): boolean {
     return this.code === 'conflict' || this.code === 'deadlock';
+  }
+}
+
+/** A store has refused a prewrite that keeps other indexes than its collection has. The commit reads them and goes on. */
+export class IndexMismatchError extends TransactionError {
+  readonly collection: string;
+
+  constructor(collection: string, message: string) {
+    super('invalidArgument', message);
+    this.collection = collection;
   }
 }
 

@@ -1,12 +1,10 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, optionCheck } from '@flotilla/runtime';
-import type { Collection } from '../collection/collection-calls.ts';
-import { shapeOf } from '../collection/collection-shape.ts';
-import { TransactionCollection } from '../collection/collection-view.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
-import type { ClientParts } from './client-parts.ts';
+import { CallTime } from './call-time.ts';
+import type { ClientParts, KeptGenerations } from './client-parts.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
@@ -16,8 +14,8 @@ import { yieldTo } from './lock-wait.ts';
 import { type PlacedMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
-import { type BytePair, SnapshotReader } from './snapshot-reader.ts';
-import { TimeBudget, unlessCancelled } from './time-budget.ts';
+import type { Reservation } from './reservation.ts';
+import { SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 import { undo } from './undo.ts';
 import { checkKeySize, WriteBuffer } from './write-buffer.ts';
@@ -37,12 +35,15 @@ export interface TransactionBody<Data> extends ReadView<Data> {
   getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
 }
 
-/** What a transaction does with collections and locks. */
-export interface CollectionCalls {
-  /** Reads and writes a collection in this transaction. */
-  in<Value, Key>(collection: Collection<Value, Key>): TransactionCollection<Value, Key>;
-  /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */
-  fence(holder: FenceHolder): void;
+/** Reads stored keys in one snapshot. */
+export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPairs' | 'scanPairs'>;
+
+/** Reads, writes and locks the stored keys of collections in one transaction. */
+export interface EntryAccess {
+  /** A promise while values that were written before are still being checked. */
+  readonly reader: () => PairReader | Promise<PairReader>;
+  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void;
+  lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
 }
 
 /** A transaction that is ended by hand. Left without a commit, as by `await using`, it is rolled back. */
@@ -67,10 +68,12 @@ export interface Beginning {
   /** The monotonic time at which the start timestamp was asked for. */
   readonly startMs: number;
   readonly attempt: number;
-  /** Whether the caller hears nothing of the transaction before its end. */
-  readonly isOneCall: boolean;
+  /** The time of the one call that runs the whole transaction; `undefined` for a transaction that is ended by hand. */
+  readonly call: CallTime | undefined;
   /** Whether the transaction is run again after a conflict. */
   readonly isRepeatable: boolean;
+  /** That of the one call. */
+  readonly reservation?: Reservation | undefined;
 }
 
 const checkOptionsOf = {
@@ -81,9 +84,11 @@ const checkOptionsOf = {
 
 const { Op } = kvrpcpb;
 const noBytes = new Uint8Array(0);
+/** A commit learns of the indexes of one collection in each round. */
+const maxLateRounds = 1_024;
 
 /** A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once. */
-export class ClientTransaction<Data> implements Transaction<Data>, CollectionCalls {
+export class ClientTransaction<Data> implements Transaction<Data> {
   readonly attempt: number;
   /** Set once the transaction is committed. */
   committed: { readonly commit: bigint; readonly start: bigint } | undefined;
@@ -100,6 +105,12 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   /** Checks of values by asynchronous schemas, which the commit waits for. */
   #pendingWrites: Promise<void> | undefined;
   #usesCollections = false;
+  /** Set once the rows of indexes are among the writes. */
+  #generations: KeptGenerations | undefined;
+  /** How often rows were added after a prewrite. The primary lock may lack them in its list of keys, so then only its commit decides. */
+  #lateRounds = 0;
+  /** Steps that read and write just before the commit. */
+  #lastSteps: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
   #start: bigint;
@@ -115,14 +126,16 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   /** Whether a commit has been tried: what it has locked can no longer be changed. */
   #isFixed = false;
   #isUndone = false;
-  readonly #isOneCall: boolean;
+  readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
+  readonly #reservation: Reservation | undefined;
   #state: State = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, parts: ClientParts) {
     this.attempt = begin.attempt;
-    this.#isOneCall = begin.isOneCall;
+    this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
+    this.#reservation = begin.reservation;
     this.#start = begin.start;
     this.#version = begin.start;
     this.#startMs = begin.startMs;
@@ -164,24 +177,33 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   put(key: DataInput, value: DataInput, options?: unknown): void {
     checkOptionsOf.put(options);
     const bytes = toBytes('value', value);
-    this.writeStored(toKey('key', key), bytes);
+    this.#writeStored(toKey('key', key), bytes);
   }
 
   delete(key: DataInput, options?: unknown): void {
     checkOptionsOf.delete(options);
-    this.writeStored(toKey('key', key), undefined);
+    this.#writeStored(toKey('key', key), undefined);
   }
 
-  in<Value, Key>(collection: Collection<Value, Key>): TransactionCollection<Value, Key> {
+  entries(): EntryAccess {
     this.#usesCollections = true;
     const view = () => {
       this.#use();
       return this.#view;
     };
-    return new TransactionCollection(shapeOf(collection), () => this.#pendingWrites?.then(view) ?? view(), {
+    return {
+      reader: () => this.#pendingWrites?.then(view) ?? view(),
       write: (key, value) => this.#writeInTurn(key, value),
       lock: (key, options) => this.#readForUpdate(key, options, true),
-    });
+    };
+  }
+
+  /** Runs a step of a collection's layer before the commit, once however often it is given. Its failure is that of the commit. */
+  beforeCommit(step: () => Promise<void>): void {
+    this.#checkActive();
+    this.#refuseFixed();
+    this.#lastSteps ??= new Set();
+    this.#lastSteps.add(step);
   }
 
   fence(holder: FenceHolder): void {
@@ -202,14 +224,14 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     this.#refuseFixed();
     checkKeySize(key, this.#parts.config);
     checkMs('waitMs', waitMs);
-    const budget = waitMs === undefined ? this.#budget() : this.#budget().waitingFor(waitMs);
+    const time = this.#time(waitMs);
     let value: Uint8Array | undefined;
     const lockEntry = async () => {
-      await this.#parts.requireCollections(budget.signal);
+      await this.#parts.requireCollections(time);
       await this.#pendingWrites;
-      return this.#lock(key, isFirst, budget);
+      return this.#lock(key, isFirst, time);
     };
-    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, budget));
+    const lock = () => this.#guard(isEntry ? lockEntry : () => this.#lock(key, isFirst, time), time);
     const locking = this.#locking?.then(lock, lock) ?? lock();
     this.#locking = locking;
     try {
@@ -230,9 +252,10 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     for (const key of keys) this.#locked.set(keyText(key), key);
     this.#primary = keys[0] as Uint8Array;
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
-    await this.#guard(() => lockAhead(keys, locker, this.#parts, this.#budget()));
+    const time = this.#time();
+    await this.#guard(() => lockAhead(keys, locker, this.#parts, time), time);
     this.#keepAlive(this.#primary);
-    this.#version = await this.#guard(() => this.#timestamp());
+    this.#version = await this.#guard(() => time.renewed().timestamp(this.#parts.timestamps), time);
     this.#reader = undefined;
   }
 
@@ -240,44 +263,53 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     // The prewrite has to know every key that is locked.
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
-    if (this.#usesCollections || this.#fences.length > 0) await this.#prepareCollections();
+    const time = this.#time();
+    if (this.#usesCollections || this.#fences.length > 0) await this.#prepareCollections(time);
     if (this.#writes.size === 0 && this.#locked.size === 0) {
       this.committed = { commit: this.#start, start: this.#start };
       this.#end({ type: 'committed' });
       return;
     }
-    const commitsAtStart = this.#isOneCall && this.#parts.timestamps.isJustGiven(this.#start);
+    if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
+    const commitsAtStart = this.#call !== undefined && this.#parts.timestamps.isJustGiven(this.#start);
     this.#state = { type: 'committing' };
-    const mayHaveLocks = this.#isFixed || this.#locked.size > 0;
+    const isSecondTry = this.#isFixed;
+    const mayHaveLocks = isSecondTry || this.#locked.size > 0;
     this.#isFixed = true;
     const mutations = this.#mutations();
     const primary = this.#primary ?? (mutations[0] as PlacedMutation).mutation.key;
     this.#primary = primary;
-    this.#keepAlive(primary);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
     const start = this.#start;
     const validate =
-      reads === undefined
+      reads === undefined && this.#lateRounds === 0
         ? undefined
-        : (commit: bigint, round: number, budget: TimeBudget) =>
-            reads.validate(start, { commit, round }, this.#parts, budget);
+        : async (commit: bigint, round: number, step: CallTime) =>
+            reads?.validate(start, { commit, round }, this.#parts, step);
     const plan = {
       start,
       primary,
       mutations,
       commitsAtStart,
       isRepeatable: this.#isRepeatable,
+      isSecondTry,
       mayHaveLocks,
+      reservation: this.#reservation,
+      keepAlive: () => this.#keepAlive(primary),
       ttlMs: () => this.#ttlMs(),
     };
     const committer = new Committer(plan, this.#parts, validate);
     try {
-      await committer.run(this.#budget());
+      await committer.run(time);
       this.committed = { commit: committer.committedAt, start };
       this.#end({ type: 'committed' });
     } catch (cause) {
-      const error = toTransactionError(cause);
+      const error = await this.#failureOfCommit(cause, time);
+      if (error === undefined) {
+        this.#state = { type: 'active' };
+        return this.commit();
+      }
       if (error.code === 'lockTimeout') {
         this.#state = { type: 'active' };
         throw error;
@@ -327,7 +359,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   get #view(): ViewReader<Data> {
     this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#parts), this.#codec, {
       config: this.#parts.config,
-      budget: () => this.#budget(),
+      time: () => this.#time(),
       writes: this.#writes,
       reads: this.#reads,
       guard: (work) => this.#guard(work),
@@ -351,14 +383,8 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     throw new TransactionError('transactionEnded', `the transaction ${what}; was an await forgotten?`);
   }
 
-  /** Reads keys as they are stored. */
-  readStored(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]> {
-    this.#use();
-    return this.#view.readPairs(keys);
-  }
-
   /** Writes a key as it is stored. */
-  writeStored(key: Uint8Array, value: Uint8Array | undefined): void {
+  #writeStored(key: Uint8Array, value: Uint8Array | undefined): void {
     this.#use();
     this.#refuseFixed();
     this.#writes.set(key, value);
@@ -367,7 +393,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   /** Keeps the order of writes while a value is still being checked. A refusal reaches the next read, and the commit. */
   #writeInTurn(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void {
     if (this.#pendingWrites === undefined && !(value instanceof Promise)) {
-      this.writeStored(key, value);
+      this.#writeStored(key, value);
       return;
     }
     this.#use();
@@ -377,26 +403,61 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   }
 
   /** Ends the transaction if a value is refused, the cluster has older nodes, or a fence is higher. */
-  async #prepareCollections(): Promise<void> {
+  async #prepareCollections(time: CallTime): Promise<void> {
     try {
+      for (const step of this.#lastSteps ?? []) {
+        await step();
+        this.#lastSteps?.delete(step);
+      }
       await this.#pendingWrites;
-      await this.#parts.requireCollections(this.#options.signal);
+      await this.#parts.requireCollections(time);
       for (const fence of this.#isFixed ? [] : this.#fences) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
-        const version = this.#writes.size === 0 ? await this.#timestamp() : this.#version;
-        const raised = raisedFence(
-          fence,
-          await new SnapshotReader(version, this.#parts).get(fence.key, this.#budget()),
-        );
+        const version = this.#writes.size === 0 ? await time.timestamp(this.#parts.timestamps) : this.#version;
+        const raised = raisedFence(fence, await new SnapshotReader(version, this.#parts).get(fence.key, time));
         if (raised !== undefined) this.#writes.set(fence.key, raised);
         // The holder's transactions only read the fence, so that they do not conflict with each other.
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
       }
+      const adding = this.#isFixed ? undefined : this.#addRows(time);
+      if (adding !== undefined) await adding;
     } catch (cause) {
       const error = toTransactionError(cause);
       throw error.code === 'lockTimeout' ? error : this.#fail(error);
     }
     this.#checkActive();
+  }
+
+  /** No write is taken meanwhile, since it would have no rows. */
+  #addRows(time: CallTime): Promise<void> | undefined {
+    const state = this.#state;
+    const adding = this.#parts.indexes.addRows(this.#writes, this.#version, time);
+    if (adding === undefined) return undefined;
+    this.#state = { type: 'committing' };
+    return adding
+      .then((generations) => {
+        this.#generations = generations;
+      })
+      .finally(() => {
+        this.#state = state;
+      });
+  }
+
+  /** The error with which a commit ends; `undefined` if it has met indexes that it did not know, and now has their rows. */
+  async #failureOfCommit(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
+    try {
+      if (!(await this.#parts.indexes.learnFrom(cause, time))) return toTransactionError(cause);
+      // A new run leaves no rows of a dropped index behind.
+      if ((this.#generations !== undefined && this.#isRepeatable) || this.#lateRounds === maxLateRounds) {
+        return new TransactionError('conflict', 'the indexes of a collection have changed');
+      }
+      this.#lateRounds += 1;
+      this.#generations = undefined;
+      await this.#addRows(time);
+      return undefined;
+    } catch (error) {
+      return time.explain(error);
+    }
   }
 
   #refuseFixed(): void {
@@ -406,11 +467,11 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   }
 
   /** Runs a call; a failure that ends the transaction is told by every later one too. */
-  async #guard<T>(work: () => Promise<T>): Promise<T> {
+  async #guard<T>(work: () => Promise<T>, time?: CallTime): Promise<T> {
     try {
       return await work();
     } catch (cause) {
-      const error = toTransactionError(cause);
+      const error = time?.explain(cause) ?? toTransactionError(cause);
       const isEnd = error.isRetryable || error.code === 'snapshotExpired';
       throw isEnd ? this.#fail(error) : error;
     }
@@ -425,25 +486,27 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
     return error;
   }
 
-  #budget(): TimeBudget {
-    const { config, runtime } = this.#parts;
-    return new TimeBudget(runtime.clock, config, this.#options.timeoutMs ?? config.timeoutMs, this.#options.signal);
+  /** The time of a call that begins now. A time that was given to the closure holds for all its calls together. */
+  #time(waitMs?: number): CallTime {
+    const call = this.#call;
+    if (call?.isGiven !== true) return new CallTime(this.#parts, this.#options, waitMs);
+    return waitMs === undefined ? call : call.waitingFor(waitMs);
   }
 
   /**
    * Locks a key and reads it. A failure after a lost answer ends the transaction: the key may be locked, and a prewrite would take that
    * lock for its own work and write nothing.
    */
-  async #lock(key: Uint8Array, isFirst: boolean, budget: TimeBudget): Promise<Uint8Array | undefined> {
+  async #lock(key: Uint8Array, isFirst: boolean, time: CallTime): Promise<Uint8Array | undefined> {
     let hasLostAnswer = false;
     try {
-      return await this.#acquire(key, isFirst, budget, () => {
+      return await this.#acquire(key, isFirst, time, () => {
         hasLostAnswer = true;
       });
     } catch (cause) {
       if (!hasLostAnswer) throw cause;
-      const error = toTransactionError(cause);
-      const text = 'the answer to a request for a lock was lost';
+      const error = time.explain(cause);
+      const text = `the answer to a request for a lock was lost (${error.message})`;
       throw this.#fail(error.code === 'lockTimeout' ? new TransactionError('conflict', text, { key, cause }) : error);
     }
   }
@@ -452,13 +515,13 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
   async #acquire(
     key: Uint8Array,
     isFirst: boolean,
-    budget: TimeBudget,
+    time: CallTime,
     onUnknownOutcome: () => void,
   ): Promise<Uint8Array | undefined> {
     const { inBackground, requests } = this.#parts;
     const { kvPessimisticLock } = flotillapb.Transactions;
     while (true) {
-      if (isFirst) await this.#beginAnew();
+      if (isFirst) await this.#beginAnew(time);
       this.#checkActive();
       const start = this.#start;
       const build = (context: kvrpcpb.Context) => {
@@ -472,7 +535,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
           returnValues: true,
         });
       };
-      const answer = await requests.single('lock', key, kvPessimisticLock, build, budget.options, onUnknownOutcome);
+      const answer = await requests.single('lock', key, kvPessimisticLock, build, time.options, onUnknownOutcome);
       const [error] = answer.errors;
       if (error === undefined) {
         if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
@@ -492,22 +555,18 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
         if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, budget);
+      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, time);
     }
   }
 
   /** Moves the start to now, unless another call has begun to read the snapshot, or to commit. */
-  async #beginAnew(): Promise<void> {
+  async #beginAnew(time: CallTime): Promise<void> {
     const startMs = this.#parts.runtime.clock.monotonicMs();
-    const start = await this.#timestamp();
+    const start = await time.timestamp(this.#parts.timestamps);
     if (this.hasRead || this.#isFixed) return;
     this.#startMs = startMs;
     this.#start = start;
     this.#version = start;
-  }
-
-  #timestamp(): Promise<bigint> {
-    return unlessCancelled(this.#parts.timestamps.next(this.#budget()), this.#options.signal);
   }
 
   /** Counts from the start timestamp, as locks do. */
@@ -542,6 +601,7 @@ export class ClientTransaction<Data> implements Transaction<Data>, CollectionCal
         key,
         value: write?.value ?? noBytes,
         pessimistic: this.#locked.has(name),
+        indexGeneration: this.#generations?.get(name),
       });
       mutations.push({ mutation, clusterKey: clusterKeyOf(key) });
     }

@@ -1,9 +1,9 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '../timestamp.ts';
+import { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { type PlacedKey, placed } from './region-requests.ts';
 import { eachPart } from './side-by-side.ts';
-import { neverAborted, TimeBudget } from './time-budget.ts';
 
 /** A transaction that is being rolled back. */
 export interface GivenUp {
@@ -26,14 +26,14 @@ export async function undo(
   { hasConflict, isPrewritten, keys, primary, start }: GivenUp,
   parts: ClientParts,
 ): Promise<void> {
-  const { config, requests, resolver, runtime } = parts;
-  const { options } = new TimeBudget(runtime.clock, config, config.requestTimeoutMs);
+  const { config, requests, resolver } = parts;
+  const options = { timeoutMs: config.requestTimeoutMs };
   if (isPrewritten && !hasConflict) {
-    const fate = await resolver.finish(start, primary, options);
+    const fate = await resolver.finish(start, primary, new CallTime(parts, options));
     if (fate.type !== 'rolledBack') return;
   }
   const items: readonly PlacedKey[] = keys.map((key) => placed({ key }));
-  const groups = await requests.partByRegion(items, ({ key }) => key.length, neverAborted);
+  const groups = await requests.partByRegion(items, ({ key }) => key.length);
   const keysOf = (some: readonly PlacedKey[]) => some.map(({ key }) => key);
   const rollBack = {
     name: 'roll back',

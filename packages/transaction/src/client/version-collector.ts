@@ -3,10 +3,11 @@ import { compareKeys, maxHeldMs, successorOf } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
+import { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
+import { isRestoring } from './restore-mark.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
-import { TimeBudget, unlessCancelled } from './time-budget.ts';
 
 const locksPerRequest = 256;
 
@@ -33,7 +34,7 @@ export async function collectVersions(
   lifetimeMs: number,
   signal?: AbortSignal,
 ): Promise<GarbageCollectionResult> {
-  const now = await unlessCancelled(parts.timestamps.next(), signal);
+  const now = await new CallTime(parts, { signal }).timestamp(parts.timestamps);
   const nowMs = physicalOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
   for (const hold of await readHolds(parts)) {
@@ -43,12 +44,13 @@ export async function collectVersions(
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
   const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
-  const budget = new TimeBudget(parts.runtime.clock, parts.config, 0, signal);
+  // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
+  if (await isRestoring(parts, signal)) return { safePoint, skippedRegions: 0 };
   const unclean: Uint8Array[] = [];
   let skippedRegions = 0;
   let upTo = safePoint;
   for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
-    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, budget);
+    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, signal);
     if (!isClean) unclean.push(start);
     if (live.length > 0) skippedRegions += 1;
     for (const began of live) if (began <= upTo) upTo = began - 1n;
@@ -66,7 +68,7 @@ async function endOldLocks(
   start: Uint8Array,
   { nowMs, safePoint: maxVersion }: { readonly safePoint: bigint; readonly nowMs: number },
   parts: ClientParts,
-  budget: TimeBudget,
+  signal: AbortSignal | undefined,
 ): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
   const live: bigint[] = [];
   for (let from = start; ; ) {
@@ -75,9 +77,9 @@ async function endOldLocks(
       return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest });
     };
     const { kvScanLocks } = Transactions;
-    const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, budget.options);
+    const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, { signal });
     for (const locks of byTransaction(response.locks)) {
-      if (await staysAlive(locks, nowMs, parts, budget)) live.push(locks[0].lockVersion);
+      if (await staysAlive(locks, nowMs, parts, new CallTime(parts, { signal }))) live.push(locks[0].lockVersion);
     }
     const last = response.locks.at(-1);
     if (last === undefined || response.locks.length < locksPerRequest)
@@ -87,19 +89,14 @@ async function endOldLocks(
 }
 
 /** Ends a transaction's locks, unless it is alive. A lock that cannot be asked about stays, and holds nothing back. */
-async function staysAlive(
-  locks: Locks,
-  nowMs: number,
-  { resolver }: ClientParts,
-  budget: TimeBudget,
-): Promise<boolean> {
+async function staysAlive(locks: Locks, nowMs: number, { resolver }: ClientParts, time: CallTime): Promise<boolean> {
   const [{ lockVersion, primaryLock }] = locks;
   const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
   try {
     const fate = isOverdue
-      ? await resolver.finish(lockVersion, primaryLock, budget.options)
-      : await resolver.fateOf(locks[0], 0n, budget.options);
-    await resolver.resolve(locks, fate, budget.options);
+      ? await resolver.finish(lockVersion, primaryLock, time)
+      : await resolver.fateOf(locks[0], 0n, time);
+    await resolver.resolve(locks, fate, time);
     return fate.type === 'alive';
   } catch (error) {
     if (isBadLock(error)) return false;

@@ -13,8 +13,8 @@ export interface CollectionCallOptions {
 /** The names of `CollectionCallOptions`. */
 export const callOptions: KnownOptions<CollectionCallOptions> = { signal: true, timeoutMs: true };
 
-/** A hundred years. */
-const maxTtlMs = 3_155_760_000_000;
+/** The longest time to live or delay: a hundred years. */
+export const maxSpanMs = 3_155_760_000_000;
 
 /** The error for a wrong argument. */
 export function invalid(message: string): TransactionError {
@@ -50,6 +50,6 @@ export function checkOptions(call: string, options: unknown, known: object): voi
 
 /** A time to live in whole milliseconds. @throws {TransactionError} with code `invalidArgument`. */
 export function checkedTtl(ttlMs: unknown): number {
-  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= maxTtlMs) return Math.ceil(ttlMs);
+  if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= maxSpanMs) return Math.ceil(ttlMs);
   throw invalid(`ttlMs: must be a number of milliseconds above 0 and up to a hundred years, got ${shown(ttlMs)}`);
 }

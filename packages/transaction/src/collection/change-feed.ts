@@ -1,20 +1,17 @@
-import { flotillapb, type kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, keyText } from '@flotilla/region';
-import { onceAborted } from '@flotilla/runtime';
+import type { StoreChannels } from '@flotilla/client';
+import { keyText } from '@flotilla/region';
 import type { ClientParts } from '../client/client-parts.ts';
+import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
-import { maxTimestamp, physicalOf } from '../timestamp.ts';
-import { CallTime, freshReader } from './call-time.ts';
-import { boundsOf, type ChangeBatch, ChangeRound, type Tile, tilesOf } from './change-round.ts';
+import { physicalOf } from '../timestamp.ts';
+import { type ChangeBatch, ChangeRound } from './change-round.ts';
 import type { StoredRange } from './collection-shape.ts';
-import { keyBehind } from './entry-ranges.ts';
-import { RoundBeat } from './round-beat.ts';
+import { FeedStreams } from './feed-stream.ts';
+import { PushedRange } from './pushed-range.ts';
 
 /** Batches are kept for watchers that are a little behind the fastest one. */
 const maxKeptBytes = 8 * 1024 * 1024;
-const maxKeptBatches = 256;
-/** A watch without changes moves on this often, so that its place stays within the history that is kept. */
-const idleRoundMs = 120_000;
+const maxKeptBatches = 512;
 /** A watcher joins a round under way only if that began at most this far behind the watcher. */
 const maxJoinedLagMs = 5_000;
 
@@ -23,29 +20,37 @@ interface UnderWay {
   readonly batch: Promise<ChangeBatch>;
 }
 
-/** The changes of one range, fetched only when a watcher asks, and once for all watchers of a client that are at the same place. */
+/** The changes of one range, for all its watchers in a client. The leaders push them; a watcher that is behind reads them. */
 export class ChangeFeed {
   watchers = 0;
   readonly #parts: ClientParts;
   readonly #range: StoredRange;
-  readonly #beat: RoundBeat;
+  readonly #pushed: PushedRange;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<UnderWay>();
-  /** The requests that wait at the stores, by their tile. One outlasts the wait that began it, and serves the next. */
-  readonly #polls = new Map<string, { readonly after: bigint; readonly listeners: ((latest: bigint) => void)[] }>();
   #kept: ChangeBatch[] = [];
 
-  constructor(parts: ClientParts, range: StoredRange, beat: RoundBeat) {
-    this.#beat = beat;
+  constructor(parts: ClientParts, range: StoredRange, streams: FeedStreams) {
     this.#parts = parts;
     this.#range = range;
+    this.#pushed = new PushedRange(parts, range, streams, (batch) => this.#keep(batch));
+  }
+
+  /** Resolves when the leaders of the range have accepted the watch. */
+  async open(position: bigint): Promise<void> {
+    while (true) {
+      this.#closing.signal.throwIfAborted();
+      const opening = this.#pushed.open(position);
+      if (opening === undefined) return;
+      await opening;
+    }
   }
 
   /** The changes that follow a timestamp, as of now. @throws {TransactionError} with code `snapshotExpired` if the history is gone. */
   async read(after: bigint): Promise<ChangeBatch> {
     const { signal } = this.#closing;
     signal.throwIfAborted();
-    const reader = await freshReader(this.#parts, { signal: undefined, remainingMs: 0 });
+    const reader = new SnapshotReader(await this.#parts.timestamps.next(), this.#parts);
     if (after < (await this.#parts.historyStart())) {
       throw new TransactionError('snapshotExpired', 'the history of changes is gone');
     }
@@ -54,94 +59,44 @@ export class ChangeFeed {
 
   /** A batch that reaches beyond `position`; it may begin earlier. Waits while the range has no changes. */
   async next(position: bigint): Promise<ChangeBatch> {
+    if (this.watchers === 1) this.#kept = this.#kept.filter(({ upTo }) => upTo > position);
     while (true) {
+      this.#closing.signal.throwIfAborted();
       const kept = this.#kept.findLast(({ after, upTo }) => after <= position && position < upTo);
       if (kept !== undefined) return kept;
-      const isNear = ({ after }: UnderWay) => after <= position && physicalOf(position - after) < maxJoinedLagMs;
-      const batch = await ([...this.#underWay].find(isNear) ?? this.#begin(position)).batch;
-      if (batch.upTo > position) return batch;
+      const step = this.#pushed.advance(position);
+      const batch = await (step === 'read' ? this.#readOnce(position) : step);
+      if (batch !== undefined && batch.upTo > position) return batch;
     }
   }
 
   close(): void {
     this.#closing.abort(new Error('the watch has ended'));
+    this.#pushed.close();
     this.#kept = [];
   }
 
-  #begin(after: bigint): UnderWay {
-    const before = this.#kept.find(({ upTo }) => upTo === after);
+  /** Watchers that are at about the same place share a round. */
+  #readOnce(position: bigint): Promise<ChangeBatch> {
+    const isNear = ({ after }: UnderWay) => after <= position && physicalOf(position - after) < maxJoinedLagMs;
+    const near = [...this.#underWay].find(isNear);
+    if (near !== undefined) return near.batch;
     const fetch = async (): Promise<ChangeBatch> => {
-      // After a single change the next round would most likely be empty, and cost more than the wait.
-      if (before === undefined || (before.isWhole && before.changes.length <= 1)) await this.#awaitChange(after);
-      if (before?.isWhole !== false) await this.#beat.next();
-      const batch = await this.read(after);
+      const batch = await this.read(position);
       this.#keep(batch);
+      this.#pushed.noteRead(batch.upTo);
       return batch;
     };
-    const underWay: UnderWay = { after, batch: fetch().finally(() => this.#underWay.delete(underWay)) };
+    const underWay: UnderWay = { after: position, batch: fetch().finally(() => this.#underWay.delete(underWay)) };
     this.#underWay.add(underWay);
-    return underWay;
+    return underWay.batch;
   }
 
+  /** The latest batch is kept whatever its size. */
   #keep(batch: ChangeBatch): void {
-    if (batch.bytes > maxKeptBytes) return;
     this.#kept.push(batch);
-    let bytes = this.#kept.reduce((sum, one) => sum + one.bytes, 0);
+    let bytes = this.#kept.reduce((sum, one) => sum + one.bytes, -batch.bytes);
     while (bytes > maxKeptBytes || this.#kept.length > maxKeptBatches) bytes -= this.#kept.shift()?.bytes ?? 0;
-  }
-
-  /** Resolves when a region may have a change after a timestamp. */
-  async #awaitChange(after: bigint): Promise<void> {
-    const { signal } = this.#closing;
-    const tiles = await tilesOf(this.#parts, this.#range, signal);
-    signal.throwIfAborted();
-    await new Promise<void>((resolve) => {
-      let isOver = false;
-      const end = (): void => {
-        isOver = true;
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.#parts.runtime.timers.after(idleRoundMs, end);
-      onceAborted(signal, end);
-      for (const tile of tiles) {
-        const hear = (latest: bigint): void => {
-          if (latest > after) end();
-          else if (!isOver) this.#poll(tile, after, hear);
-        };
-        this.#poll(tile, after, hear);
-      }
-    });
-  }
-
-  /** A poll that began at a later place may miss a change before that place, so it is shared only with watchers that are further on. */
-  #poll(tile: Tile, after: bigint, hear: (latest: bigint) => void): void {
-    const name = `${keyText(tile.from)} ${keyText(tile.to)}`;
-    const running = this.#polls.get(name);
-    if (running !== undefined && running.after <= after) {
-      running.listeners.push(hear);
-      return;
-    }
-    const poll = { after, listeners: [hear] };
-    this.#polls.set(name, poll);
-    const { maxWaitMs: waitMs, requests } = this.#parts;
-    const { endKey, startKey } = boundsOf(tile, this.#range);
-    const build = (context: kvrpcpb.Context) => ({ context, startKey, endKey, after, waitMs });
-    // Several watches share a poll, so it has no signal and runs out by itself.
-    const { options } = new CallTime(this.#parts);
-    // After a failure or a split the next round finds out more.
-    void requests
-      .byClusterKey('watch', tile.from, flotillapb.Transactions.kvAwaitChange, build, options)
-      .then(
-        ({ region, response }) =>
-          compareKeys(keyBehind(region) ?? tile.to, tile.to) < 0 ? maxTimestamp : response.latest,
-        () => maxTimestamp,
-      )
-      .then((latest) => {
-        if (this.#polls.get(name) === poll) this.#polls.delete(name);
-        for (const listener of poll.listeners) listener(latest);
-      });
   }
 }
 
@@ -151,19 +106,19 @@ export class ChangeFeeds {
   readonly closed: AbortSignal;
   readonly #parts: ClientParts;
   readonly #closing = new AbortController();
-  readonly #beat: RoundBeat;
+  readonly #streams: FeedStreams;
   readonly #feeds = new Map<string, ChangeFeed>();
 
-  constructor(parts: ClientParts) {
+  constructor(parts: ClientParts, channels: StoreChannels) {
     this.#parts = parts;
-    this.#beat = new RoundBeat(parts.runtime);
+    this.#streams = new FeedStreams(channels, parts.runtime.timers);
     this.closed = this.#closing.signal;
   }
 
   /** The feed of a range, and the function by which the watcher leaves it. */
   join(range: StoredRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
     const name = `${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
-    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#parts, range, this.#beat);
+    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#parts, range, this.#streams);
     this.#feeds.set(name, feed);
     feed.watchers += 1;
     const leave = (): void => {

@@ -1,10 +1,10 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
+import { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import type { SnapshotReader } from '../client/snapshot-reader.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
-import { CallTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';
 
@@ -69,16 +69,7 @@ export class ChangeRound {
     await runBounded(await tilesOf(this.#parts, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
     this.#keepUpTo(this.#upTo);
     // A region that has merged meanwhile may have answered for two tiles.
-    const changes = this.#changes.sort(byVersion).filter((change, at, all) => {
-      return at === 0 || byVersion(all[at - 1] as kvrpcpb.EntryChange, change) !== 0;
-    });
-    return {
-      after: this.#after,
-      upTo: this.#upTo,
-      changes: changes.map((change) => ({ change, version: undefined, content: undefined, textKey: undefined })),
-      bytes: this.#bytes,
-      isWhole: this.#upTo === this.#reader.version,
-    };
+    return batchOf(this.#changes, this.#after, this.#upTo, this.#upTo === this.#reader.version);
   }
 
   async #read(tile: Tile): Promise<void> {
@@ -103,7 +94,7 @@ export class ChangeRound {
       };
       const routed: Uint8Array = from;
       // No watcher waits for a round that it has left, and giving a request up would put its store in doubt.
-      time.check();
+      time.throwIfCancelled();
       const { region, response } = await requests.byClusterKey(
         'watch',
         routed,
@@ -144,8 +135,17 @@ export class ChangeRound {
   }
 }
 
+/** Sorts changes into a batch, and keeps one of each. */
+export function batchOf(found: kvrpcpb.EntryChange[], after: bigint, upTo: bigint, isWhole: boolean): ChangeBatch {
+  const changes = found
+    .sort(byVersion)
+    .filter((change, at, all) => at === 0 || byVersion(all[at - 1] as kvrpcpb.EntryChange, change) !== 0)
+    .map((change) => ({ change, version: undefined, content: undefined, textKey: undefined }));
+  return { after, upTo, changes, bytes: changes.reduce((sum, { change }) => sum + sizeOf(change), 0), isWhole };
+}
+
 /** Cuts a range at the bounds of its regions. */
-export async function tilesOf({ requests }: ClientParts, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
+async function tilesOf({ requests }: ClientParts, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
   const end = clusterKeyOf(range.end);
   const tiles: Tile[] = [];
   for (let from = clusterKeyOf(range.start); compareKeys(from, end) < 0; ) {
@@ -163,7 +163,8 @@ export function boundsOf({ from, to }: Tile, range: StoredRange): kvrpcpb.ReadRa
   return { startKey: userKeyOf(from) ?? range.start, endKey: userKeyOf(to) ?? range.end };
 }
 
-function sizeOf({ key, value }: kvrpcpb.EntryChange): number {
+/** The memory that a change takes in a client. */
+export function sizeOf({ key, value }: kvrpcpb.EntryChange): number {
   return changeBytes + key.length + value.length;
 }
 

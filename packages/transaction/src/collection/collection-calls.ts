@@ -1,15 +1,22 @@
+import type { IndexCalls } from '../indexes/index-calls.ts';
 import type { CollectionCallOptions } from './call-options.ts';
+import type { Entry } from './entry.ts';
 import type { TupleKey } from './tuple-key.ts';
-import type { ValueSchema } from './value-codec.ts';
+import type { ValueCodec } from './value-codec.ts';
+import type { TypedSchema, ValueSchema } from './value-schema.ts';
+import type { ExpiryOptions } from './write-expiry.ts';
 
-/** A key with its value. */
-export interface Entry<Value, Key = string> {
-  readonly key: Key;
-  readonly value: Value;
-  /** Names the write that made the value. Versions have one length, and the later write has the greater one. */
-  readonly version: string;
-  readonly expiresAt?: Date;
-}
+export type { Entry, ExpiryOptions };
+
+/** The shorter tuples with which a tuple begins. */
+type Beginning<Key> = Key extends readonly [...infer Head, unknown]
+  ? Readonly<Head> | Beginning<Head>
+  : Key extends readonly [infer First, ...infer Rest]
+    ? readonly [] | readonly [First, ...Partial<Rest>]
+    : never;
+
+/** A bound of a range: a key, or the first parts of a tuple. */
+export type Bound<Key> = Key | Beginning<Key>;
 
 /** The keys that lie within all given bounds. */
 export interface KeyRange<Key = string> {
@@ -28,12 +35,6 @@ export interface EntryRange<Key = string> extends KeyRange<Key> {
   readonly limit?: number | undefined;
   /** Reads the same range in descending order. */
   readonly reverse?: boolean | undefined;
-}
-
-/** An expiry for a write. */
-export interface ExpiryOptions {
-  /** The key expires this long after the write. */
-  readonly ttlMs?: number | undefined;
 }
 
 /** A condition for a write. */
@@ -70,30 +71,36 @@ export interface WatchOptions {
 
 type Options<More = object> = More & CollectionCallOptions;
 
-/** A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied. */
-export interface Collection<Value = unknown, Key = string> {
+/**
+ * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
+ * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms.
+ */
+export interface Collection<Value = unknown, Key = string, Input = Value> {
   readonly name: string;
   get(key: Key, options?: Options): Promise<Value | undefined>;
   has(key: Key, options?: Options): Promise<boolean>;
   /** Reads one snapshot. */
   getMany(keys: readonly Key[], options?: Options): Promise<(Value | undefined)[]>;
   getEntry(key: Key, options?: Options): Promise<Entry<Value, Key> | undefined>;
-  /** Resolves with the version. Without `ttlMs` it clears an expiry. @throws {ConditionError} */
-  put(key: Key, value: Value, options?: Options<ExpiryOptions & Condition>): Promise<string>;
+  /** Resolves with the version. Without an option for it, this clears an expiry. @throws {ConditionError} */
+  put(key: Key, value: Input, options?: Options<ExpiryOptions & Condition>): Promise<string>;
   /** An absent key is no failure. @throws {ConditionError} */
   delete(key: Key, options?: Options<Condition>): Promise<void>;
-  /** Replaces a value by what `change` returns, and deletes the key for `undefined`. The expiry stays. `change` runs again after a conflict. */
+  /**
+   * Replaces a value by what `change` returns, and deletes the key for `undefined`. Resolves with the value as it is stored.
+   * The expiry stays, unless an option says otherwise. `change` runs again after a conflict.
+   */
   update<Next extends Value | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
-    options?: Options,
+    options?: Options<ExpiryOptions>,
   ): Promise<Next>;
-  /** Adds to a number, from 0 for an absent key, exactly once. `ttlMs` applies when the key is created. */
+  /** Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created. */
   increment(key: Key, by?: number, options?: Options<ExpiryOptions>): Promise<number>;
   /** Sets a new expiry; resolves with whether the key exists. */
   touch(key: Key, ttlMs: number, options?: Options): Promise<boolean>;
   /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
-  batch(writes: readonly BatchWrite<Value, Key>[], options?: Options): Promise<string>;
+  batch(writes: readonly BatchWrite<Input, Key>[], options?: Options): Promise<string>;
   /** The entries of one snapshot, in the order of their keys. */
   scan(range?: Options<EntryRange<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
   /** As `scan`, without the values. */
@@ -108,13 +115,47 @@ export interface Collection<Value = unknown, Key = string> {
   ): AsyncIterableIterator<Change<Value, Key>>;
 }
 
+/** The `update` of a collection, for a function that returns the input of a schema. */
+export interface InputUpdate<Value, Key, Input> {
+  // Without `NoInfer`, the values of `tx.in(db.collection(name))` would get the type `undefined`.
+  update<Next extends NoInfer<Input> | undefined>(
+    key: Key,
+    change: (value: NoInfer<Value> | undefined) => Next | Promise<Next>,
+    options?: Options<ExpiryOptions>,
+  ): Promise<NoInfer<Value> | (Next & undefined)>;
+}
+
+/** The calls on ranges, for bounds that are only the first parts of a typed tuple. */
+export interface PartialTupleCalls<Value, Key> {
+  scan(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  keys(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Key>;
+  count(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  clear(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  watch(
+    range?: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions,
+    options?: WatchOptions,
+  ): AsyncIterableIterator<Change<Value, Key>>;
+}
+
+/**
+ * A collection with the calls of indexes, as `db.collection` gives it. The order of the parts matters: `tx.in` infers the type of the keys
+ * from the last `scan`.
+ */
+export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PartialTupleCalls<Value, Key> &
+  Collection<Value, Key, Input> &
+  InputUpdate<Value, Key, Input> &
+  IndexCalls<Value, Key>;
+
 interface KeyTypes {
   readonly text: string;
   readonly bytes: Uint8Array;
   readonly tuple: TupleKey;
 }
 
-/** Makes a collection, with the types that its options say. */
+/** The kinds of values whose type the program chooses. The schemas of zod have the methods of a codec, and are none. */
+export type Values<Value> = 'json' | 'structured' | (ValueCodec<Value> & { readonly '~standard'?: never });
+
+/** What the adapters need of `db.collection`, and what a program may implement in its place. */
 export interface CollectionFactory {
   <Value = unknown>(name: string, options?: { readonly values?: 'json'; readonly keys?: 'text' }): Collection<Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
@@ -133,4 +174,34 @@ export interface CollectionFactory {
     name: string,
     options: { readonly values: ValueSchema<Value>; readonly keys?: Keys },
   ): Collection<Value, KeyTypes[Keys]>;
+}
+
+/** Makes a collection, with the types that its options say. */
+export interface WholeCollectionFactory {
+  <Value = unknown>(
+    name: string,
+    options?: { readonly values?: Values<Value>; readonly keys?: 'text' },
+  ): IndexedCollection<Value>;
+  <Value = unknown, Key extends TupleKey = TupleKey>(
+    name: string,
+    options: { readonly values?: Values<Value>; readonly keys: 'tuple' },
+  ): IndexedCollection<Value, Key>;
+  <Value = unknown>(
+    name: string,
+    options: { readonly values?: Values<Value>; readonly keys: 'bytes' },
+  ): IndexedCollection<Value, Uint8Array>;
+  <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
+    name: string,
+    options: { readonly values: Values; readonly keys?: Keys },
+  ): IndexedCollection<KeyTypes[Values], KeyTypes[Keys]>;
+  <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
+    name: string,
+    options:
+      | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
+      | {
+          readonly values?: Values<NoInfer<Value>>;
+          readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
+          readonly keys?: Keys;
+        },
+  ): IndexedCollection<Value, KeyTypes[Keys], Input>;
 }

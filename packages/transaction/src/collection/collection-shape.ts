@@ -1,20 +1,28 @@
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '../client/snapshot-reader.ts';
-import { contentOf, entryValue, expiryOf } from '../entry-value.ts';
-import { checkedTtl, checkOptions, invalid, shown } from './call-options.ts';
-import type { Collection, Entry, KeyRange } from './collection-calls.ts';
+import { TransactionError } from '../client/transaction-error.ts';
+import { contentOf, expiryOf, numberIn } from '../entry-value.ts';
+import { checkOptions, invalid, shown } from './call-options.ts';
+import type { Bound, Entry, KeyRange } from './collection-calls.ts';
 import { decodeTuple, encodeTuple } from './tuple-key.ts';
-import { bytesOfText, checkedBytes, textOf, type ValueCodec, type ValueKind, valueCodecOf } from './value-codec.ts';
+import { bytesOfText, type ContentCodec, checkedBytes, contentCodecOf, textOf, type ValueKind } from './value-codec.ts';
+import { isSchema, outputOf, revisedOutput, type ValueSchema } from './value-schema.ts';
 import { formatVersion } from './version.ts';
+import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
 /** How a collection's keys and values are given and returned. The choice is the program's, and is not stored. */
 export interface CollectionOptions {
   /** `'json'` unless given. A schema checks each value that is written. */
-  readonly values?: ValueKind | undefined;
+  readonly values?: 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | undefined;
+  /** A schema for values that are not stored as JSON. */
+  readonly schema?: ValueSchema | undefined;
   /** `'text'` unless given. */
   readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
 }
+
+/** `CollectionOptions`, or the same with a codec of the program's own. */
+export type WholeCollectionOptions = Omit<CollectionOptions, 'values'> & { readonly values?: ValueKind | undefined };
 
 /** A range of stored keys that has an end. */
 export interface StoredRange extends ByteRange {
@@ -30,6 +38,8 @@ const keyCodecs = {
   tuple: { encode: encodeTuple, decode: decodeTuple },
 } as const;
 
+type Content = string | Uint8Array;
+
 const maxNameLength = 128;
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
@@ -40,12 +50,18 @@ const maxValueBytes = 6 * 1024 * 1024 - 16;
 export class CollectionShape<Value, Key> {
   readonly name: string;
   readonly hasTextKeys: boolean;
+  readonly keyKind: keyof typeof keyCodecs;
+  /** Whether only this program can read the values. */
+  readonly hasOwnCodec: boolean;
+  /** Whether any number may be stored, as its decimal text. Then a leader can add to it. */
+  readonly hasPlainNumbers: boolean;
   readonly #prefix: Uint8Array;
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
-  readonly #values: ValueCodec;
+  readonly #values: ContentCodec;
+  readonly #schema: ValueSchema | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
-  constructor(name: string, options: CollectionOptions = {}) {
+  constructor(name: string, options: WholeCollectionOptions = {}) {
     if (
       typeof name !== 'string' ||
       name === '' ||
@@ -55,17 +71,25 @@ export class CollectionShape<Value, Key> {
       throw invalid(`name: a collection's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
     }
     bytesOfText('name', name);
-    checkOptions('collection', options, { values: true, keys: true });
+    checkOptions('collection', options, { values: true, schema: true, keys: true });
     const { keys = 'text', values = 'json' } = options;
     if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
+    const { schema = isSchema(values) ? values : undefined } = options;
+    if (schema !== undefined && !isSchema(schema))
+      throw invalid(`schema: must be a Standard Schema, got ${shown(schema)}`);
+    if (isSchema(values) && schema !== values) throw invalid('schema: cannot be combined with a schema in values');
     this.name = name;
     this.hasTextKeys = keys === 'text';
+    this.keyKind = keys;
+    this.hasOwnCodec = typeof values !== 'string' && !isSchema(values);
     this.#prefix = collectionPrefix(name);
     this.#keys = keyCodecs[keys];
-    this.#values = valueCodecOf(values);
+    this.#values = contentCodecOf(values);
+    this.#schema = schema;
+    this.hasPlainNumbers = schema === undefined && typeof values === 'string' && values !== 'structured';
   }
 
-  storedKey(key: Key, field = 'key'): Uint8Array {
+  storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
     const bytes = this.#keys.encode(field, key);
     if (bytes.length > maxKeyBytes) throw invalid(`${field}: ${bytes.length} bytes, the limit is ${maxKeyBytes}`);
     const stored = Buffer.allocUnsafe(this.#prefix.length + bytes.length);
@@ -75,16 +99,26 @@ export class CollectionShape<Value, Key> {
   }
 
   /** Copies the value at once, unless its schema is asynchronous. */
-  storedValue(value: Value, ttl: number | undefined): Uint8Array | Promise<Uint8Array> {
-    const ttlMs = ttl === undefined ? undefined : checkedTtl(ttl);
-    const content = this.#values.encode(value);
-    return content instanceof Promise
-      ? content.then((text) => checkedValue(text, ttlMs))
-      : checkedValue(content, ttlMs);
+  storedValue(value: unknown, expiry: WriteExpiry): Uint8Array | Promise<Uint8Array> {
+    const content = this.content(value);
+    return content instanceof Promise ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
+  }
+
+  /** Checks and encodes a value. Only an asynchronous schema gives a promise. */
+  content(value: unknown): Content | Promise<Content> {
+    if (this.#schema === undefined) return this.#encode(value);
+    const result = this.#schema['~standard'].validate(value);
+    if (!('then' in result)) return this.#encode(outputOf(result));
+    return Promise.resolve(result).then((late) => this.#encode(outputOf(late)));
+  }
+
+  /** As `content`, for a value that was made from the stored one. */
+  async revisedContent(value: unknown, stored: () => unknown): Promise<Content> {
+    return this.#encode(this.#schema === undefined ? value : await revisedOutput(this.#schema, stored(), value));
   }
 
   /** The stored keys that lie within all bounds. The start may lie behind the end. */
-  storedRange({ after, end, prefix, start }: KeyRange<Key>, isReverse = false): StoredRange {
+  storedRange({ after, end, prefix, start }: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
     const lows = [this.#prefix];
     const highs = [prefixEnd(this.#prefix)];
     if (prefix !== undefined) {
@@ -125,6 +159,13 @@ export class CollectionShape<Value, Key> {
     }
   }
 
+  /** The value as `increment` sees it, which is a number in a collection of text or bytes too. */
+  numberIn(storedKey: Uint8Array, stored: Uint8Array): unknown {
+    if (!this.hasPlainNumbers) return this.decode(storedKey, stored);
+    const number = numberIn(stored);
+    return Number.isNaN(number) ? undefined : number;
+  }
+
   /** Names a stored key and its collection in a message. A key of another kind than the collection's is shown as bytes. */
   describe(storedKey: Uint8Array): string {
     const bytes = Buffer.from(storedKey.subarray(this.#prefix.length));
@@ -145,18 +186,17 @@ export class CollectionShape<Value, Key> {
   }
 
   #unreadable(storedKey: Uint8Array, error: unknown): Error {
-    return invalid(`${this.describe(storedKey)}: ${(error as Error).message}`);
+    const text = `${this.describe(storedKey)}: ${(error as Error).message}`;
+    return new TransactionError('invalidArgument', text, error instanceof TransactionError ? {} : { cause: error });
   }
-}
 
-/** The shape of each collection that a client has made. */
-export const shapes: WeakMap<object, CollectionShape<unknown, unknown>> = new WeakMap();
-
-/** @throws {TransactionError} with code `invalidArgument` for what is no collection. */
-export function shapeOf<Value, Key>(collection: Collection<Value, Key>): CollectionShape<Value, Key> {
-  const shape = shapes.get(collection);
-  if (shape === undefined) throw invalid(`in: expected what db.collection(name) returns, got ${shown(collection)}`);
-  return shape as CollectionShape<Value, Key>;
+  #encode(value: unknown): Content {
+    const content = this.#values.encode(value);
+    // A character has at most three bytes, and counting them is a pass over the text.
+    const bytes = content.length * 3 <= maxValueBytes ? 0 : Buffer.byteLength(content);
+    if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
+    return content;
+  }
 }
 
 /** @throws {TransactionError} with code `invalidArgument`. */
@@ -166,10 +206,4 @@ export function checkedLimit({ limit, reverse }: { readonly limit?: unknown; rea
   if (limit === undefined || limit === Number.POSITIVE_INFINITY) return Number.POSITIVE_INFINITY;
   if (Number.isSafeInteger(limit) && (limit as number) >= 0) return limit as number;
   throw invalid(`limit: must be a whole number of at least 0, got ${shown(limit)}`);
-}
-
-function checkedValue(content: string | Uint8Array, ttlMs: number | undefined): Uint8Array {
-  const bytes = Buffer.byteLength(content);
-  if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
-  return entryValue(content, ttlMs);
 }

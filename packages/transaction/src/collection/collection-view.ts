@@ -1,20 +1,15 @@
 import type { LockOptions } from '../client/begin-options.ts';
-import type { BytePair, ByteRange } from '../client/snapshot-reader.ts';
+import type { BytePair } from '../client/snapshot-reader.ts';
+import type { EntryAccess, PairReader } from '../client/transaction.ts';
+import type { Index } from '../indexes/index-calls.ts';
+import { IndexView } from '../indexes/index-view.ts';
 import { checkOptions, invalid, shown } from './call-options.ts';
-import type { Entry, EntryRange, ExpiryOptions } from './collection-calls.ts';
+import type { ChangeTurns } from './change-turns.ts';
+import { writeKeepingExpiry } from './collection-batch.ts';
+import type { Bound, Entry, EntryRange, KeyRange } from './collection-calls.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './collection-shape.ts';
-
-/** Reads stored keys in one snapshot. */
-export interface PairReader {
-  readPairs(keys: readonly Uint8Array[]): Promise<(BytePair | undefined)[]>;
-  scanPairs(range: ByteRange, limit?: number): AsyncGenerator<BytePair>;
-}
-
-/** Writes and locks stored keys in one transaction. */
-export interface PairWriter {
-  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void;
-  lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
-}
+import { checkStep, type EntryChange, incrementing, updating } from './entry-change.ts';
+import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './write-expiry.ts';
 
 /** The names of the options of a scan. */
 export const scanOptions: object = { ...boundOptions, limit: true, reverse: true };
@@ -34,6 +29,10 @@ export class CollectionView<Value, Key = string> {
     return (await this.getMany([key]))[0];
   }
 
+  async has(key: Key): Promise<boolean> {
+    return (await this.#read([key]))[0] !== undefined;
+  }
+
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
     return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
   }
@@ -45,12 +44,26 @@ export class CollectionView<Value, Key = string> {
   }
 
   /** The entries of a range. A transaction's own writes have an empty version. */
-  scan(range: EntryRange<Key> = {}): AsyncGenerator<Entry<Value, Key>> {
+  scan(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Entry<Value, Key>> {
     return this.#walk('scan', range, (pair) => this.#shape.entryOf(pair));
   }
 
-  keys(range: EntryRange<Key> = {}): AsyncGenerator<Key> {
+  keys(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Key> {
     return this.#walk('keys', range, ({ key }) => this.#shape.keyOf(key));
+  }
+
+  /** Counts the keys of a range by reading them, with a transaction's own writes. */
+  async count(range: KeyRange<Bound<Key>> = {}): Promise<number> {
+    checkOptions('count', range, boundOptions);
+    const stored = { ...this.#shape.storedRange(range), keysOnly: true };
+    let count = 0;
+    for await (const _ of (await this.#reader()).scanPairs(stored)) count += 1;
+    return count;
+  }
+
+  /** The lookups of an index, which see a transaction's own writes. */
+  by(name: string): Index<Value, Key, Record<never, never>> {
+    return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
   }
 
   async #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
@@ -61,7 +74,11 @@ export class CollectionView<Value, Key = string> {
     return (reader instanceof Promise ? await reader : reader).readPairs(stored);
   }
 
-  #walk<Item>(call: 'scan' | 'keys', range: EntryRange<Key>, itemOf: (pair: BytePair) => Item): AsyncGenerator<Item> {
+  #walk<Item>(
+    call: 'scan' | 'keys',
+    range: EntryRange<Bound<Key>>,
+    itemOf: (pair: BytePair) => Item,
+  ): AsyncGenerator<Item> {
     const reader = this.#reader;
     return preparedNow(() => {
       checkOptions(call, range, scanOptions);
@@ -75,15 +92,17 @@ export class CollectionView<Value, Key = string> {
 }
 
 /** A collection in one transaction. */
-export class TransactionCollection<Value, Key = string> extends CollectionView<Value, Key> {
+export class TransactionCollection<Value, Key = string, Input = Value> extends CollectionView<Value, Key> {
   readonly #shape: CollectionShape<Value, Key>;
-  readonly #writer: PairWriter;
+  readonly #writer: EntryAccess;
+  readonly #turns: () => ChangeTurns;
 
   /** For `tx.in`. */
-  constructor(shape: CollectionShape<Value, Key>, reader: () => PairReader | Promise<PairReader>, writer: PairWriter) {
-    super(shape, reader);
+  constructor(shape: CollectionShape<Value, Key>, writer: EntryAccess, turns: () => ChangeTurns) {
+    super(shape, writer.reader);
     this.#shape = shape;
     this.#writer = writer;
+    this.#turns = turns;
   }
 
   /** Reads a key and keeps others from writing it until the transaction ends. */
@@ -95,15 +114,62 @@ export class TransactionCollection<Value, Key = string> extends CollectionView<V
   }
 
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
-  put(key: Key, value: Value, options?: ExpiryOptions): void {
-    checkOptions('put', options, { ttlMs: true });
-    this.#writer.write(this.#shape.storedKey(key), this.#shape.storedValue(value, options?.ttlMs));
+  put(key: Key, value: Input, options?: ExpiryOptions): void {
+    checkOptions('put', options, expiryOptions);
+    const storedKey = this.#shape.storedKey(key);
+    const expiry = expiryOfWrite('put', options);
+    const stored = this.#shape.storedValue(value, expiry);
+    if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
+    else this.#writer.write(storedKey, stored);
+  }
+
+  /** Replaces a value by what `change` returns, and deletes the key for `undefined`. The expiry stays, unless an option says otherwise. */
+  update<Next extends Input | Value | undefined>(
+    key: Key,
+    change: (value: Value | undefined) => Next | Promise<Next>,
+    options?: ExpiryOptions,
+  ): Promise<Value | (Next & undefined)> {
+    const prepare = () => {
+      checkOptions('update', options, expiryOptions);
+      return updating(this.#shape, change, expiryOfWrite('update', options));
+    };
+    return this.#change(key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
+  }
+
+  /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. */
+  increment(key: Key, by = 1, options?: ExpiryOptions): Promise<number> {
+    const prepare = () => {
+      checkOptions('increment', options, expiryOptions);
+      checkStep(by);
+      return incrementing(this.#shape, by, expiryOfWrite('increment', options));
+    };
+    return this.#change(key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
   }
 
   /** Deletes a key when the transaction commits. */
   delete(key: Key, options?: Record<string, never>): void {
     checkOptions('delete', options, {});
     this.#writer.write(this.#shape.storedKey(key), undefined);
+  }
+
+  /** Runs a change in its turn. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
+  #change<Result>(
+    key: Key,
+    prepare: () => EntryChange,
+    resultOf: (key: Uint8Array, value: Uint8Array) => unknown,
+  ): Promise<Result> {
+    try {
+      const change = prepare();
+      const storedKey = this.#shape.storedKey(key);
+      return this.#turns().run(storedKey, async () => {
+        const [present] = await (await this.#writer.reader()).readPairs([storedKey]);
+        const value = await change(present);
+        this.#writer.write(storedKey, value);
+        return (value && resultOf(storedKey, value)) as Result;
+      });
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 }
 

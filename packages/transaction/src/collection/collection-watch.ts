@@ -1,13 +1,13 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
 import { contentOf } from '../entry-value.ts';
 import { maxTimestamp } from '../timestamp.ts';
 import { invalid, shown } from './call-options.ts';
-import { CallTime } from './call-time.ts';
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { FetchedChange } from './change-round.ts';
 import type { Change, WatchOptions } from './collection-calls.ts';
@@ -21,12 +21,12 @@ const changesPerTurn = 1_024;
 
 type Pages<Value, Key> = AsyncGenerator<Iterable<Change<Value, Key>>>;
 
-/** One watch. It fetches only when its reader asks, so that a slow reader costs a place in the history and one batch. */
+/** One watch. It takes a batch of changes from its range's feed whenever its reader has read the last one. */
 export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change<Value, Key>> {
   readonly #parts: ClientParts;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #range: StoredRange;
-  readonly #timeoutMs: number;
+  readonly #timeoutMs: number | undefined;
   readonly #ending = new AbortController();
   readonly #feed: ChangeFeed;
   readonly #changes: FlattenedPages<Change<Value, Key>>;
@@ -39,7 +39,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     range: StoredRange,
     options: WatchOptions,
   ) {
-    const { after, initial = false, signal, timeoutMs = Number.POSITIVE_INFINITY } = options;
+    const { after, initial = false, signal, timeoutMs } = options;
     if (typeof initial !== 'boolean') throw invalid(`initial: must be true or false, got ${shown(initial)}`);
     if (initial && after !== undefined)
       throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
@@ -59,7 +59,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     for (const other of [signal, feeds.closed]) onceAborted(other, end);
     if (signal?.aborted === true) end();
     // Asked for now, so that the watch sees every write that this client begins after the call.
-    const begun = this.#persist(() => parts.timestamps.next());
+    const begun = this.#persist((time) => time.timestamp(parts.timestamps));
     begun.catch(() => {});
     this.#changes = new FlattenedPages(this.#run(begun, resumed, initial));
     onceAborted(this.#ending.signal, () => this.#changes.end());
@@ -83,7 +83,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     const { signal } = this.#ending;
     try {
       let now = await begun;
-      await this.#persist(async () => this.#parts.requireCollections());
+      await this.#persist(async (time) => this.#parts.requireCollections(time));
       // A version of the future comes from another cluster.
       let isReset = resumed !== undefined && resumed.commit > now;
       while (true) {
@@ -93,7 +93,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
         } catch (error) {
           if (!(error instanceof TransactionError) || error.code !== 'snapshotExpired') throw error;
           isReset = true;
-          now = await this.#persist(() => this.#parts.timestamps.next());
+          now = await this.#persist((time) => time.timestamp(this.#parts.timestamps));
         }
       }
     } catch (error) {
@@ -110,13 +110,14 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     let position = start === maxTimestamp || behind === 0n ? behind : behind - 1n;
     let isCurrent = resumed === undefined;
     if (isCurrent) {
-      // The watcher's permission is checked, and the leaders begin to remember changes, before the watch reports anything.
-      if (!withEntries) await this.#persist(() => this.#feed.read(position));
+      // The watcher's permission is checked before the watch reports anything.
+      if (!withEntries)
+        await this.#persist((time) => time.waitFor('the leaders of its range', () => this.#feed.open(position)));
       yield [{ type: 'current', version: versionBehind(now) }];
     }
     while (true) {
       const after = position;
-      const batch = await this.#persist(() => (isCurrent ? this.#feed.next(after) : this.#feed.read(after)));
+      const batch = await this.#persist(() => (isCurrent ? this.#feed.next(after) : this.#feed.read(after)), true);
       const first = batch.changes.findIndex(({ change }) => {
         return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       });
@@ -136,9 +137,8 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   async *#entries(version: bigint): Pages<Value, Key> {
     const reader = new SnapshotReader(version, this.#parts);
     const noteUse = this.#parts.followUse(version);
-    const timeOfPage = () => new CallTime(this.#parts, { signal: this.#ending.signal });
     for (let range = this.#range; ; ) {
-      const page = await this.#persist(() => reader.scan(range, timeOfPage, 1_024).next());
+      const page = await this.#persist((time) => reader.scan(range, () => time.renewed(), 1_024).next());
       if (page.done === true) return;
       yield this.#putsOf(page.value, noteUse);
       range = { ...range, start: successorOf((page.value.at(-1) as BytePair).key) };
@@ -174,20 +174,24 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     }
   }
 
-  /** Tries again while the cluster is unavailable or a key stays locked. */
-  async #persist<Result>(work: () => Promise<Result>): Promise<Result> {
+  /**
+   * Tries again while the cluster is unavailable or a key stays locked. Work that `mayTakeLong` in a sound cluster has its time from
+   * its first failure on.
+   */
+  async #persist<Result>(work: (time: CallTime) => Promise<Result>, mayTakeLong = false): Promise<Result> {
     const { config, runtime } = this.#parts;
     const { signal } = this.#ending;
-    let failedAtMs: number | undefined;
+    const limits = { signal, timeoutMs: this.#timeoutMs };
+    let time = new CallTime(this.#parts, limits);
     for (let failures = 1; ; failures += 1) {
       try {
         signal.throwIfAborted();
-        return await untilAborted(work(), signal);
+        return await untilAborted(work(time), signal);
       } catch (cause) {
         const error = toTransactionError(cause);
-        failedAtMs ??= runtime.clock.monotonicMs();
-        const isPassing = error.code === 'unavailable' || error.code === 'lockTimeout';
-        if (signal.aborted || !isPassing || runtime.clock.monotonicMs() - failedAtMs >= this.#timeoutMs) throw error;
+        if (signal.aborted || (error.code !== 'unavailable' && error.code !== 'lockTimeout')) throw error;
+        if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#parts, limits);
+        else if (time.isTooLateToAsk) throw time.named(error);
         await runtime.timers.sleep(retryPauseMs(failures + 3, config, runtime.random), signal);
       }
     }

@@ -1,14 +1,16 @@
 // The two calls on a single key. A read is one request to the key's leader; a write asks the scheduler for a timestamp first.
 // Both need further requests when a transaction's lock is in the way.
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import type { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
+import { mismatchIn } from '../indexes/index-catalog.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { maxTimestamp, snapshotTooOld } from '../timestamp.ts';
 import { invalid } from './call-options.ts';
-import { type CallTime, freshReader, freshTimestamp } from './call-time.ts';
+import { freshReader } from './timed-call.ts';
 
 /** A write as its caller describes it. */
 export type EntryWrite = Partial<kvrpcpb.WriteEntryRequest> & { readonly key: Uint8Array };
@@ -48,7 +50,7 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
   const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
-      if (!isRepeated) startTs = await freshTimestamp(parts, time);
+      if (!isRepeated) startTs = await time.timestamp(parts.timestamps);
       const { kvWriteEntry } = flotillapb.Transactions;
       const asked = parts.requests.byClusterKey(
         'write',
@@ -70,8 +72,9 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
       if (error.abort !== '') throw invalid(`increment: ${error.abort}`);
     }
   } catch (cause) {
-    if (!isRepeated) throw cause;
-    const text = 'the write was sent and no answer came; it may or may not have been applied';
+    // A store refuses a repetition for the sake of indexes only after it has made sure that no copy is applied.
+    if (!isRepeated || mismatchIn(cause) !== undefined) throw cause;
+    const text = `the write was sent and no answer came; it may or may not have been applied (${(cause as Error).message})`;
     throw new TransactionError('outcomeUnknown', text, { cause });
   }
 }

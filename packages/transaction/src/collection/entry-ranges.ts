@@ -1,6 +1,7 @@
 // Calls on ranges of a collection, which go from region to region.
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, entriesPrefix, prefixEnd, splitEntryKey, successorOf } from '@flotilla/region';
+import { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import { byTransaction } from '../client/lock-resolver.ts';
 import { yieldTo } from '../client/lock-wait.ts';
@@ -8,8 +9,8 @@ import type { BytePair, ByteRange, SnapshotReader } from '../client/snapshot-rea
 import { toTransactionError } from '../client/transaction-error.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { type CollectionCallOptions, callOptions, checkOptions } from './call-options.ts';
-import { CallTime, freshReader, withinTime } from './call-time.ts';
 import type { StoredRange } from './collection-shape.ts';
+import { freshReader, withinTime } from './timed-call.ts';
 
 /** The items of a snapshot, by default of a new one. Its versions are kept from garbage collection for as long as the caller reads on. */
 export async function* scanEntries<Item>(
@@ -28,7 +29,7 @@ export async function* scanEntries<Item>(
     for await (const page of reader.scan(range, timeOfPage, Number.isFinite(left) ? left : 128)) {
       for (const pair of page) {
         noteUse();
-        if (options.signal?.aborted === true) timeOfPage().check();
+        if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
         yield itemOf(pair);
         left -= 1;
         if (left === 0) return;
@@ -87,12 +88,17 @@ export async function visitEntries(
 const maxLockWaitMs = 1_000;
 
 /** The names of the collections that hold keys, or a key that stays locked. Each costs one scan for its first key. */
-export async function listCollections(parts: ClientParts, options: CollectionCallOptions = {}): Promise<string[]> {
+export async function listCollections(
+  parts: ClientParts,
+  options: CollectionCallOptions = {},
+  namePrefix = '',
+): Promise<string[]> {
   checkOptions('collections', options, callOptions);
   const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
   const names: string[] = [];
-  for (let start: Uint8Array | undefined = entriesPrefix; start !== undefined; ) {
-    const range: ByteRange = { start, end: prefixEnd(entriesPrefix), isReverse: false, keysOnly: true, maxLockWaitMs };
+  const first = Buffer.concat([entriesPrefix, Buffer.from(namePrefix)]);
+  for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+    const range: ByteRange = { start, end: prefixEnd(first), isReverse: false, keysOnly: true, maxLockWaitMs };
     start = undefined;
     for await (const key of scanEntries(parts, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
       const name = splitEntryKey(key)?.name;

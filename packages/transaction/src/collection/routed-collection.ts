@@ -1,14 +1,16 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
-import type { ClientParts } from '../client/client-parts.ts';
+import { CallTime } from '../client/call-time.ts';
 import { maxReadsUnderWay } from '../client/read-view.ts';
-import type { RetryQueue } from '../client/retry-queue.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
-import { unlessCancelled } from '../client/time-budget.ts';
-import type { ClientTransaction } from '../client/transaction.ts';
 import { TransactionError } from '../client/transaction-error.ts';
-import { contentOf, entryValue, expiryOf, storedValue } from '../entry-value.ts';
+import { entryValue } from '../entry-value.ts';
+import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from '../indexes/index-calls.ts';
+import { checkIndex } from '../indexes/index-check.ts';
+import { createIndex, dropIndex, listIndexes } from '../indexes/index-management.ts';
+import { IndexView } from '../indexes/index-view.ts';
+import { clearAnyEntries, writeAnyEntry } from '../indexes/indexed-writes.ts';
 import {
   callOptions,
   checkedTtl,
@@ -17,44 +19,40 @@ import {
   type CollectionCallOptions as Options,
   shown,
 } from './call-options.ts';
-import { CallTime, freshReader, withinTime } from './call-time.ts';
-import type { ChangeFeeds } from './change-feed.ts';
-import { applyBatch, storedWrites } from './collection-batch.ts';
+import { applyBatch, checkCondition, storedWrites } from './collection-batch.ts';
 import type {
   BatchWrite,
+  Bound,
   Change,
-  Collection,
   Condition,
   Entry,
   EntryRange,
   ExpiryOptions,
+  IndexedCollection,
   KeyRange,
   WatchOptions,
 } from './collection-calls.ts';
-import { boundOptions, type CollectionShape, checkedLimit, shapes } from './collection-shape.ts';
+import { registerCollection } from './collection-home.ts';
+import type { CollectionParts } from './collection-parts.ts';
+import { boundOptions, type CollectionShape, checkedLimit } from './collection-shape.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
 import { CollectionWatch } from './collection-watch.ts';
 import { ConditionError } from './condition-error.ts';
-import { type EntryWrite, readEntry, type WrittenEntry, writeEntry } from './entry-calls.ts';
+import { type EntryWrite, readEntry, type WrittenEntry } from './entry-calls.ts';
+import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entry-change.ts';
 import { scanEntries, visitEntries } from './entry-ranges.ts';
+import { freshReader, withinTime } from './timed-call.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './version.ts';
+import { expiryOfWrite, expiryOptions, withExpiry } from './write-expiry.ts';
 
-/** What the collections of one client share. */
-export interface CollectionParts extends ClientParts {
-  /** Lets the client's updates of one key take turns. */
-  readonly turns: RetryQueue;
-  readonly feeds: ChangeFeeds;
-  readonly transact: <Result>(
-    body: (tx: ClientTransaction<unknown>) => Promise<Result>,
-    options: Options,
-  ) => Promise<Result>;
-}
+/** A write with the value that it has stored; `undefined` for a deletion. */
+type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
 
 const { EntryOp } = kvrpcpb;
 const known = {
-  put: { ...callOptions, ttlMs: true, ifVersion: true },
+  put: { ...callOptions, ...expiryOptions, ifVersion: true },
   delete: { ...callOptions, ifVersion: true },
-  increment: { ...callOptions, ttlMs: true },
+  change: { ...callOptions, ...expiryOptions },
   scan: { ...callOptions, ...scanOptions },
   count: { ...callOptions, ...boundOptions },
   watch: { ...callOptions, after: true, initial: true },
@@ -62,7 +60,7 @@ const known = {
 };
 
 /** A collection whose calls go to the regions of their keys. */
-export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
+export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Key> {
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #parts: CollectionParts;
@@ -71,7 +69,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     this.name = shape.name;
     this.#shape = shape;
     this.#parts = parts;
-    shapes.set(this, shape as CollectionShape<unknown, unknown>);
+    registerCollection(this, shape, parts.home);
   }
 
   async get(key: Key, options?: Options): Promise<Value | undefined> {
@@ -106,9 +104,12 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   async put(key: Key, value: Value, options?: Options & ExpiryOptions & Condition): Promise<string> {
     checkOptions('put', options, known.put);
     const storedKey = this.#shape.storedKey(key);
-    const stored = this.#shape.storedValue(value, options?.ttlMs);
+    const expiry = expiryOfWrite('put', options);
+    const stored = this.#shape.storedValue(value, expiry);
     const write = { op: EntryOp.PutEntry, key: storedKey, value: stored instanceof Promise ? await stored : stored };
-    const { answer, startTs } = await this.#write(write, options);
+    const { answer, startTs } = await (expiry.keeps
+      ? this.#putKeepingExpiry(write, options)
+      : this.#write(write, options));
     return formatVersion(answer.commitTs, startTs);
   }
 
@@ -118,12 +119,17 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   }
 
   async increment(key: Key, by = 1, options?: Options & ExpiryOptions): Promise<number> {
-    checkOptions('increment', options, known.increment);
-    if (!Number.isFinite(by)) throw invalid(`by: must be a finite number, got ${shown(by)}`);
-    const value = entryValue('', options?.ttlMs === undefined ? undefined : checkedTtl(options.ttlMs));
-    return (
-      await this.#write({ op: EntryOp.IncrementEntry, key: this.#shape.storedKey(key), value, increment: by }, options)
-    ).answer.number;
+    checkOptions('increment', options, known.change);
+    checkStep(by);
+    const storedKey = this.#shape.storedKey(key);
+    const expiry = expiryOfWrite('increment', options);
+    if (this.#shape.hasPlainNumbers && expiry.keeps) {
+      const write = { op: EntryOp.IncrementEntry, key: storedKey, value: withExpiry('', expiry), increment: by };
+      return (await this.#write(write, options)).answer.number;
+    }
+    // The leader knows neither schemas nor codecs.
+    const { value = noBytes } = await this.#change(storedKey, incrementing(this.#shape, by, expiry), options);
+    return this.#shape.numberIn(storedKey, value) as number;
   }
 
   async touch(key: Key, ttlMs: number, options?: Options): Promise<boolean> {
@@ -135,57 +141,49 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   async update<Next extends Value | undefined>(
     key: Key,
     change: (value: Value | undefined) => Next | Promise<Next>,
-    options?: Options,
+    options?: Options & ExpiryOptions,
   ): Promise<Next> {
-    checkOptions('update', options, callOptions);
-    if (typeof change !== 'function') throw invalid(`update: expected a function, got ${shown(change)}`);
-    const stored = this.#shape.storedKey(key);
-    const ticket = this.#parts.turns.ticket();
-    const given = options?.timeoutMs === undefined ? undefined : new CallTime(this.#parts, options);
-    try {
-      await withinTime(this.#parts, options, (time) => unlessCancelled(ticket.awaitTurn([stored]), time.signal));
-      // The default time counts from the turn on, so that any number of this client's updates get through.
-      return await this.#swap(stored, change, given ?? new CallTime(this.#parts, options), given !== undefined);
-    } finally {
-      ticket.leave();
-    }
+    checkOptions('update', options, known.change);
+    const update = updating(this.#shape, change, expiryOfWrite('update', options));
+    const storedKey = this.#shape.storedKey(key);
+    const { value } = await this.#change(storedKey, update, options);
+    return (value && this.#shape.decode(storedKey, value)) as Next;
   }
 
   async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
     checkOptions('batch', options, callOptions);
     const stored = await storedWrites(this.#shape, writes);
-    await withinTime(this.#parts, options, async () => {});
     const { committed } = await this.#parts.transact(async (tx) => {
-      await applyBatch(tx, this.#shape, stored);
+      await applyBatch(tx.entries(), this.#shape, stored);
       return tx;
     }, options);
     return formatVersion(committed?.commit ?? 0n, committed?.start ?? 0n);
   }
 
-  scan(range?: Options & EntryRange<Key>, options?: Options): AsyncGenerator<Entry<Value, Key>> {
+  scan(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>> {
     return this.#walk('scan', range, options, (pair) => this.#shape.entryOf(pair));
   }
 
-  keys(range?: Options & EntryRange<Key>, options?: Options): AsyncGenerator<Key> {
+  keys(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Key> {
     return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
   }
 
-  count(range?: Options & KeyRange<Key>, options?: Options): Promise<number> {
+  count(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
     return this.#visit('count', range, options);
   }
 
-  clear(range?: Options & KeyRange<Key>, options?: Options): Promise<number> {
+  clear(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
     return this.#visit('clear', range, options);
   }
 
   watch(
-    range: (KeyRange<Key> | { readonly key: Key }) & WatchOptions = {},
+    range: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions = {},
     options?: WatchOptions,
   ): AsyncIterableIterator<Change<Value, Key>> {
     try {
       checkOptions('watch', range, known.watched);
       checkOptions('watch', options, known.watch);
-      const { after, end, key, prefix, start } = range as KeyRange<Key> & { readonly key?: Key };
+      const { after, end, key, prefix, start } = range as KeyRange<Bound<Key>> & { readonly key?: Key };
       if (typeof after === 'string' && looksLikeVersion(after)) {
         throw invalid(
           'after: in the first argument this is a key; to resume behind a version, call watch(range, { after })',
@@ -210,6 +208,27 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     }
   }
 
+  createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo> {
+    return createIndex(this.#parts, this.#shape, name, options as IndexOptions);
+  }
+
+  dropIndex(name: string, options?: Options): Promise<boolean> {
+    return dropIndex(this.#parts, this.#shape, name, options);
+  }
+
+  indexes(options?: Options): Promise<IndexInfo[]> {
+    return listIndexes(this.#parts, this.#shape, options);
+  }
+
+  checkIndex(name: string, options?: IndexWorkOptions): Promise<IndexCheck<Key>> {
+    return checkIndex(this.#parts, this.#shape, name, options);
+  }
+
+  by(name: string): Index<Value, Key> {
+    const { indexes, snapshotReader: reader } = this.#parts;
+    return new IndexView(this.#shape, name, { options: callOptions, reader, uniqueIndexes: indexes.uniqueIndexes });
+  }
+
   #read(call: string, key: Key, options: Options | undefined): Promise<BytePair | undefined> {
     checkOptions(call, options, callOptions);
     const stored = this.#shape.storedKey(key);
@@ -219,7 +238,7 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
     const send = (whole: EntryWrite) =>
-      withinTime(this.#parts, options, (time) => writeEntry(this.#parts, whole, time));
+      withinTime(this.#parts, options, (time) => writeAnyEntry(this.#parts, whole, time));
     if (ifVersion === undefined) return send(write);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
@@ -231,51 +250,71 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
     });
   }
 
-  /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
-  async #swap<Next extends Value | undefined>(
-    key: Uint8Array,
-    change: (value: Value | undefined) => Next | Promise<Next>,
-    whole: CallTime,
-    hasOwnTimeout: boolean,
-  ): Promise<Next> {
-    const parts = this.#parts;
-    const step = <Result>(work: (time: CallTime) => Promise<Result>) => {
-      // A timeout costs a timer and a signal for each step, more than the step itself.
-      if (!hasOwnTimeout) return withinTime(parts, { signal: whole.signal }, () => work(whole));
-      return withinTime(parts, { signal: whole.signal, timeoutMs: Math.max(1, whole.remainingMs) }, work);
+  #putKeepingExpiry(
+    { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
+    options: (Options & Condition) | undefined,
+  ): Promise<WrittenEntry> {
+    const ifVersion = options?.ifVersion;
+    if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);
+    const change: EntryChange = (present) => {
+      if (ifVersion !== undefined) checkCondition(this.#shape, key, ifVersion, present);
+      return keepingExpiry(value, present);
     };
-    let pair = await step((time) => readEntry(parts, key, time));
-    for (let conflicts = 0; whole.remainingMs > 0; conflicts += 1) {
-      const next = await change(pair && this.#shape.decode(key, pair.value));
-      // A write that the end of the time cuts off would have an unknown outcome.
-      if (conflicts > 0 && whole.isTooLateToAsk) break;
-      const content =
-        next === undefined ? undefined : contentOf(await this.#shape.storedValue(next as Value, undefined));
+    return this.#change(key, change, options);
+  }
+
+  /** Runs a change after this client's earlier changes of the key. */
+  async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
+    const ticket = this.#parts.turns.ticket();
+    // The default time counts from the turn on, so that any number of this client's updates get through.
+    const { signal, timeoutMs } = options ?? {};
+    const time = new CallTime(this.#parts, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    try {
+      await time
+        .waitFor("this client's earlier updates of the key", () => ticket.awaitTurn([key]))
+        .catch((error: TransactionError) => {
+          throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
+        });
+      return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#parts, options) : time);
+    } finally {
+      ticket.leave();
+    }
+  }
+
+  /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
+  async #swap(key: Uint8Array, change: EntryChange, time: CallTime): Promise<ChangedEntry> {
+    const parts = this.#parts;
+    const read = () => withinTime(parts, time, () => readEntry(parts, key, time));
+    const overtaken = () => new TransactionError('conflict', 'update: others kept changing the key');
+    let pair = await read();
+    for (let conflicts = 0; ; conflicts += 1) {
+      const value = await change(pair);
+      // A write that the deadline cuts off would have an unknown outcome.
+      if (time.isTooLateToAsk) throw time.explain(time.late('no time was left when the function of update returned'));
       const write = {
-        op: content === undefined ? EntryOp.DeleteEntry : EntryOp.PutEntry,
-        value: content === undefined ? noBytes : storedValue(content, pair && expiryOf(pair.value)),
+        op: value === undefined ? EntryOp.DeleteEntry : EntryOp.PutEntry,
+        value: value ?? noBytes,
         key,
         hasCondition: true,
         ifCommitTs: pair?.commitTs ?? 0n,
         ifStartTs: pair?.startTs ?? 0n,
       };
-      const { answer } = await step((time) => writeEntry(parts, write, time));
-      if (!answer.isConditionFailed) return next;
+      const { answer, startTs } = await withinTime(parts, time, () => writeAnyEntry(parts, write, time));
+      if (!answer.isConditionFailed) return { answer, startTs, value };
+      time.heldUpBy(overtaken);
       pair = answer.present;
       // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.
       if (conflicts % 4 !== 3) continue;
       await parts.runtime.timers.sleep(
         retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, parts.runtime.random),
       );
-      if (whole.isTooLateToAsk) break;
-      pair = await step((time) => readEntry(parts, key, time));
+      pair = await read();
     }
-    throw new TransactionError('conflict', 'update: others kept changing the key until the time was over');
   }
 
   #walk<Item>(
     call: 'scan' | 'keys',
-    range: Options & EntryRange<Key> = {},
+    range: Options & EntryRange<Bound<Key>> = {},
     options: Options | undefined,
     itemOf: (pair: BytePair) => Item,
   ): AsyncGenerator<Item> {
@@ -291,13 +330,16 @@ export class RoutedCollection<Value, Key> implements Collection<Value, Key> {
 
   async #visit(
     call: 'count' | 'clear',
-    range: Options & KeyRange<Key> = {},
+    range: Options & KeyRange<Bound<Key>> = {},
     options: Options | undefined,
   ): Promise<number> {
     checkOptions(call, range, known.count);
     checkOptions(call, options, callOptions);
     const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
-    return visitEntries(this.#parts, this.#shape.storedRange(range), call === 'clear', limits);
+    const stored = this.#shape.storedRange(range);
+    return call === 'clear'
+      ? clearAnyEntries(this.#parts, stored, limits)
+      : visitEntries(this.#parts, stored, false, limits);
   }
 }
 

@@ -1,37 +1,34 @@
+import { types } from 'node:util';
 import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
 import { toBytes } from '../client/data-codec.ts';
+import { TransactionError } from '../client/transaction-error.ts';
 import { invalid, shown } from './call-options.ts';
-import { exactJson, pathOf } from './exact-json.ts';
+import { exactJson } from './exact-json.ts';
+import { decodeStructured, encodeStructured, isStructured } from './structured-value.ts';
+import { isSchema, type ValueSchema } from './value-schema.ts';
 
-/** A schema of zod, valibot, ArkType or another library that follows https://standardschema.dev, as far as collections use it. */
-export interface ValueSchema<Output = unknown> {
-  readonly '~standard': {
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    readonly types?: { readonly output: Output } | undefined;
-  };
+/** Turns values into what is stored, and back. Both functions are synchronous. */
+export interface ValueCodec<Value = unknown> {
+  /** A text is stored as UTF-8. */
+  encode(value: Value): string | Uint8Array;
+  /** Gets the stored bytes, also where `encode` gave a text. */
+  decode(content: Buffer): Value;
 }
 
-type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string;
-        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-      }[];
-    };
-
 /** How a collection's values are given and returned. */
-export type ValueKind = 'json' | 'text' | 'bytes' | ValueSchema;
+export type ValueKind = 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | ValueCodec;
 
-/** Turns values into their content and back. Only an asynchronous schema returns a promise. */
-export interface ValueCodec {
-  encode(value: unknown): string | Uint8Array | Promise<string>;
+/** A codec whose `decode` gets a view, which it must not keep. */
+export interface ContentCodec {
+  encode(value: unknown): string | Uint8Array;
   decode(content: Uint8Array): unknown;
 }
 
-const json: ValueCodec = {
+const json: ContentCodec = {
   encode: exactJson,
   decode(content) {
+    if (isStructured(content))
+      throw invalid("the stored value is no JSON; open the collection with values: 'structured'");
     const text = textOf(content, 'value');
     try {
       return JSON.parse(text);
@@ -41,26 +38,28 @@ const json: ValueCodec = {
   },
 };
 
-const codecs: Readonly<Record<string, ValueCodec>> = {
+const codecs: Readonly<Record<string, ContentCodec>> = {
   json,
+  // JSON is read too, so that a collection can change to structured values, and the tools can write to it.
+  structured: {
+    encode: encodeStructured,
+    decode: (content) => (isStructured(content) ? decodeStructured(content) : json.decode(content)),
+  },
   text: { encode: (value) => bytesOfText('value', value), decode: (content) => textOf(content, 'value') },
   bytes: { encode: (value) => checkedBytes('value', value), decode: copyToBuffer },
 };
 
 /** @throws {TransactionError} with code `invalidArgument` for an unknown kind. */
-export function valueCodecOf(kind: ValueKind): ValueCodec {
-  if (typeof kind === 'string' && Object.hasOwn(codecs, kind)) return codecs[kind] as ValueCodec;
-  const standard = (kind as Partial<ValueSchema> | null)?.['~standard'];
-  if (typeof standard?.validate !== 'function') {
-    throw invalid(`values: must be 'json', 'text', 'bytes' or a Standard Schema, got ${shown(kind)}`);
+export function contentCodecOf(kind: ValueKind): ContentCodec {
+  if (typeof kind === 'string' && Object.hasOwn(codecs, kind)) return codecs[kind] as ContentCodec;
+  // First, because the schemas of zod have `encode` and `decode` too.
+  if (isSchema(kind)) return json;
+  const own = kind as ValueCodec | null;
+  if (typeof own?.encode === 'function' && typeof own.decode === 'function') {
+    return { encode: (value) => encodeBy(own, value), decode: (content) => own.decode(copyToBuffer(content)) };
   }
-  return {
-    encode(value) {
-      const result = standard.validate(value);
-      return result instanceof Promise ? result.then(checkedJson) : checkedJson(result);
-    },
-    decode: json.decode,
-  };
+  const kinds = "'json', 'structured', 'text', 'bytes', { encode, decode } or a Standard Schema";
+  throw invalid(`values: must be ${kinds}, got ${shown(kind)}`);
 }
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no well-formed string. */
@@ -71,7 +70,7 @@ export function bytesOfText(field: string, text: unknown): Uint8Array {
 
 /** @throws {TransactionError} with code `invalidArgument` for what is no Uint8Array. */
 export function checkedBytes(field: string, bytes: unknown): Uint8Array {
-  if (bytes instanceof Uint8Array) return bytes;
+  if (types.isUint8Array(bytes)) return bytes;
   throw invalid(`${field}: must be bytes in this collection, got ${shown(bytes)}`);
 }
 
@@ -84,10 +83,14 @@ export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
   );
 }
 
-function checkedJson(result: SchemaResult<unknown>): string {
-  if (result.issues === undefined) return exactJson(result.value);
-  const lines = result.issues.slice(0, 5).map(({ message, path = [] }) => {
-    return `value${pathOf(path.map((step) => (typeof step === 'object' ? step.key : step)))}: ${message}`;
-  });
-  throw invalid(lines.join('; '));
+function encodeBy(codec: ValueCodec, value: unknown): Uint8Array {
+  let content: unknown;
+  try {
+    content = codec.encode(value);
+  } catch (cause) {
+    throw new TransactionError('invalidArgument', `value: encode failed: ${(cause as Error)?.message}`, { cause });
+  }
+  if (typeof content === 'string') return toBytes('value', content);
+  if (types.isUint8Array(content)) return content;
+  throw invalid(`values: encode must return a string or bytes, got ${shown(content)}`);
 }

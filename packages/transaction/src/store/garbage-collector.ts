@@ -1,4 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
+import { maxTimestamp } from '../timestamp.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
 import {
@@ -7,32 +8,48 @@ import {
   findCollectable,
   unlinkCollectable,
 } from './records/collectable-versions.ts';
-import type { RecordChange, RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
+import { KeyVersions } from './records/key-versions.ts';
+import type { RecordChanges } from './records/record-changes.ts';
+import { scanLocks } from './records/region-locks.ts';
+import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
+import type { ShortcutHits, TransactionCounts } from './transaction-figures.ts';
 
 type Refusal = errorpb.Error | undefined;
 
 /** The region in which versions are collected. */
 export interface CollectedRegion {
   view(): RegionOutcome<RegionView>;
+  /** Resolves once the writes that are under way have ended. */
+  writesEnded(): Promise<void>;
   read(work: (snapshot: RecordSnapshot) => Promise<Refusal>): Promise<Refusal>;
-  /** Decides and writes changes while the keys are latched. */
-  change(keys: readonly Uint8Array[], changesOf: (view: RegionView) => readonly RecordChange[]): Promise<Refusal>;
+  /** Decides and writes changes while the keys are latched. A full disk refuses those with `addsData`. */
+  change(
+    keys: readonly Uint8Array[],
+    addChanges: (changes: RecordChanges, view: RegionView) => void,
+    addsData?: boolean,
+  ): Promise<Refusal>;
 }
 
 /** A step ends early with this many versions. */
 const versionsPerStep = 4_096;
 
-/** Collects the old versions in the regions that a store leads, with one run at a time in each region. */
+/**
+ * Collects the old versions in the regions that a store leads, with one run at a time in each region. A leader's runs pass all keys, and convert
+ * those of the former layout, until one has met none. Later runs pass the history alone. Each key is converted by a single command, so that
+ * a run may end anywhere.
+ */
 export class GarbageCollector {
   readonly #knowledge: RegionKnowledge;
   readonly #limits: TransactionLimits;
-  readonly #onCollectedKey: () => void;
+  readonly #counts: TransactionCounts;
+  readonly #hits: ShortcutHits;
   readonly #running = new Map<number, { readonly safePoint: bigint; readonly ended: Promise<Refusal> }>();
 
-  constructor(knowledge: RegionKnowledge, limits: TransactionLimits, onCollectedKey: () => void) {
+  constructor(knowledge: RegionKnowledge, limits: TransactionLimits, counts: TransactionCounts, hits: ShortcutHits) {
     this.#limits = limits;
     this.#knowledge = knowledge;
-    this.#onCollectedKey = onCollectedKey;
+    this.#counts = counts;
+    this.#hits = hits;
   }
 
   /** Whether the region is known to have no lock and nothing to collect. */
@@ -53,20 +70,33 @@ export class GarbageCollector {
   }
 
   async #collect(safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
-    const refusal = await region.change([], (view) => {
+    const refusal = await region.change([], (changes, view) => {
       const change = this.#knowledge.raiseSafePoint(view, safePoint);
-      return change === undefined ? [] : [change];
+      if (change !== undefined) changes.list.push(change);
     });
     if (refusal !== undefined) return refusal;
     const before = region.view();
     if (before.type === 'refused') return before.error;
     // Every write that ends from now on makes the region unclean, this run's too: the next one finds nothing, and leaves it clean.
     const noteUnclean = this.#knowledge.presumeClean(before.value);
+    const memory = this.#knowledge.memory(before.value);
+    const converts = this.#knowledge.historyFamily.isOpen;
+    let isConverted = converts;
+    const onFormerLayout = (): void => {
+      isConverted = false;
+    };
+    const pass = { safePoint, passesHeads: !memory.isConverted, converts, onLeft: noteUnclean, onFormerLayout };
+    if (memory.isConverted) this.#hits.historyPasses += 1;
     try {
-      const error = await region.read((snapshot) =>
-        this.#sweep(findCollectable(snapshot, safePoint, noteUnclean), safePoint, region),
-      );
+      // A write that was decided before the gate opened brings the former layout, and the pass has to meet it.
+      if (converts && pass.passesHeads) await region.writesEnded();
+      const error = await region.read(async (snapshot) => {
+        // The locks of a clean region are not looked for.
+        if ((await scanLocks(snapshot, { maxVersion: maxTimestamp, limit: 1 })).locks.length > 0) noteUnclean();
+        return this.#sweep(findCollectable(snapshot, pass), safePoint, region);
+      });
       if (error !== undefined) noteUnclean();
+      else memory.isConverted = isConverted;
       return error;
     } catch (error) {
       noteUnclean();
@@ -75,19 +105,53 @@ export class GarbageCollector {
   }
 
   async #sweep(found: AsyncIterable<CollectableKey>, safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
-    const { collectedKeysPerStep, collectedRecordsPerWrite: changesPerWrite } = this.#limits;
-    for await (const step of inSteps(found, collectedKeysPerStep)) {
-      const keys = step.map(({ key }) => key);
-      let refusal = await region.change(keys, (view) => step.flatMap((one) => unlinkCollectable(one, safePoint, view)));
-      // No reader of single keys reaches these records any more, so that they need no latches.
-      const deletions = step.flatMap(deleteCollectable);
-      for (let from = 0; from < deletions.length && refusal === undefined; from += changesPerWrite) {
-        refusal = await region.change([], () => deletions.slice(from, from + changesPerWrite));
-      }
+    let mayPromote = true;
+    for await (const step of inSteps(found, this.#limits.collectedKeysPerStep)) {
+      const withGarbage = step.filter(({ hasGarbage }) => hasGarbage);
+      const refusal = await this.#remove(withGarbage, safePoint, region);
       if (refusal !== undefined) return refusal;
-      step.forEach(this.#onCollectedKey);
+      const promotable = step.filter(({ promotableFrom }) => promotableFrom !== undefined);
+      // A full disk refuses this, and needs the collection to go on.
+      if (mayPromote) mayPromote = await this.#promote(promotable, region);
     }
     return undefined;
+  }
+
+  async #remove(step: readonly CollectableKey[], safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
+    if (step.length === 0) return undefined;
+    const changesPerWrite = this.#limits.collectedRecordsPerWrite;
+    let refusal = await region.change(
+      step.map(({ key }) => key),
+      (changes, view) => {
+        for (const one of step) {
+          const isLocked = () => view.get('lock', one.clusterKey) !== undefined;
+          unlinkCollectable(one, { safePoint, isLocked }, this.#versionsOf(one, view), changes);
+        }
+      },
+    );
+    // No reader from the safe point on reaches these records any more, so that they need no latches.
+    const deletions = step.flatMap(deleteCollectable);
+    for (let from = 0; from < deletions.length && refusal === undefined; from += changesPerWrite) {
+      refusal = await region.change([], ({ list }) => list.push(...deletions.slice(from, from + changesPerWrite)));
+    }
+    if (refusal === undefined) this.#counts.add('collectedKeys', step.length);
+    return refusal;
+  }
+
+  /** Returns whether the region has taken the step. */
+  async #promote(step: readonly CollectableKey[], region: CollectedRegion): Promise<boolean> {
+    if (step.length === 0) return true;
+    const promote = (changes: RecordChanges, view: RegionView): void => {
+      for (const one of step) this.#versionsOf(one, view).promote(changes);
+    };
+    const keys = step.map(({ key }) => key);
+    if ((await region.change(keys, promote, true)) !== undefined) return false;
+    this.#counts.add('convertedKeys', step.filter(({ promotableFrom }) => promotableFrom === 'write').length);
+    return true;
+  }
+
+  #versionsOf({ key }: CollectableKey, view: RegionView): KeyVersions {
+    return new KeyVersions(key, view, { hasHistoryFamily: this.#knowledge.historyFamily.isOpen });
   }
 }
 

@@ -1,8 +1,12 @@
 export { laterOf, maxTimestamp } from '../timestamp.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
+export type { HistoryFamilySource } from './history-family-gate.ts';
 export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';
+export { dropSavedDeadRanges } from './memory/saved-dead-ranges.ts';
 export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
+export { type FamilyRecords, toBackupLayout } from './records/backup-records.ts';
+export { decodeHead, type Head, versionIn } from './records/head-record.ts';
 export { decodeLock, encodeLock, type Lock, type LockKind } from './records/lock-record.ts';
 export {
   decodeNewest,
@@ -26,3 +30,4 @@ export type {
 export type { TransactionFigures } from './transaction-figures.ts';
 export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 export type { KeyRights, VerifiedResolution } from './verified-resolution.ts';
+export type { FeedUser } from './watch/client-feed.ts';

@@ -96,6 +96,16 @@ export class Latches {
     return [...new Set(this.#lines.values().map((line) => line[0] as Claim))];
   }
 
+  /** Resolves once those who hold keys now have released them. */
+  async allReleased(): Promise<void> {
+    await Promise.all(this.firsts().map((held) => held.released()));
+  }
+
+  /** The `keyText` of the keys that are held or waited for. */
+  names(): string[] {
+    return this.firsts().flatMap(({ names }) => names);
+  }
+
   /** Keys that are held or waited for. */
   get size(): number {
     return this.#lines.size;

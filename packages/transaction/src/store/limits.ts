@@ -8,21 +8,22 @@ export const defaultTransactionLimits = {
   /** Keys in each of the two generations of `KnownKeys`, at about 200 bytes a key; 0 turns that cache off. */
   knownKeys: 65_536,
   knownLocks: 8_192,
+  /** The keys of a larger commit are not kept, since a load would only push out the keys that are in use. */
+  knownKeysPerCommit: 256,
   /** Bytes of the known keys' newest write records: a power of two, or 0. */
   knownWriteBytes: 16 * mib,
-  /** Keys in all `KeyLists`, where a long key counts as several; 0 turns the lists off. The default is what `KnownKeys` is sure to hold. */
-  listedKeys: 65_536,
-  /** A scan of fewer keys, such as that for the head of a queue, gains nothing from a list. */
-  minKeysPerList: 4,
-  /** A list that has grown beyond this is forgotten, since each new key moves half of it. */
-  maxKeysPerList: 8_192,
-  /** A scan that follows lists holds up the store's thread, and so stops after this many keys. */
-  keysPerListedScan: 1_024,
+  /** The `LockedKeys` of a region, and the locks and marks that its leader reads to learn them; 0 turns them off. */
+  lockedKeys: 65_536,
+  /** A leader reads its region's locks at this request, so that a region that is hardly used is spared the pass. */
+  requestsBeforeLockedKeys: 16,
   /** The `DeadRanges` of a region; 0 turns them off. */
   deadRanges: 2_048,
   /** Shorter runs of deleted keys are not worth remembering. */
   minKeysPerDeadRange: 8,
-  /** A scan beside more writes than this leaves neither dead ranges nor a list. */
+  /** The dead ranges that a region keeps in its data for its next leader, and the keys that make a range worth keeping. */
+  savedDeadRanges: 32,
+  minKeysPerSavedRange: 256,
+  /** A scan beside more writes than this leaves no dead ranges. */
   writesBesideScan: 16_384,
   /** The deletions in a region after which its leader surveys them; fewer cost a scan little. `Infinity` turns surveys off. */
   deletionsPerSurvey: 256,
@@ -52,6 +53,17 @@ export const defaultTransactionLimits = {
   changeBytesPerRead: 2 * mib,
   /** The open locks that one answer to a watch reports. */
   locksPerRead: 256,
+  /** The memory of all subscriptions at a store, at about 600 bytes each. Further watches poll; 0 turns feeds off. */
+  subscriptionBytes: 128 * mib,
+  /** The changes that wait for the reader of one feed, and of all feeds. Further ones are left out, and their watches read them. */
+  feedBytes: 2 * mib,
+  allFeedBytes: 64 * mib,
+  /** The records that a leader reads in one turn for subscriptions that begin. A watch that is further behind reads its changes itself. */
+  backlogRecords: 16_384,
+  /** The most of a raft log that a new leader reads to find what a subscription has missed; 0 turns that off. */
+  backlogLogBytes: 8 * mib,
+  /** The bytes of all reserved keys, with 100 for each; 0 turns reservations off. */
+  reservedBytes: 16 * mib,
   /** Single writes to collections that share a raft command. */
   writesPerGroup: 256,
   /** The entries in a region's `ExpirySchedule`. At least 2. */

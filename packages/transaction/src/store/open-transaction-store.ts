@@ -1,15 +1,17 @@
-import type { StoreChannels } from '@flotilla/client';
+import type { LocalStore, StoreChannels } from '@flotilla/client';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
+import { type SchedulerClient, timestampCallsOf, usesHistoryFamily } from '@flotilla/scheduler-client';
 import { LockArbiter } from '../client/lock-arbiter.ts';
 import { timestampOf } from '../timestamp.ts';
 import { TimestampSource } from '../timestamp-source.ts';
+import { IndexAgent } from './indexes/index-agent.ts';
 import { createRaftRegionStorage } from './raft-region-storage.ts';
 import { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
 
 /** The dependencies of serving a store's transactions. */
-export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOptions, 'limits' | 'maxWalkedVersions'> {
+export interface OpenTransactionStoreOptions
+  extends Pick<TransactionStoreOptions, 'hasHistoryFamily' | 'limits' | 'maxWalkedVersions'> {
   readonly store: Required<RaftStoreHandle> & Partial<Pick<RaftStore, 'regionChanges'>>;
   /** Whether expired entries of collections are removed in the background; true unless given. Reads never return them. */
   readonly sweeps?: boolean | undefined;
@@ -18,14 +20,19 @@ export interface OpenTransactionStoreOptions extends Pick<TransactionStoreOption
   readonly runtime: Runtime;
   /** How the store reaches other stores to resolve a user's locks; over the network unless given. */
   readonly channels?: StoreChannels | undefined;
+  /** How the store reaches its own regions. With this or `channels`, the store finishes the work on indexes that clients have left. */
+  readonly localStore?: (() => LocalStore) | undefined;
 }
 
 /** The transactions of a store, one object for all who ask it. */
 export function openTransactionStore(options: OpenTransactionStoreOptions): TransactionStore {
   const { channels, limits, maxWalkedVersions, runtime, schedulerClient, store } = options;
   const timestamps = new TimestampSource(schedulerClient, runtime.timers);
-  const transactions = new TransactionStore({
+  const indexAgent = new IndexAgent(options, (request) => transactions.scan(request));
+  const transactions: TransactionStore = new TransactionStore({
+    indexAgent,
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
+    hasHistoryFamily: options.hasHistoryFamily ?? (async () => usesHistoryFamily(await schedulerClient.getAllStores())),
     limits,
     maxWalkedVersions,
     runtime,
@@ -35,20 +42,29 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
       safePoint: async () => timestampOf(await timestampCallsOf(schedulerClient).getGcSafePoint(), 0),
     },
   });
-  if (options.sweeps !== false) followRegions(options, transactions);
+  if (options.sweeps !== false) followRegions(options, transactions, indexAgent);
+  const review = (): void => transactions.entries.feeds.review();
+  store.leadershipChanges.subscribe({ next: review, complete: () => transactions.entries.feeds.close() });
+  store.regionChanges?.subscribe(review);
   return transactions;
 }
 
 /** Changes of regions come in bursts, and one look at all regions serves a burst. */
 const lookAfterMs = 100;
 
-/** Tells the sweepers of each change of the store's regions, until the store closes. */
-function followRegions({ runtime, store }: OpenTransactionStoreOptions, { entries }: TransactionStore): void {
+/** Tells the sweepers and the agent of each change of the store's regions, until the store closes. */
+function followRegions(
+  { runtime, store }: OpenTransactionStoreOptions,
+  { entries }: TransactionStore,
+  agent: IndexAgent,
+): void {
   let timer: TimerHandle | undefined;
   const next = (): void => {
     timer ??= runtime.timers.after(lookAfterMs, () => {
       timer = undefined;
-      entries.sweepIn(store.status(), next);
+      const regions = store.status();
+      entries.sweepIn(regions, next);
+      agent.noteRegions(regions);
     });
   };
   const complete = (): void => {

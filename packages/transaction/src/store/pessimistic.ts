@@ -45,7 +45,7 @@ export function pessimisticRollback(
   for (const key of distinctKeys(keys)) {
     const records = scope.records(key);
     const own = records.lockOf(startVersion);
-    if (own?.kind === 'pessimistic' && own.forUpdate <= forUpdateTs) records.deleteLock(scope.changes);
+    if (own?.kind === 'pessimistic' && own.forUpdate <= forUpdateTs) records.releaseLock(scope.changes);
   }
   return kvrpcpb.PessimisticRollbackResponse.create();
 }

@@ -59,6 +59,16 @@ export function prewrite(
     if (errors.length === maxKeyErrors) break;
   }
   if (errors.length > 0) return ordinary(kvrpcpb.PrewriteResponse.create({ errors }));
+  for (const { mutation, records } of steps) {
+    if (!records.isEntry || mutation.op === Op.Lock) continue;
+    const regionError = scope.indexRefusal(records.name, mutation.indexGeneration ?? 0n);
+    if (regionError === undefined) continue;
+    const { invalidRequest, message: abort } = regionError;
+    if (invalidRequest === undefined) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError }));
+    // Clients of earlier versions show the text of a key's error, but take a region's refusal of a prewrite for a conflict.
+    const error = kvrpcpb.KeyError.create({ abort, indexedCollection: invalidRequest.reason });
+    return ordinary(kvrpcpb.PrewriteResponse.create({ errors: [error] }));
+  }
   const computed = maxReadTs === undefined ? 0n : commitAfter(request, maxReadTs, steps);
   const found = { steps, unchanged, computed: steps.length > 0 ? computed : 0n };
   // What is done already needs no timestamp: a repeated request is answered as the first one was.

@@ -24,10 +24,20 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
   const view: RegionStorage['view'] = (context) => {
     const outcome = store.leaderView(headerOf(context, context.term));
     if (outcome.type === 'refused') return outcome;
-    const { confirmAtOnce, get, region, term } = outcome.view;
+    const { appliedIndex, confirmAtOnce, get, keysWrittenSince, region, term } = outcome.view;
     const { id: regionId, startKey, endKey, regionEpoch } = region;
     const version = regionEpoch?.version ?? 0;
-    const value: RegionView = { regionId, startKey, endKey, term, version, get, confirmAtOnce };
+    const value: RegionView = {
+      regionId,
+      startKey,
+      endKey,
+      term,
+      version,
+      get,
+      confirmAtOnce,
+      appliedIndex,
+      keysWrittenSince,
+    };
     return { type: 'done', value };
   };
   /** By region, the confirmations that have not been asked for yet. A later request needs a later confirmation. */
@@ -59,9 +69,9 @@ export function createRaftRegionStorage(store: Required<RaftStoreHandle>, timers
       if (error !== undefined) return { type: 'refused', error };
       return { type: 'done', value: toRecordSnapshot(snapshot as Required<RegionSnapshot>) };
     },
-    write(context, term, changes, addsData): Promise<WriteOutcome> {
+    write(context, term, changes, addsData, needsRoom): Promise<WriteOutcome> {
       const command = raft_cmdpb.RaftCmdRequest.create({
-        header: headerOf(context, term, addsData !== true),
+        header: { ...headerOf(context, term, addsData !== true), hasRecords: true, needsRoom: needsRoom || undefined },
         requests: changes.map(toRequest),
       });
       return new Promise((resolve) => {

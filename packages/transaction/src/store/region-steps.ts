@@ -1,16 +1,18 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
 import { expiryOf } from '../entry-value.ts';
+import { HistoryFamilyGate, type HistoryFamilySource } from './history-family-gate.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import { LockWaiters } from './lock-waiters.ts';
 import type { CommitQuestion } from './memory/commit-searches.ts';
 import { LeaderCaches } from './memory/leader-caches.ts';
+import type { LockedKeys } from './memory/locked-keys.ts';
 import { ReadHorizon } from './memory/read-horizon.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent } from './records/record-changes.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
-import { RequestScope, type SharedState } from './request-scope.ts';
+import { type IndexRefusal, RequestScope, type SharedState } from './request-scope.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
 /** Every answer can tell that the region refused the request. */
@@ -50,6 +52,7 @@ interface RegionStepsOptions {
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
   readonly limits: TransactionLimits;
+  readonly hasHistoryFamily: HistoryFamilySource;
 }
 
 /** A region counts as watched for this long after a watcher's last request. */
@@ -77,17 +80,38 @@ export class RegionSteps {
   onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
   /** Hears of the keys whose deletion a step has committed. */
   onDeleted: (context: kvrpcpb.Context, names: readonly string[]) => void = () => {};
+  /** Checks each write to an entry against its collection's indexes. */
+  indexRefusal: IndexRefusal = () => undefined;
   readonly #shared: SharedState;
 
-  constructor({ limits, runtime, storage, time }: RegionStepsOptions) {
+  constructor({ hasHistoryFamily, limits, runtime, storage, time }: RegionStepsOptions) {
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
     this.limits = limits;
     const { hits, latches } = this;
-    this.knowledge = new RegionKnowledge(time, this.horizon, runtime, limits, hits);
+    const historyFamily = new HistoryFamilyGate(hasHistoryFamily, runtime);
+    this.knowledge = new RegionKnowledge({
+      time,
+      horizon: this.horizon,
+      historyFamily,
+      latches,
+      runtime,
+      limits,
+      hits,
+    });
     this.caches = new LeaderCaches(this.knowledge, limits);
-    this.#shared = { known: this.caches.known, searches: this.caches.searches, hits, latches, limits };
+    const indexRefusal: IndexRefusal = (name, generation, view, scope) =>
+      this.indexRefusal(name, generation, view, scope);
+    this.#shared = {
+      indexRefusal,
+      known: this.caches.known,
+      searches: this.caches.searches,
+      hits,
+      latches,
+      limits,
+      historyFamily,
+    };
     this.waiters = new LockWaiters(runtime.timers);
   }
 
@@ -103,7 +127,7 @@ export class RegionSteps {
   }
 
   scopeOf(view: RegionView): RequestScope {
-    return new RequestScope(view, this.knowledge.safePoint(view), this.#shared);
+    return new RequestScope(view, this.knowledge.safePoint(view), this.knowledge.memory(view), this.#shared);
   }
 
   /** Refuses a view whose safe point is unknown: a collected version would look like one that was never written. */
@@ -118,6 +142,8 @@ export class RegionSteps {
     view: RegionOutcome<RegionView> = this.storage.view(context),
   ): RegionOutcome<RegionView> | Promise<RegionOutcome<RegionView>> {
     if (view.type === 'refused') return view;
+    const { locked } = this.knowledge.memory(view.value);
+    if (locked.isDue()) this.#loadLockedKeys(context, locked);
     const preparing = this.knowledge.prepare(view.value);
     return preparing === undefined ? view : preparing.then(() => this.storage.view(context));
   }
@@ -152,6 +178,11 @@ export class RegionSteps {
         if (view.type === 'refused') return refuse(view.error);
         scope = this.scopeOf(view.value);
         response = decide(scope, view.value);
+        if (scope.awaited !== undefined) {
+          const error = await scope.awaited(context);
+          view = error === undefined ? this.storage.view(context) : { type: 'refused', error };
+          continue;
+        }
         if (scope.unanswered === undefined) break;
         view = await this.#search(context, scope.unanswered);
       }
@@ -166,7 +197,7 @@ export class RegionSteps {
       const { addsData = false } = change;
       if (scope.changes.entries.length > 0) this.#noteEntries(view.value, scope.changes.entries);
       const endWrite = this.caches.beginWrite(view.value, { names: held.names, changes: scope.changes, addsData });
-      const outcome = await this.storage.write(context, view.value.term, changes, addsData);
+      const outcome = await this.storage.write(context, view.value.term, changes, addsData, scope.changes.needsRoom);
       settled = endWrite(outcome);
       if (outcome.error !== undefined) return refuse(outcome.error);
       if (scope.changes.deleted.length > 0) this.onDeleted(context, scope.changes.deleted);
@@ -176,6 +207,15 @@ export class RegionSteps {
     } finally {
       releaseAfter(settled, held);
     }
+  }
+
+  #loadLockedKeys(context: kvrpcpb.Context, locked: LockedKeys): void {
+    const open = async (): Promise<RecordSnapshot | undefined> => {
+      await this.latches.allReleased();
+      const opened = await this.storage.snapshot(context);
+      return opened.type === 'done' ? opened.value : undefined;
+    };
+    locked.load(open).catch((error: unknown) => this.runtime.logger.debug("a region's locks were not read", { error }));
   }
 
   /** A line of steps whose callers have given up would keep those who still wait from being served in time. */
@@ -221,9 +261,8 @@ export class RegionSteps {
 
   #noteEntries(view: RegionView, events: readonly EntryEvent[]): void {
     const { recent } = this.knowledge.memory(view);
-    if (recent.locks !== undefined && this.runtime.clock.monotonicMs() - recent.watchedAtMs > watchedForMs) {
-      recent.unwatch();
-    }
+    const isPolled = recent.locks !== undefined && recent.feed === undefined;
+    if (isPolled && this.runtime.clock.monotonicMs() - recent.watchedAtMs > watchedForMs) recent.unwatch();
     for (const event of events) {
       if (event.type === 'changed' && event.expiresAtMs !== undefined)
         this.onExpiry(view.regionId, event.name, event.expiresAtMs);

@@ -1,5 +1,6 @@
 import type { ColumnFamily, DamageError, KeyValue } from '@flotilla/engine';
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
+import type { LeaderView } from '@flotilla/raftstore';
 
 /** Reads single records of a region, with keys as the cluster has them. */
 export interface RecordReader {
@@ -18,6 +19,13 @@ export interface RegionView extends RecordReader {
   readonly endKey: Uint8Array;
   /** Returns true if a read from this view needs no `confirm`. */
   readonly confirmAtOnce?: (() => boolean) | undefined;
+  /** Everything up to this entry of the region's log is applied. */
+  readonly appliedIndex?: number | undefined;
+  /**
+   * At least the keys of the cluster that were put into a region after an entry of its log, or of the log of the region from which it was
+   * split. `undefined` if the logs do not tell within `maxBytes`.
+   */
+  readonly keysWrittenSince?: LeaderView['keysWrittenSince'];
 }
 
 /** Which pairs of a region a scan returns. */
@@ -66,13 +74,14 @@ export interface RegionStorage {
   snapshot(context: kvrpcpb.Context): Promise<RegionOutcome<RecordSnapshot>>;
   /**
    * Writes all changes or none, and none once somebody else may have led since the view's term. A full disk refuses only the changes
-   * that bring users' values, which `addsData` tells.
+   * that bring users' values, which `addsData` tells, and near the end of its reserve those with `needsRoom`.
    */
   write(
     context: kvrpcpb.Context,
     term: number,
     changes: readonly RecordChange[],
     addsData?: boolean,
+    needsRoom?: boolean,
   ): Promise<WriteOutcome>;
   /** The region's answer to a request that has met damaged records. Without this method such a request fails with the error. */
   refusalOfDamage?(context: kvrpcpb.Context, error: DamageError): errorpb.Error;

@@ -1,21 +1,36 @@
+import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
 import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
 import type { KnownKey, KnownKeys } from './memory/known-keys.ts';
+import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-figures.ts';
 
+/** See `RequestScope.indexRefusal`. */
+export type IndexRefusal = (
+  name: string,
+  generation: bigint,
+  view: RegionView,
+  scope: RequestScope,
+) => errorpb.Error | undefined;
+
 /** What the requests of one store share. */
 export interface SharedState {
+  /** The check of a write to an entry against its collection's indexes. Reads need none. */
+  readonly indexRefusal?: IndexRefusal;
+  readonly historyFamily: { readonly isOpen: boolean };
   readonly known: KnownKeys;
   readonly latches: Latches;
   readonly searches: CommitSearches;
   readonly limits: TransactionLimits;
   readonly hits: ShortcutHits;
 }
+
+type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked'>;
 
 /** The records that one request reads and changes. Its keys are latched, so that nobody else changes them meanwhile. */
 export class RequestScope implements Histories {
@@ -24,10 +39,14 @@ export class RequestScope implements Histories {
   readonly safePoint: bigint;
   /** Questions that got a provisional answer. If there are any, the decision is void: it is made again after their search. */
   unanswered: CommitQuestion[] | undefined;
+  /** Something that the leader has to learn first. If set, the decision is void too: it is made again unless this gives a refusal. */
+  awaited: ((context: kvrpcpb.Context) => Promise<errorpb.Error | undefined>) | undefined;
   readonly #view: RegionView;
+  readonly #memory: ScopeMemory;
   readonly #shared: SharedState;
 
-  constructor(view: RegionView, safePoint: bigint, shared: SharedState) {
+  constructor(view: RegionView, safePoint: bigint, memory: ScopeMemory, shared: SharedState) {
+    this.#memory = memory;
     this.#view = view;
     this.#shared = shared;
     this.safePoint = safePoint;
@@ -37,10 +56,27 @@ export class RequestScope implements Histories {
     return this.#shared.limits.walkedVersions;
   }
 
+  get hasHistoryFamily(): boolean {
+    return this.#shared.historyFamily.isOpen;
+  }
+
+  get isConverted(): boolean {
+    return this.#memory.isConverted;
+  }
+
   records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
     const known = this.#shared.known.get(name, this.#view);
     if (known !== undefined) this.#shared.hits.knownKeys += 1;
     return new KeyRecords(key, name, this.#view, this, known);
+  }
+
+  mayBeLocked(name: string): boolean {
+    return this.#memory.locked.mayHave(name);
+  }
+
+  /** The refusal of a write to an entry, by its `keyText`, that keeps another generation of indexes than its collection has. */
+  indexRefusal(name: string, generation: bigint): errorpb.Error | undefined {
+    return this.#shared.indexRefusal?.(name, generation, this.#view, this);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {

@@ -1,9 +1,10 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { EntryWriter } from './entries/entry-writer.ts';
-import { isListable, listOf, scanListed } from './memory/listed-scan.ts';
 import { readFarBack, readKey, snapshotRefusal } from './read.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
+import type { RegionView } from './region-storage.ts';
+import type { RequestScope } from './request-scope.ts';
 import { scanRegion } from './scan.ts';
 
 /**
@@ -54,30 +55,40 @@ export class SnapshotReads {
     const view = steps.storage.view(context);
     const surveyed = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
     const survey = surveyed?.dead.survey();
+    const locks = surveyed?.locked.beginReading();
+    const hasHistoryFamily = steps.knowledge.historyFamily.isOpen;
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
     };
     const response = await steps
-      .withSnapshot(request, create, async (snapshot, safePoint, memory, confirmed) => {
+      .withSnapshot(request, create, async (snapshot, safePoint, memory) => {
         const error = snapshotRefusal(version, safePoint);
         if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
-        const usesLists = !seesExpired && memory === surveyed && isListable(request);
-        const listed = usesLists ? scanListed(request, steps, confirmed, isExpired) : undefined;
-        if (listed !== undefined) {
-          steps.hits.keyLists += 1;
-          return listed;
-        }
-        const names = usesLists ? [] : undefined;
-        const help = { limits: steps.limits, dead: memory.dead, survey, names, isExpired };
-        const scanned = await scanRegion(snapshot, request, help);
-        const written = survey?.written();
-        if (names !== undefined && written !== undefined)
-          steps.caches.lists.add(memory, listOf(request, scanned, names), written);
-        return scanned;
+        const mayBeLocked = memory === surveyed ? locks?.mayBeLocked : undefined;
+        const help = { limits: steps.limits, dead: memory.dead, survey, isExpired, mayBeLocked, hasHistoryFamily };
+        return scanRegion(snapshot, request, help);
       })
-      .finally(() => survey?.end());
+      .finally(() => {
+        survey?.end();
+        locks?.end();
+      });
+    if (surveyed?.dead.takeLearned() === true && hasHistoryFamily) this.#saveDeadRanges(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     return regionError === undefined ? response : create({ regionError });
+  }
+
+  /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */
+  #saveDeadRanges(context: kvrpcpb.Context): void {
+    const { knowledge, runtime } = this.#steps;
+    const { create } = kvrpcpb.GcResponse;
+    const decide = ({ changes }: RequestScope, view: RegionView) => {
+      const { dead, savedDead } = knowledge.memory(view);
+      savedDead.replace(dead.joined(), changes);
+      return create();
+    };
+    this.#steps
+      .change({ context }, create, { keys: [], decide, isFinal: () => true })
+      .catch((error: unknown) => runtime.logger.debug('runs of deleted keys were not saved', { error }));
   }
 }

@@ -16,6 +16,8 @@ export interface TransactionFigures {
   readonly abandoned: number;
   /** Keys whose old versions were collected. */
   readonly collectedKeys: number;
+  /** Keys whose newest version a garbage collection has moved from the former layout into their head. */
+  readonly convertedKeys?: number;
   /** Keys that requests work on, or wait for, at the moment. */
   readonly latchedKeys: number;
   /** Clients that wait for a lock to go, at the moment. */
@@ -30,12 +32,14 @@ export function createShortcutHits() {
     /** Keys whose state came from `KnownKeys`, and write records that did. */
     knownKeys: 0,
     knownWrites: 0,
+    /** Keys whose lock `LockedKeys` saved looking for. */
+    lockedKeys: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,
-    /** Scans that `KeyLists` answered. */
-    keyLists: 0,
     /** Jumps over `DeadRanges`. */
     deadRanges: 0,
+    /** Dead ranges that a new leader has taken from `SavedDeadRanges`. */
+    savedDeadRanges: 0,
     /** Scans that `DeletionSurveys` began. */
     deletionSurveys: 0,
     /** Requests of watches that a `CommitList` answered, and that a `HistoryIndex` did. */
@@ -43,8 +47,17 @@ export function createShortcutHits() {
     historyIndex: 0,
     /** Those of these answers that `EarliestChanges` shortened. */
     earliestChanges: 0,
+    /** Changes that were put into feeds, and the times that a feed left changes out. */
+    fedChanges: 0,
+    feedGaps: 0,
+    /** Subscriptions whose earlier changes were found through the raft log. */
+    logBacklogs: 0,
+    /** Times that `KeyReservations` reserved keys of a region. */
+    reservations: 0,
     /** Regions that garbage collection passed over, because nothing was written there since the last pass. */
     cleanRegions: 0,
+    /** Garbage collections that passed the history alone. */
+    historyPasses: 0,
   };
 }
 
@@ -65,14 +78,15 @@ export class TransactionCounts {
     lockedKeysMet: 0,
     abandoned: 0,
     collectedKeys: 0,
+    convertedKeys: 0,
   };
 
   get all(): Readonly<Record<Counter, number>> {
     return { ...this.#counts };
   }
 
-  add(counter: Counter): void {
-    this.#counts[counter] += 1;
+  add(counter: Counter, count = 1): void {
+    this.#counts[counter] += count;
   }
 
   prewritten({ errors, onePcCommitTs, regionError }: kvrpcpb.WholePrewriteResponse): void {

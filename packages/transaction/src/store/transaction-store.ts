@@ -9,7 +9,10 @@ import { commit, commitEach, resolveKey } from './commit.ts';
 import { EntryStore } from './entries/entry-store.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { GarbageCollector } from './garbage-collector.ts';
+import type { HistoryFamilySource } from './history-family-gate.ts';
+import { type CatalogSource, IndexGates } from './indexes/index-gates.ts';
 import { lockInfoOf } from './key-error.ts';
+import { KeyReservations } from './key-reservations.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
 import { checkSecondaryLocks, heartBeat } from './liveness.ts';
 import { DeletionSurveys } from './memory/deletion-surveys.ts';
@@ -35,12 +38,16 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
+  /** Whether keys get their newest version in their head, and the others in the family `history`. Versions before format 5 misread those. */
+  readonly hasHistoryFamily?: HistoryFamilySource | undefined;
   /** Other sizes of caches and pages than the defaults. */
   readonly limits?: Partial<TransactionLimits> | undefined;
   /** @deprecated Use `limits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
   /** Asks other stores about a transaction, for `verified`. Closed with the store. */
   readonly arbiter?: Pick<LockArbiter, 'close' | 'fateOf'> | undefined;
+  /** Reads catalogs of indexes in other regions, and hears of work on indexes. Closed with the store. */
+  readonly indexAgent?: CatalogSource | undefined;
 }
 
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
@@ -63,30 +70,41 @@ export class TransactionStore {
   readonly #reads: SnapshotReads;
   readonly #surveys: DeletionSurveys;
   readonly #waits: WaitTable;
+  readonly #reservations: KeyReservations;
   readonly #counts = new TransactionCounts();
   #isClosed = false;
 
-  constructor({ arbiter, limits: given, maxWalkedVersions, runtime, storage, time }: TransactionStoreOptions) {
+  constructor({
+    arbiter,
+    hasHistoryFamily = false,
+    indexAgent,
+    limits: given,
+    maxWalkedVersions,
+    runtime,
+    storage,
+    time,
+  }: TransactionStoreOptions) {
     const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
     const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
     this.#arbiter = arbiter;
     this.time = time && new SchedulerTime(time, runtime);
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
-    this.#steps = new RegionSteps({ limits, runtime, storage, time });
+    this.#steps = new RegionSteps({ hasHistoryFamily, limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#surveys = new DeletionSurveys(this.#reads, this.#steps);
     this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
-    this.entries = new EntryStore(this.#steps, writer, this.#reads);
-    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, () =>
-      this.#counts.add('collectedKeys'),
-    );
+    this.entries = new EntryStore(this.#steps, writer, this.#reads, new IndexGates(this.#steps, indexAgent));
+    this.entries.onLeading = (context) => this.#surveys.resume(context);
+    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.#waits = new WaitTable(runtime.clock);
+    this.#reservations = new KeyReservations(this.#steps);
   }
 
   /** Answers clients that wait for locks. */
   close(): void {
     this.#isClosed = true;
+    this.#reservations.close();
     this.#steps.waiters.close();
     this.entries.close();
     this.#surveys.close();
@@ -134,6 +152,7 @@ export class TransactionStore {
       needsSafePoint: true,
     });
     this.#counts.prewritten(response);
+    if (lock === undefined) this.#reservations.end(keys);
     return lock === undefined || response.regionError !== undefined ? response : this.#prewriteBehind(lock, request);
   }
 
@@ -252,6 +271,8 @@ export class TransactionStore {
   async scanLocks(request: kvrpcpb.ScanLocksRequest): Promise<kvrpcpb.ScanLocksResponse> {
     // A transaction that locks after this look commits above the safe point.
     this.#steps.horizon.raise(request.maxVersion);
+    // Each garbage collection begins here, and converts the region once the cluster is upgraded.
+    await this.#steps.knowledge.historyFamily.refresh();
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
       this.#steps.hits.cleanRegions += 1;
@@ -296,6 +317,10 @@ export class TransactionStore {
     return kvrpcpb.AwaitUnlockResponse.create();
   }
 
+  reserveKeys(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
+    return this.#reservations.answer(request);
+  }
+
   async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'refused') return kvrpcpb.TxnWaitResponse.create({ regionError: view.error });
@@ -307,22 +332,40 @@ export class TransactionStore {
     return kvrpcpb.TxnWaitResponse.create({ holder, isAlive });
   }
 
-  /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
-  async gc(request: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
-    const context = contextOf(request);
+  /** Forgets a region's runs of deleted keys, in memory and in its data, because a restore may have written keys into them. */
+  async dropDeadRanges(context: kvrpcpb.Context): Promise<errorpb.Error | undefined> {
     const { create } = kvrpcpb.GcResponse;
+    const decide = ({ changes }: RequestScope, view: RegionView) => {
+      const { dead, savedDead } = this.#steps.knowledge.memory(view);
+      dead.clear();
+      savedDead.clear(changes);
+      return create();
+    };
+    return (await this.#steps.change({ context }, create, { keys: [], decide, isFinal: () => true })).regionError;
+  }
+
+  /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
+  async gc(given: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
+    const { create } = kvrpcpb.GcResponse;
+    const seen = this.#steps.storage.view(contextOf(given));
+    if (seen.type === 'refused') return create({ regionError: seen.error });
+    // A run ends with its term, since another leader may move or collect what the run has found.
+    const context = { ...contextOf(given), term: seen.value.term };
+    const request = { ...given, context };
     const regionError = await this.#garbageCollector.run(context.regionId, request.safePoint, {
       view: () => this.#steps.storage.view(context),
+      writesEnded: () => this.#steps.latches.allReleased(),
       read: async (work) => {
         const read = async (snapshot: RecordSnapshot) => create({ regionError: await work(snapshot) });
         return (await this.#steps.withSnapshot(request, create, read)).regionError;
       },
-      change: async (keys, changesOf) => {
+      change: async (keys, addChanges, addsData = false) => {
         const decide = ({ changes }: RequestScope, view: RegionView) => {
-          changes.list.push(...changesOf(view));
+          addChanges(changes, view);
           return create();
         };
-        return (await this.#steps.change(request, create, { keys, decide, needsSafePoint: true })).regionError;
+        return (await this.#steps.change(request, create, { keys, decide, addsData, needsSafePoint: true }))
+          .regionError;
       },
     });
     return create({ regionError });
@@ -337,8 +380,9 @@ function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
 /** Turns the times to live of a prewrite's entries into expiries. */
 function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
   if (!request.mutations.some(({ key }) => isEntryKey(key))) return request;
-  const mutations = request.mutations.map((one) =>
-    isEntryKey(one.key) ? { ...one, value: stamped(one.value, nowMs) } : one,
-  );
+  const mutations = request.mutations.map((one) => {
+    const value = isEntryKey(one.key) ? stamped(one.value, nowMs) : one.value;
+    return value === one.value ? one : { ...one, value };
+  });
   return { ...request, mutations };
 }

@@ -1,10 +1,10 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { expiryOf } from '../../entry-value.ts';
+import { expiryRule, type Rule, type Ruling, type StoredEntry } from '../../entry-rules.ts';
+import { expiryOf, numberIn } from '../../entry-value.ts';
 import { laterOf, maxTimestamp } from '../../timestamp.ts';
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { numberIn, type Rule, type StoredEntry } from './entry-rules.ts';
 
 /** A write to one entry of a collection. */
 export interface EntryWrite {
@@ -60,7 +60,11 @@ export class EntryStep {
     if (known !== undefined) return known;
     if (records.lock !== undefined) return create({ error: lockedError(write.key, records.lock) });
     const read = () => (earlier === undefined ? storedIn(records) : earlier.entry);
-    const { answer, write: effect } = write.rule(read, this.#facts.nowMs);
+    // The rows of an index expire by themselves. Any other write to an indexed collection has to be a transaction.
+    const regionError = write.rule === expiryRule ? undefined : this.#scope.indexRefusal(write.name, 0n);
+    const { answer, write: effect }: Ruling = regionError
+      ? { answer: { regionError } }
+      : write.rule(read, this.#facts.nowMs);
     if (effect === undefined) {
       if (answer?.present !== undefined && this.#presentBytes > maxPresentBytes)
         return create({ regionError: tooManyValues });
@@ -107,7 +111,8 @@ export class EntryStep {
   }
 }
 
-function storedIn(records: KeyRecords): StoredEntry | undefined {
+/** The latest committed state of an entry, whatever lock it has. */
+export function storedIn(records: KeyRecords): StoredEntry | undefined {
   const found = records.newestDataUpTo(maxTimestamp);
   if (found?.write.kind !== 'put') return undefined;
   return { value: records.valueOf(found.write), commit: found.at, start: found.write.start };

@@ -1,33 +1,44 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { entriesPrefix, overlap, prefixEnd } from '@flotilla/region';
+import { entriesEnd, entriesPrefix, overlap } from '@flotilla/region';
+import { clearingRule } from '../../entry-rules.ts';
 import { clusterKeyOf } from '../../key-encoding.ts';
+import { fenceEntries } from '../indexes/entry-fence.ts';
+import type { IndexGates } from '../indexes/index-gates.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
 import { ChangeReads } from '../watch/change-reads.ts';
-import { clearingRule } from './entry-rules.ts';
+import type { FeedUser } from '../watch/client-feed.ts';
+import { StoreFeeds } from '../watch/store-feeds.ts';
 import type { EntryWriter } from './entry-writer.ts';
 import { RegionSweeper } from './region-sweeper.ts';
 import { SweepTurns } from './sweep-turns.ts';
 
-const entryRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(prefixEnd(entriesPrefix)) };
+const entryRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(entriesEnd) };
 const countedPerRequest = 4_096;
 const clearedPerRequest = 1_024;
 
 /** The store's side of what collections have beyond transactions: single writes, counting and clearing, expiry and watches. */
 export class EntryStore {
+  /** Pushes changes to watches. */
+  readonly feeds: StoreFeeds;
+  /** Hears of each region of collections that the store has begun to lead, or whose range has changed. */
+  onLeading: (context: kvrpcpb.Context) => void = () => {};
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
+  readonly #gates: IndexGates;
   readonly #reads: SnapshotReads;
   readonly #changes: ChangeReads;
   readonly #sweepTurns: SweepTurns;
   readonly #sweepers = new Map<number, { readonly era: string; readonly sweeper: RegionSweeper }>();
   #isClosed = false;
 
-  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads) {
+  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads, gates: IndexGates) {
+    this.#gates = gates;
     this.#steps = steps;
     this.#writer = writer;
     this.#reads = reads;
     this.#changes = new ChangeReads(steps);
+    this.feeds = new StoreFeeds(steps);
     this.#sweepTurns = new SweepTurns(steps.runtime.timers);
     steps.onExpiry = (regionId, name, atMs) => this.#sweepers.get(regionId)?.sweeper.add(name, atMs);
   }
@@ -43,32 +54,42 @@ export class EntryStore {
       kvrpcpb.ScanRequest.create({ ...range, limit, keysOnly: true, mayStop: true }),
     );
     const { isCut, pairs, regionError } = scanned;
-    const errors = pairs.flatMap(({ error }) => error ?? []);
+    const errors = pairs.filter(({ error }) => error !== undefined).flatMap(({ error }) => error ?? []);
     if (regionError !== undefined || errors.length > 0) return create({ regionError, errors });
     const resumeKey = isCut || pairs.length === limit ? (pairs.at(-1) as kvrpcpb.KvPair).key : scanned.resumeKey;
     if (!deletes) return create({ count: pairs.length, resumeKey });
     const keys = pairs.map(({ key }) => key);
     const responses = await this.#writer.removeBy(clearingRule(range.version), range.context as kvrpcpb.Context, keys);
     return create({
-      regionError: responses.at(-1)?.regionError,
+      regionError: responses.find((response) => response.regionError !== undefined)?.regionError,
       errors: responses.flatMap(({ error }) => error ?? []),
       count: responses.filter(({ commitTs }) => commitTs > 0n).length,
       resumeKey,
     });
   }
 
+  fence(request: kvrpcpb.FenceEntriesRequest): Promise<kvrpcpb.FenceEntriesResponse> {
+    return fenceEntries(request, this.#steps, this.#gates);
+  }
+
+  readClock(): kvrpcpb.ReadClockResponse {
+    return kvrpcpb.ReadClockResponse.create({ nowMs: this.#steps.nowMs() });
+  }
+
   readChanges(request: kvrpcpb.ReadChangesRequest): Promise<kvrpcpb.ReadChangesResponse> {
     return this.#changes.read(request);
   }
 
-  awaitChange(request: kvrpcpb.AwaitChangeRequest): Promise<kvrpcpb.AwaitChangeResponse> {
-    return this.#changes.awaitChange(request);
+  awaitChange(request: kvrpcpb.AwaitChangeRequest, user?: FeedUser): Promise<kvrpcpb.AwaitChangeResponse> {
+    return this.feeds.subscribe(request, user) ?? this.#changes.awaitChange(request);
   }
 
   /** Takes in that a restore has written records into a region, so that what the leader remembers of it no longer holds. */
   noteRestored(regionId: number): void {
     this.#steps.caches.forget(regionId);
+    this.feeds.review();
     this.#sweepers.get(regionId)?.sweeper.reload();
+    this.#gates.onIndexWork();
   }
 
   /**
@@ -88,6 +109,7 @@ export class EntryStore {
       const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
       const sweeper = new RegionSweeper(context, this.#steps, this.#writer, this.#sweepTurns, lookAgain);
       this.#sweepers.set(regionId, { era, sweeper });
+      this.onLeading(context);
     }
     for (const [regionId, { sweeper }] of this.#sweepers) {
       if (led.has(regionId)) continue;
@@ -99,7 +121,9 @@ export class EntryStore {
 
   close(): void {
     this.#isClosed = true;
+    this.#gates.source?.close();
     this.sweepIn([]);
     this.#changes.close();
+    this.feeds.close();
   }
 }

@@ -1,11 +1,11 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
+import { expiryRule, type Rule, ruleOf } from '../../entry-rules.ts';
 import { laterOf, maxTimestamp, timestampOf } from '../../timestamp.ts';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { expiryRule, type Rule, ruleOf } from './entry-rules.ts';
 import { EntryStep, type EntryWrite } from './entry-step.ts';
 
 type Response = kvrpcpb.WriteEntryResponse;
@@ -112,7 +112,8 @@ export class EntryWriter {
     if (group === undefined || !hasRoom(group, write, this.#steps)) {
       const fresh = groupOf(context, addsData);
       this.#gathering.set(place, fresh);
-      queueMicrotask(() => {
+      // Not `queueMicrotask`, which Jest's fake timers replace.
+      void Promise.resolve().then(() => {
         if (this.#gathering.get(place) === fresh) this.#gathering.delete(place);
         this.#flush(fresh);
       });

@@ -1,12 +1,12 @@
 import type { KeyValue } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, entriesPrefix, keyText, prefixEnd, successorOf } from '@flotilla/region';
+import { compareKeys, entriesEnd, entriesPrefix, keyText, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
+import { expiryRule } from '../../entry-rules.ts';
 import { userKeyOf } from '../../key-encoding.ts';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
 import { rangeWithin } from '../records/live-walk.ts';
 import type { RegionSteps } from '../region-steps.ts';
-import { expiryRule } from './entry-rules.ts';
 import type { EntryWriter } from './entry-writer.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
 import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
@@ -131,7 +131,7 @@ export class RegionSweeper {
     const opened = await this.#steps.storage.snapshot(this.#context);
     if (opened.type === 'refused') return undefined;
     try {
-      const { start: first, end } = rangeWithin(opened.value, entriesPrefix, prefixEnd(entriesPrefix));
+      const { start: first, end } = rangeWithin(opened.value, entriesPrefix, entriesEnd);
       const start = after === undefined ? first : successorOf(after);
       if (compareKeys(start, end) >= 0) return [];
       return await opened.value.scan('lock', {

@@ -8,6 +8,8 @@ export interface DeadRange {
   readonly from: string;
   readonly to: string;
   readonly since: bigint;
+  /** How many deleted keys it has, at most. */
+  readonly keys: number;
 }
 
 /** A scan that reports the runs of deleted keys that it passes. */
@@ -15,8 +17,6 @@ export interface DeadRangeSurvey {
   /** Shorter runs are not reported. */
   readonly minKeys: number;
   add(range: DeadRange): void;
-  /** The keys that may have got a value or a lock since the survey began; `undefined` if they were too many. */
-  written(): readonly string[] | undefined;
   end(): void;
 }
 
@@ -26,18 +26,20 @@ const joinAfterMs = 5_000;
 /**
  * The runs of deleted keys that scans have passed in one region, so that later scans jump over them. Deleted keys stay for as long as
  * old versions do, and a queue has all of them before its first key. The leader cuts a range at each key that gets a value.
- *
- * Behind 10,000 deleted keys, finding and deleting a queue's first key costs 1 ms of CPU with the ranges, and 141 ms without.
  */
 export class DeadRanges {
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
   /** In key order, without overlaps. */
-  #ranges: DeadRange[] = [];
+  #ranges: DeadRange[];
+  /** The deleted keys that surveys have reported since `takeLearned` last returned true. */
+  #learnedKeys = 0;
   /** For each survey, the keys that got a value since it began. */
   readonly #surveys = new Set<string[]>();
 
-  constructor(limits: TransactionLimits, hits: ShortcutHits) {
+  constructor(limits: TransactionLimits, hits: ShortcutHits, saved: readonly DeadRange[] = []) {
+    this.#ranges = saved.slice(0, limits.deadRanges);
+    hits.savedDeadRanges += this.#ranges.length;
     this.#limits = limits;
     this.#hits = hits;
   }
@@ -69,6 +71,12 @@ export class DeadRanges {
     if (!this.isEmpty) for (const name of names) this.#remove(name, `${name}\0`);
   }
 
+  /** Forgets all ranges, also those that the surveys under way would report. */
+  clear(): void {
+    this.#ranges = [];
+    this.#surveys.clear();
+  }
+
   /** Begins a survey, which has to come before the snapshot that it reads. */
   survey(): DeadRangeSurvey {
     const written: string[] = [];
@@ -77,13 +85,26 @@ export class DeadRanges {
       minKeys: this.#limits.minKeysPerDeadRange,
       add: (range) => {
         if (!this.#surveys.has(written) || range.from >= range.to) return;
-        this.#ranges.splice(this.#remove(range.from, range.to), 0, range);
+        this.#learnedKeys += range.keys;
+        const position = this.#remove(range.from, range.to);
+        this.#ranges.splice(position, 0, range);
         for (const name of written) if (range.from <= name && name < range.to) this.#remove(name, `${name}\0`);
         this.#join(physicalOf(range.since) - joinAfterMs);
       },
-      written: () => (this.#surveys.has(written) ? written : undefined),
       end: () => this.#surveys.delete(written),
     };
+  }
+
+  /** Whether surveys have found enough deleted keys to save the ranges again. */
+  takeLearned(): boolean {
+    if (this.#learnedKeys < this.#limits.minKeysPerSavedRange) return false;
+    this.#learnedKeys = 0;
+    return true;
+  }
+
+  /** The ranges, with all neighbours as one. */
+  joined(): DeadRange[] {
+    return joinNeighbours(this.#ranges, () => true);
   }
 
   /** Takes keys out of the ranges; returns the position of the gap. */
@@ -102,17 +123,22 @@ export class DeadRanges {
 
   #join(upToMs: number): void {
     const isCrowded = this.#ranges.length > this.#limits.deadRanges / 2;
-    const joined: DeadRange[] = [];
-    for (const range of this.#ranges) {
-      const last = joined.at(-1);
-      const since = laterOf(last?.since ?? 0n, range.since);
-      if (last?.to !== range.from || !(isCrowded || physicalOf(since) <= upToMs)) joined.push(range);
-      else joined[joined.length - 1] = { from: last.from, to: range.to, since };
-    }
+    const joined = joinNeighbours(this.#ranges, (since) => isCrowded || physicalOf(since) <= upToMs);
     this.#ranges = joined.length > this.#limits.deadRanges ? [] : joined;
   }
 
   #firstEndingAfter(name: string): number {
     return firstWhere(0, this.#ranges.length, (at) => (this.#ranges[at] as DeadRange).to > name);
   }
+}
+
+function joinNeighbours(ranges: readonly DeadRange[], mayJoin: (since: bigint) => boolean): DeadRange[] {
+  const joined: DeadRange[] = [];
+  for (const range of ranges) {
+    const last = joined.at(-1);
+    const since = laterOf(last?.since ?? 0n, range.since);
+    if (last?.to !== range.from || !mayJoin(since)) joined.push(range);
+    else joined[joined.length - 1] = { from: last.from, to: range.to, since, keys: last.keys + range.keys };
+  }
+  return joined;
 }

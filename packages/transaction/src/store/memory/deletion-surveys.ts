@@ -1,9 +1,14 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { isReservedKey, successorOf } from '@flotilla/region';
+import { entriesPrefix, isReservedKey, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
+import { userKeyOf } from '../../key-encoding.ts';
 import { maxTimestamp } from '../../timestamp.ts';
+import { decodeHead } from '../records/head-record.ts';
+import { kindOf } from '../records/write-record.ts';
 import type { RegionSteps } from '../region-steps.ts';
+import type { RegionView } from '../region-storage.ts';
 import type { SnapshotReads } from '../snapshot-reads.ts';
+import type { DeadRange } from './dead-ranges.ts';
 
 interface Deletions {
   context: kvrpcpb.Context;
@@ -13,17 +18,23 @@ interface Deletions {
   timer: TimerHandle | undefined;
 }
 
+type SurveyedRange = Pick<DeadRange, 'from' | 'to'>;
+
 /** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
 const quietMs = 250;
+/** Deletions that do not pause are surveyed all the same, once they are this many times as many as a survey needs. */
+const surveysAtOnce = 8;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys
- * before a caller has to pass it. Behind 10,000 deleted keys, the caller's first scan then costs 0.9 ms of CPU instead of 187.
+ * before a caller has to pass it.
  */
 export class DeletionSurveys {
   readonly #reads: SnapshotReads;
   readonly #steps: RegionSteps;
   readonly #regions = new Map<number, Deletions>();
+  /** By region, where the latest survey of its deletions was to end. */
+  readonly #ends = new Map<number, string>();
   #isClosed = false;
 
   constructor(reads: SnapshotReads, steps: RegionSteps) {
@@ -49,12 +60,35 @@ export class DeletionSurveys {
     }
     if (seen.count < this.#steps.limits.deletionsPerSurvey || this.#isClosed) return;
     seen.timer?.cancel();
-    seen.timer = this.#steps.runtime.timers.after(quietMs, () => {
+    const begin = (): void => {
       this.#regions.delete(context.regionId);
-      this.#survey(seen).catch((error: unknown) =>
-        this.#steps.runtime.logger.debug('deleted keys were not surveyed', { error }),
-      );
-    });
+      const [from, to] = [seen.lowest, `${seen.highest}\0`];
+      const end = this.#ends.get(context.regionId) ?? from;
+      this.#ends.set(context.regionId, to);
+      // Deletions in key order become one run only if a survey passes the gap behind the one before. Few runs are saved.
+      this.#begin(context, [...(end < from ? [{ from: end, to }] : []), { from, to }]);
+    };
+    if (seen.count >= surveysAtOnce * this.#steps.limits.deletionsPerSurvey) begin();
+    else seen.timer = this.#steps.runtime.timers.after(quietMs, begin);
+  }
+
+  /** Learns the runs again that a split or a merge has made void: those that the region had saved, and one that it begins in. */
+  resume(context: kvrpcpb.Context): void {
+    if (this.#steps.limits.deletionsPerSurvey === Number.POSITIVE_INFINITY) return;
+    const view = this.#steps.storage.view(context);
+    if (view.type === 'refused' || !this.#steps.knowledge.historyFamily.isOpen) return;
+    try {
+      const { formerRanges } = this.#steps.knowledge.memory(view.value).savedDead;
+      if (formerRanges === undefined) return;
+      const first = userKeyOf(view.value.startKey);
+      const isDead = first !== undefined && isReservedKey(first) && !hasValue(view.value);
+      this.#begin(context, [
+        ...(isDead ? [{ from: keyText(first), to: keyText(prefixEnd(entriesPrefix)) }] : []),
+        ...formerRanges,
+      ]);
+    } catch (error) {
+      this.#noteFailure(error);
+    }
   }
 
   close(): void {
@@ -62,9 +96,20 @@ export class DeletionSurveys {
     for (const { timer } of this.#regions.values()) timer?.cancel();
   }
 
-  async #survey({ context, highest, lowest }: Deletions): Promise<void> {
-    let startKey: Uint8Array = Buffer.from(lowest, 'latin1');
-    const endKey = successorOf(Buffer.from(highest, 'latin1'));
+  #begin(context: kvrpcpb.Context, ranges: readonly SurveyedRange[]): void {
+    const inTurn = async (): Promise<void> => {
+      for (const range of ranges) await this.#survey(context, range);
+    };
+    inTurn().catch((error: unknown) => this.#noteFailure(error));
+  }
+
+  #noteFailure(error: unknown): void {
+    this.#steps.runtime.logger.debug('deleted keys were not surveyed', { error });
+  }
+
+  async #survey(context: kvrpcpb.Context, { from, to }: SurveyedRange): Promise<void> {
+    let startKey: Uint8Array = Buffer.from(from, 'latin1');
+    const endKey = Buffer.from(to, 'latin1');
     if (isReservedKey(startKey) !== isReservedKey(endKey)) return;
     this.#steps.hits.deletionSurveys += 1;
     while (!this.#isClosed) {
@@ -74,4 +119,10 @@ export class DeletionSurveys {
       startKey = successorOf(resumeKey);
     }
   }
+}
+
+/** Whether the key at which a region begins has a put in its head. */
+function hasValue(view: RegionView): boolean {
+  const { write } = decodeHead(view.get('write', view.startKey));
+  return write !== undefined && kindOf(write) === 'put';
 }

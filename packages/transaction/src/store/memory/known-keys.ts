@@ -1,5 +1,6 @@
 import { ByteRing, TransientMap } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
+import type { HeadForm } from '../records/head-record.ts';
 import type { Newest } from '../records/write-record.ts';
 import type { RegionView } from '../region-storage.ts';
 
@@ -8,13 +9,16 @@ type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
 
 /** The newest commit and rollback of a key, and its lock record if it has one. */
 export interface KeyState extends Newest {
+  readonly form: HeadForm;
   readonly lock: Uint8Array | undefined;
   /** The write record of the newest commit, where that is at hand. */
   readonly write?: Uint8Array | undefined;
+  /** What was known of the key before a step that has changed only its lock. The write record stays where it is kept. */
+  readonly before?: KnownKey | undefined;
 }
 
 /** A key's state as it is kept. `KnownKeys.writeOf` gives its write record. */
-export interface KnownKey extends Omit<KeyState, 'write'> {
+export interface KnownKey extends Omit<KeyState, 'write' | 'before'> {
   readonly writePosition: number;
   /** 0 where the record is not kept. */
   readonly writeBytes: number;
@@ -69,12 +73,19 @@ export class KnownKeys {
     if (entry !== undefined) entry.term = -1;
   }
 
-  /** Notes the state in which an applied write has left a key that was forgotten before the write, or in which a read has found an unlatched key. */
-  note(name: string, { regionId, term, version }: RegionTerm, { commit, lock, rollback, write }: KeyState): void {
+  /** Notes the states in which an applied write has left keys that were forgotten before the write. */
+  noteWritten(region: RegionTerm, states: readonly (KeyState & { readonly name: string })[]): void {
+    const isLoad = states.length > this.#limits.knownKeysPerCommit;
+    for (const state of states) if (!isLoad || state.lock !== undefined) this.note(state.name, region, state);
+  }
+
+  /** Notes the state in which a write has left a key, or in which a read has found an unlatched key. */
+  note(name: string, { regionId, term, version }: RegionTerm, state: KeyState): void {
+    const { before, commit, form, lock, rollback, write } = state;
     const { knownKeys, knownLocks, knownWriteBytes } = this.#limits;
     if (name.length > maxNameLength || knownKeys === 0) return;
-    let writePosition = 0;
-    let writeBytes = 0;
+    let writePosition = before?.writePosition ?? 0;
+    let writeBytes = before?.writeBytes ?? 0;
     if (write !== undefined && write.length <= knownWriteBytes) {
       this.#writes ??= new ByteRing(knownWriteBytes);
       writeBytes = write.length;
@@ -84,7 +95,7 @@ export class KnownKeys {
     if (lock !== undefined) {
       if (this.#locked.size >= knownLocks) this.#locked.clear();
       if (lock.length <= maxLockBytes)
-        this.#locked.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
+        this.#locked.set(name, { regionId, term, version, commit, rollback, form, lock, writePosition, writeBytes });
       return;
     }
     const entry = this.#recent.get(name);
@@ -94,11 +105,12 @@ export class KnownKeys {
       entry.version = version;
       entry.commit = commit;
       entry.rollback = rollback;
+      entry.form = form;
       entry.writePosition = writePosition;
       entry.writeBytes = writeBytes;
     } else {
       if (this.#recent.size >= knownKeys) [this.#older, this.#recent] = [this.#recent, new Map()];
-      this.#recent.set(name, { regionId, term, version, commit, rollback, lock, writePosition, writeBytes });
+      this.#recent.set(name, { regionId, term, version, commit, rollback, form, lock, writePosition, writeBytes });
     }
   }
 

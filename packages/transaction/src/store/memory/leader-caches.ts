@@ -2,7 +2,6 @@ import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import type { RegionView, WriteOutcome } from '../region-storage.ts';
 import { CommitSearches } from './commit-searches.ts';
-import { KeyLists } from './key-lists.ts';
 import { KnownKeys } from './known-keys.ts';
 import type { RegionKnowledge } from './region-knowledge.ts';
 
@@ -18,18 +17,16 @@ export interface CachedWrite {
 /** Owns what a store remembers of the records of the regions that it leads, and keeps all of it true across writes. */
 export class LeaderCaches {
   readonly known: KnownKeys;
-  readonly lists: KeyLists;
   readonly searches: CommitSearches = new CommitSearches();
   readonly #knowledge: RegionKnowledge;
 
   constructor(knowledge: RegionKnowledge, limits: TransactionLimits) {
     this.known = new KnownKeys(limits);
-    this.lists = new KeyLists(limits);
     this.#knowledge = knowledge;
   }
 
   /**
-   * To be called before a write is proposed, since a reader may find it applied from then on. The returned function takes the write's
+   * To be called before a write is proposed, since a reader may find it applied from then on. It may add to the changes. The returned function takes the write's
    * outcome. Where that is unknown, the function returns a promise, and the keys have to stay latched until it resolves.
    */
   beginWrite(view: RegionView, write: CachedWrite): (outcome: WriteOutcome) => Promise<void> | undefined {
@@ -38,24 +35,27 @@ export class LeaderCaches {
     const memory = this.#knowledge.memory(view);
     this.#knowledge.noteWrite(view.regionId);
     for (const name of names) this.known.forget(name);
+    memory.locked.noteProposed(changes);
+    if (addsData) memory.savedDead.cut(names, changes);
     if (entries.length > 0) memory.recent.propose(entries);
     return ({ error, settled }) => {
       const noteEnd = (): undefined => {
-        if (addsData) {
-          memory.dead.cut(names);
-          this.lists.noteWritten(memory, names);
-        }
+        if (addsData) memory.dead.cut(names);
         if (entries.length > 0) memory.recent.settle(entries, error === undefined);
       };
       this.#knowledge.noteWrite(view.regionId);
-      if (error === undefined) for (const state of states) this.known.note(state.name, view, state);
+      if (error === undefined) {
+        memory.locked.noteApplied(changes);
+        memory.savedDead.noteApplied(changes);
+      }
+      if (error === undefined) this.known.noteWritten(view, states);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);
     };
   }
 
   /** Forgets a region whose records were written without latches. */
   forget(regionId: number): void {
-    this.#knowledge.forget(regionId);
+    this.#knowledge.renew(regionId);
     this.known.forgetAll();
   }
 }

@@ -1,12 +1,16 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf } from '../../timestamp.ts';
+import type { HistoryFamilyGate } from '../history-family-gate.ts';
+import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import { readSafePoint, recordSafePoint } from '../records/safe-point-record.ts';
 import type { RecordChange, RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 import { RecentChanges } from '../watch/recent-changes.ts';
 import { DeadRanges } from './dead-ranges.ts';
+import { LockedKeys } from './locked-keys.ts';
 import type { ReadHorizon } from './read-horizon.ts';
+import { SavedDeadRanges } from './saved-dead-ranges.ts';
 
 /** Timestamps and the safe point, which are the same for the whole cluster. */
 export interface ClusterTime {
@@ -19,6 +23,10 @@ export interface ClusterTime {
 /** What a leader has seen itself, in one term and one version of its region. */
 export interface LeaderMemory {
   readonly dead: DeadRanges;
+  readonly savedDead: SavedDeadRanges;
+  readonly locked: LockedKeys;
+  /** Whether a pass has found no record of the former layout in the region, and none can come any more. */
+  isConverted: boolean;
   readonly recent: RecentChanges;
   /** No earlier leader has committed anything after this timestamp. It counts once the leader `knowsReads`. */
   began: bigint;
@@ -40,6 +48,19 @@ interface Knowledge extends LeaderMemory {
    * cannot know.
    */
   isClean: boolean;
+  /** Whether records were written without the leader's knowledge. */
+  isOutdated: boolean;
+}
+
+interface RegionKnowledgeOptions {
+  /** Without a cluster there are no earlier leaders. */
+  readonly time: ClusterTime | undefined;
+  readonly historyFamily: HistoryFamilyGate;
+  readonly horizon: ReadHorizon;
+  readonly latches: Latches;
+  readonly runtime: Runtime;
+  readonly limits: TransactionLimits;
+  readonly hits: ShortcutHits;
 }
 
 /** The longest that a request waits for the leader to fetch timestamp and safe point. */
@@ -51,28 +72,25 @@ const maxLearningMs = 500;
  * elsewhere.
  */
 export class RegionKnowledge {
+  readonly historyFamily: HistoryFamilyGate;
   readonly #time: ClusterTime | undefined;
   readonly #horizon: ReadHorizon;
+  readonly #latches: Latches;
   readonly #timers: Timers;
   readonly #logger: Logger;
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
   readonly #regions = new Map<number, Knowledge>();
 
-  /** Without a cluster there are no earlier leaders. */
-  constructor(
-    time: ClusterTime | undefined,
-    horizon: ReadHorizon,
-    { logger, timers }: Runtime,
-    limits: TransactionLimits,
-    hits: ShortcutHits,
-  ) {
+  constructor({ historyFamily, hits, horizon, latches, limits, runtime, time }: RegionKnowledgeOptions) {
+    this.historyFamily = historyFamily;
+    this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
     this.#time = time;
     this.#horizon = horizon;
-    this.#timers = timers;
-    this.#logger = logger;
+    this.#timers = runtime.timers;
+    this.#logger = runtime.logger;
   }
 
   /** Learns what is not known yet. Resolves without it when the cluster does not tell in time; `undefined` when all is known. */
@@ -119,8 +137,15 @@ export class RegionKnowledge {
     this.#regions.delete(regionId);
   }
 
+  /** As `forget`, within a term. The saved dead ranges stay, since a write of their record may be under way. */
+  renew(regionId: number): void {
+    const known = this.#regions.get(regionId);
+    if (known !== undefined) known.isOutdated = true;
+  }
+
   isClean(view: RegionView): boolean {
-    return this.#of(view).isClean;
+    const { isClean, isConverted } = this.#of(view);
+    return isClean && (isConverted || !this.historyFamily.isOpen);
   }
 
   /** Takes the region for clean until it is written to, or the returned function is called. */
@@ -148,8 +173,12 @@ export class RegionKnowledge {
   #of(view: RegionView): Knowledge {
     const { regionId, term, version } = view;
     const known = this.#regions.get(regionId);
-    if (known?.term === term && known.version === version) return known;
+    const isSame = known?.term === term && known.version === version;
+    if (isSame && !known.isOutdated) return known;
     const { isCurrent, safePoint } = readSafePoint(view);
+    const savedDead = isSame
+      ? known.savedDead
+      : new SavedDeadRanges(view, this.#latches, this.#limits, this.historyFamily);
     const fresh = {
       term,
       version,
@@ -158,7 +187,11 @@ export class RegionKnowledge {
       isComplete: this.#time === undefined,
       learning: undefined,
       isClean: false,
-      dead: new DeadRanges(this.#limits, this.#hits),
+      isOutdated: false,
+      dead: new DeadRanges(this.#limits, this.#hits, savedDead.ranges),
+      savedDead,
+      isConverted: false,
+      locked: new LockedKeys(this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
       began: 0n,
       repeatedUpTo: 0n,
@@ -170,7 +203,11 @@ export class RegionKnowledge {
   async #learn(regionId: number, known: Knowledge): Promise<void> {
     const time = this.#time as ClusterTime;
     try {
-      const [timestamp, safePoint] = await Promise.all([time.timestamp(), time.safePoint()]);
+      const [timestamp, safePoint] = await Promise.all([
+        time.timestamp(),
+        time.safePoint(),
+        this.historyFamily.refresh(),
+      ]);
       this.#horizon.raise(timestamp);
       known.safePoint = laterOf(known.safePoint, safePoint);
       known.began = timestamp;

@@ -1,22 +1,14 @@
 import { isEntryKey } from '@flotilla/region';
 import { expiryOf } from '../../entry-value.ts';
-import { clusterKeyOf, versionKeyOf } from '../../key-encoding.ts';
+import { versionKeyOf } from '../../key-encoding.ts';
 import { laterOf } from '../../timestamp.ts';
 import type { KeyState, KnownKey } from '../memory/known-keys.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
+import { KeyVersions, type VersionPlaces } from './key-versions.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
-import {
-  decodeNewest,
-  decodeWrite,
-  encodeNewest,
-  encodeWrite,
-  isData,
-  type Newest,
-  type Version,
-  type Write,
-} from './write-record.ts';
+import { decodeWrite, encodeWrite, isData, type Newest, type Version, type Write } from './write-record.ts';
 
 /** The outcome of a transaction on a key. */
 export type Fate =
@@ -25,9 +17,11 @@ export type Fate =
   | { readonly type: 'unknown' };
 
 /** How a request finds the versions of keys without reading each. */
-export interface Histories {
-  /** The write record of a known key's newest commit, if the store has that in memory. */
-  knownWrite(known: KnownKey): Uint8Array | undefined;
+export interface Histories extends VersionPlaces {
+  /** Whether garbage collection no longer passes the heads of the region. */
+  readonly isConverted: boolean;
+  /** False for a key that the leader knows to have no lock. */
+  mayBeLocked(name: string): boolean;
   /** The most records of a key that a request reads one by one, which holds up the store's thread. */
   readonly maxWalkedVersions: number;
   /** The commit timestamp of the transaction that began at `start`, among the records up to `upTo`; 0 for none. */
@@ -54,19 +48,16 @@ export class KeyRecords {
   readonly name: string;
   /** Whether the key is an entry of a collection. */
   readonly isEntry: boolean;
-  #encodedKey: Uint8Array | undefined;
+  readonly #versions: KeyVersions;
   readonly #known: KnownKey | undefined;
   readonly #reader: RecordReader;
   readonly #histories: Histories;
   #lock: Lock | undefined | 'unread';
-  #newest: Newest | undefined;
-  /** The write record of the newest commit, if that had to be read from the database. */
-  #loadedWrite: Uint8Array | undefined;
 
-  /** `known` saves reading the lock, the pointer to the newest records, and mostly the newest write record. */
+  /** `known` saves reading the lock, the head, and mostly the newest write record. */
   constructor(key: Uint8Array, name: string, reader: RecordReader, histories: Histories, known: KnownKey | undefined) {
     this.name = name;
-    this.#newest = known;
+    this.#versions = new KeyVersions(key, reader, histories, known);
     this.#lock = known === undefined ? 'unread' : known.lock && decodeLock(known.lock);
     this.key = key;
     this.isEntry = isEntryKey(key);
@@ -76,28 +67,28 @@ export class KeyRecords {
   }
 
   get #clusterKey(): Uint8Array {
-    this.#encodedKey ??= clusterKeyOf(this.key);
-    return this.#encodedKey;
+    return this.#versions.clusterKey;
   }
 
   /** The state of an unlocked key whose newest version, or whose absence, had to be read from the database. For a request that changes nothing. */
   get loadedState(): KeyState | undefined {
-    const isLoaded = this.#loadedWrite !== undefined || (this.#known === undefined && this.#newest?.commit === 0n);
+    const { hasHead, loadedRecord: write } = this.#versions;
+    const isLoaded = write !== undefined || (this.#known === undefined && hasHead && this.newest.commit === 0n);
     if (!isLoaded || this.lock !== undefined) return undefined;
-    return { commit: this.newest.commit, rollback: this.newest.rollback, lock: undefined, write: this.#loadedWrite };
+    const { commit, rollback } = this.newest;
+    return { commit, rollback, form: this.#versions.form, lock: undefined, write };
   }
 
   get lock(): Lock | undefined {
     if (this.#lock === 'unread') {
-      const record = this.#reader.get('lock', this.#clusterKey);
+      const record = this.#histories.mayBeLocked(this.name) ? this.#reader.get('lock', this.#clusterKey) : undefined;
       this.#lock = record === undefined ? undefined : decodeLock(record);
     }
     return this.#lock;
   }
 
   get newest(): Newest {
-    this.#newest ??= decodeNewest(this.#reader.get('write', this.#clusterKey));
-    return this.#newest;
+    return this.#versions.newest;
   }
 
   /** The transaction's own lock on the key. */
@@ -107,10 +98,7 @@ export class KeyRecords {
 
   /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
   writeAt(commit: bigint): Write | undefined {
-    const known = this.#known?.commit === commit ? this.#histories.knownWrite(this.#known) : undefined;
-    if (known !== undefined) return decodeWrite(known);
-    const record = this.#reader.get('write', versionKeyOf(this.#clusterKey, commit));
-    if (commit === this.#newest?.commit) this.#loadedWrite = record;
+    const record = this.#versions.recordAt(commit);
     return record === undefined ? undefined : decodeWrite(record);
   }
 
@@ -123,6 +111,11 @@ export class KeyRecords {
       at = write.lastData ?? write.previous;
     }
     return undefined;
+  }
+
+  /** The records that are no rollbacks with a commit after `after`, newest first. Each costs a read. */
+  versionsAfter(after: bigint): Iterable<Version> {
+    return this.#writes(after);
   }
 
   /** Whether so many records are newer than `timestamp` that they should not be read one by one. */
@@ -155,19 +148,23 @@ export class KeyRecords {
   putLock(changes: RecordChanges, lock: Lock): void {
     if (this.lock === undefined && this.newest.commit === 0n && this.newest.rollback === 0n) {
       // Scans find a key by this record, also before its first commit.
-      this.#putNewest(changes, this.newest);
+      this.#versions.putHead(changes);
     }
+    if (lock.kind === 'delete') this.#askForRoom(changes);
     const { value } = lock;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);
     const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
     changes.put('lock', this.#clusterKey, record);
+    changes.locked.push(this.name);
     if (this.isEntry && isData(committedKinds[lock.kind])) {
       changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
     }
-    if (this.#newest === undefined) return;
-    const { commit, rollback } = this.#newest;
-    changes.states.push({ name: this.name, commit, rollback, lock: record });
+    if (!this.#versions.hasHead) return;
+    const { commit, rollback } = this.newest;
+    // The lock's commit moves the newest version to the history, and would otherwise have to read that version again.
+    const { form, loadedRecord: write } = this.#versions;
+    changes.states.push({ name: this.name, commit, rollback, form, lock: record, write, before: this.#known });
   }
 
   /** Ends a lock with a record of the commit. */
@@ -184,6 +181,7 @@ export class KeyRecords {
   ): void {
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), value);
+    if (kind === 'delete') this.#askForRoom(changes);
     const committed = this.#noteCommit(changes, { kind, start, value }, commit);
     this.#commit(changes, committed, start, commit, isInline ? value : undefined);
   }
@@ -196,9 +194,14 @@ export class KeyRecords {
     const put = typeof value === 'string' ? undefined : value;
     const isInline = put === undefined || put.length <= maxInlineValueBytes;
     if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), put);
+    if (value === 'delete') this.#askForRoom(changes);
     this.#noteEntry(changes, commit, put, value === 'expire');
     this.#commit(changes, put ? 'put' : 'delete', start, commit, isInline ? put : undefined, value === 'expire');
-    this.#newest = { commit, rollback: this.newest.rollback };
+  }
+
+  /** A deletion asks when it begins. Its commit never waits, since garbage collection would wait for it; nor does an expiry, as reads would. */
+  #askForRoom(changes: RecordChanges): void {
+    changes.needsRoom ||= this.#versions.isBulky;
   }
 
   /** The expiry that the entry's mark names. */
@@ -229,7 +232,15 @@ export class KeyRecords {
 
   deleteLock(changes: RecordChanges): void {
     changes.delete('lock', this.#clusterKey);
+    changes.unlocked.push(this.name);
     if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
+  }
+
+  /** Ends a lock that leaves no version. Where garbage collection would not find a head without versions, the head goes too. */
+  releaseLock(changes: RecordChanges): void {
+    this.deleteLock(changes);
+    if (!this.#histories.isConverted) return;
+    if (this.newest.commit === 0n && this.newest.rollback === 0n) this.#versions.deleteHead(changes);
   }
 
   /** Removes what the transaction has left on the key, and keeps it from coming back. */
@@ -242,8 +253,8 @@ export class KeyRecords {
       there === undefined || there.kind === 'rollback'
         ? { kind: 'rollback', start, hidesRollback: false, previous: 0n, value: undefined }
         : { ...there, hidesRollback: true };
-    changes.put('write', versionKeyOf(this.#clusterKey, start), encodeWrite(write));
-    this.#putNewest(changes, { ...this.newest, rollback: laterOf(this.newest.rollback, start) });
+    this.#versions.put(changes, start, encodeWrite(write));
+    this.#versions.setNewest(changes, { commit: this.newest.commit, rollback: laterOf(this.newest.rollback, start) });
   }
 
   #commit(
@@ -260,15 +271,14 @@ export class KeyRecords {
     const lastData = kind === 'lock' ? (this.newestDataUpTo(commit - 1n)?.at ?? 0n) : undefined;
     const previous = commit > newest.commit ? newest.commit : this.#insertAmong(changes, commit, lastData ?? commit);
     const write = encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry });
-    if (commit < newest.commit) {
-      this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
-    } else {
-      const committed = { name: this.name, commit, rollback: newest.rollback, lock: undefined, write };
-      this.#putNewest(changes, committed);
-      changes.states.push(committed);
+    if (commit > newest.commit) this.#versions.append(changes, commit, write, hidesRollback);
+    else this.#versions.put(changes, commit, write);
+    if (commit < newest.commit) this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
+    else {
+      const { form } = this.#versions;
+      changes.states.push({ name: this.name, commit, rollback: newest.rollback, form, lock: undefined, write });
     }
     if (kind === 'delete') changes.deleted.push(this.name);
-    changes.put('write', versionKeyOf(this.#clusterKey, commit), write);
   }
 
   /**
@@ -282,13 +292,9 @@ export class KeyRecords {
       const isJumpingOver = write.lastData !== undefined && write.lastData <= commit;
       if (at === commit || (previous >= commit && !isJumpingOver)) continue;
       const linked = { ...write, previous: laterOf(previous, commit), ...(isJumpingOver && { lastData }) };
-      changes.put('write', versionKeyOf(this.#clusterKey, at), encodeWrite(linked));
+      this.#versions.put(changes, at, encodeWrite(linked));
     }
     return previous;
-  }
-
-  #putNewest(changes: RecordChanges, newest: Newest): void {
-    changes.put('write', this.#clusterKey, encodeNewest(newest));
   }
 
   /** The commit timestamp of the transaction that began at `start`; 0 for none. */

@@ -1,11 +1,18 @@
 import type { KeyValue } from '@flotilla/engine';
 import { compareKeys, transactionalKeyLength } from '@flotilla/region';
-import { keyAfterVersions, transactionKeyEnd, transactionKeyStart, userKeyOf, versionOf } from '../../key-encoding.ts';
+import {
+  keyAfterVersions,
+  pooledUserKeyOf,
+  transactionKeyEnd,
+  transactionKeyStart,
+  versionOf,
+} from '../../key-encoding.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
+import { decodeHead, type Head, isHead, readVersion } from './head-record.ts';
 import { decodeLock, type Lock } from './lock-record.ts';
 import { type CursorRange, RecordCursor } from './record-cursor.ts';
-import { seekData } from './version-search.ts';
-import { decodeNewest, decodeWrite, isData, type Version } from './write-record.ts';
+import { readerOf, seekData } from './version-search.ts';
+import { decodeWrite, isData, type Version } from './write-record.ts';
 
 /** A key that has a lock or a write record. */
 export interface WalkedKey {
@@ -21,15 +28,18 @@ export interface WalkedKey {
 /** The range of a walk, and the version to pick of each key. */
 export interface WalkOptions extends CursorRange {
   readonly version: bigint;
-  /** Called for every write record. Without it, the walk skips the long histories of busy keys. */
-  readonly onVersion?: (version: Version) => void;
+  /** The most links that are followed from a head to the version; the walk seeks beyond them. */
+  readonly walkedVersions?: number | undefined;
   /** Called for each key before it is read. Returns the key of the cluster from which the walk goes on, if it is to jump. */
   readonly jump?: ((key: Uint8Array) => Uint8Array | undefined) | undefined;
+  /** Saves looking up the lock of a key that certainly has none. */
+  readonly mayBeLocked?: ((key: Uint8Array) => boolean) | undefined;
 }
 
 /** When a page ends after this many records of one key, the walk seeks to that key's version and then past the key. */
 const longHistoryRecords = 32;
-const newestBytes = 16;
+/** A page has many keys, and each link holds up the thread. */
+const maxLinks = 8;
 
 /** The transactional part of a region's range, as keys of the cluster. */
 export function transactionalRange(region: { readonly startKey: Uint8Array; readonly endKey: Uint8Array }): {
@@ -42,58 +52,156 @@ export function transactionalRange(region: { readonly startKey: Uint8Array; read
   return { start, end: isWithin ? endKey : transactionKeyEnd };
 }
 
-/**
- * Passes the keys of a snapshot in order, each with its lock and one of its versions. Every locked key has a record in the write family,
- * so that locks are looked up one by one. A cursor over the lock family would be slow: LevelDB passes every deleted record on its way to
- * the next one, beyond the end of the range too, and nearly all locks are deleted.
- */
-export async function* walkKeys(snapshot: RecordSnapshot, options: WalkOptions): AsyncGenerator<WalkedKey> {
-  const writes = new RecordCursor(snapshot, 'write', options);
-  while (true) {
-    if (writes.needsLoad) await writes.load();
-    if (writes.current === undefined) return;
-    const clusterKey = clusterKeyIn(writes.current.key);
-    const key = userKeyOf(clusterKey);
-    const target = key && options.jump?.(key);
-    if (target !== undefined) {
-      writes.skip({ start: target, end: target, pagePairs: Math.min(options.pagePairs, 2 * longHistoryRecords) });
-      continue;
-    }
-    const seen: { newestCommit?: bigint } = {};
-    const picked = await pickVersion(snapshot, writes, clusterKey, options, seen);
-    if (key === undefined) continue;
-    const lock = snapshot.getSync('lock', clusterKey);
-    yield { key, clusterKey, lock: lock && decodeLock(lock), picked, newestCommit: seen.newestCommit };
-  }
+/** The key whose records a walk is passing. */
+interface OpenKey {
+  /** `undefined` where somebody else's record has come among ours. */
+  readonly key: Uint8Array | undefined;
+  readonly clusterKey: Uint8Array;
+  lock: Lock | undefined;
+  picked: Version | undefined;
+  newestCommit: bigint | undefined;
+  records: number;
+  /** `far`: its version has to be sought. */
+  state: 'open' | 'far' | 'whole';
 }
 
-/** Moves the cursor past all records of a key, from whichever side they come. */
-async function pickVersion(
-  snapshot: RecordSnapshot,
-  writes: RecordCursor,
-  clusterKey: Uint8Array,
-  { isReverse, onVersion, version }: WalkOptions,
-  seen: { newestCommit?: bigint },
-): Promise<Version | undefined> {
-  let picked: Version | undefined;
-  for (let passed = 0; ; passed += 1) {
-    if (writes.needsLoad && passed >= longHistoryRecords && onVersion === undefined) {
-      writes.skip({ start: clusterKey, end: keyAfterVersions(clusterKey), pagePairs: 2 * longHistoryRecords });
-      return picked !== undefined && !isReverse ? picked : seekData(snapshot, clusterKey, version);
+/**
+ * Passes the keys of a snapshot in order, each with its lock and one of its versions. A key of the page at hand costs no promise:
+ *
+ * ```ts
+ * while (await walk.load()) for (let found = walk.take(); found !== undefined; found = walk.take()) use(found);
+ * ```
+ *
+ * Every locked key has a record in the write family, so that locks are looked up one by one. A cursor over the lock family would be slow:
+ * LevelDB passes every deleted record on its way to the next one, beyond the end of the range too, and nearly all locks are deleted.
+ */
+export class KeyWalk {
+  readonly #snapshot: RecordSnapshot;
+  readonly #options: WalkOptions;
+  readonly #writes: RecordCursor;
+  #open: OpenKey | undefined;
+  /** The last key that was read by its head. Versions that it still has in the write family are passed over. */
+  #passed: Uint8Array | undefined;
+  /** The records and keys that were passed since the last jump. */
+  #records = 0;
+  #keys = 0;
+
+  constructor(snapshot: RecordSnapshot, options: WalkOptions) {
+    this.#snapshot = snapshot;
+    this.#options = options;
+    this.#writes = new RecordCursor(snapshot, 'write', options);
+  }
+
+  /** The next key, if it has been read already. */
+  take(): WalkedKey | undefined {
+    const writes = this.#writes;
+    while (true) {
+      const record = writes.current;
+      const open = this.#open;
+      if (open?.state === 'far') return undefined;
+      if (
+        open !== undefined &&
+        (open.state === 'whole' || (record ? !isOfKey(record, open.clusterKey) : !writes.needsLoad))
+      ) {
+        this.#open = undefined;
+        if (open.key !== undefined) return this.#finish(open, open.key);
+      } else if (record === undefined) return undefined;
+      else if (open === undefined) this.#begin(record);
+      else this.#pass(record, open);
     }
-    if (writes.needsLoad) await writes.load();
-    const record = writes.current;
-    if (record === undefined || !isOfKey(record, clusterKey)) return picked;
-    writes.advance();
-    // Without a timestamp it tells what is newest, for readers of single keys.
-    if (record.key.length === clusterKey.length) {
-      if (record.value.length === newestBytes) seen.newestCommit = decodeNewest(record.value).commit;
-      continue;
+  }
+
+  /** Reads on when `take` has no key; returns false at the end. `wantedKeys` is about how many more keys the caller will take. */
+  async load(wantedKeys?: number): Promise<boolean> {
+    const { isReverse, version } = this.#options;
+    const open = this.#open;
+    if (open?.state === 'far') {
+      open.picked = await seekData(this.#snapshot, open.clusterKey, version);
+      open.state = 'whole';
+      return true;
     }
-    if (picked !== undefined && !isReverse && onVersion === undefined) continue;
+    if (!this.#writes.needsLoad) return false;
+    if (open !== undefined && open.records >= longHistoryRecords) {
+      const { clusterKey } = open;
+      this.#writes.skip({ start: clusterKey, end: keyAfterVersions(clusterKey), pagePairs: 2 * longHistoryRecords });
+      open.state = open.picked === undefined || isReverse ? 'far' : 'whole';
+      this.#records = this.#keys = 0;
+    } else if (wantedKeys === undefined || this.#keys === 0) await this.#writes.load();
+    else await this.#writes.load(Math.ceil((wantedKeys * this.#records) / this.#keys) + 1);
+    return true;
+  }
+
+  #begin(record: KeyValue): void {
+    const clusterKey = clusterKeyIn(record.key);
+    if (clusterKey !== record.key && this.#passed !== undefined && isOfKey(record, this.#passed)) {
+      this.#writes.jumpTo(keyAfterVersions(clusterKey), Math.min(this.#options.pagePairs, 2 * longHistoryRecords));
+      return;
+    }
+    const key = pooledUserKeyOf(clusterKey);
+    const target = key && this.#options.jump?.(key);
+    if (target === undefined) {
+      this.#open = {
+        key,
+        clusterKey,
+        lock: undefined,
+        picked: undefined,
+        newestCommit: undefined,
+        records: 0,
+        state: 'open',
+      };
+      return;
+    }
+    this.#writes.jumpTo(target, Math.min(this.#options.pagePairs, 2 * longHistoryRecords));
+    this.#records = this.#keys = 0;
+  }
+
+  /** The records of a key come from either side. */
+  #pass(record: KeyValue, open: OpenKey): void {
+    const { isReverse, version } = this.#options;
+    this.#writes.advance();
+    open.records += 1;
+    this.#records += 1;
+    if (record.key.length === open.clusterKey.length) {
+      if (open.key === undefined || !isHead(record.value)) return;
+      const head = decodeHead(record.value);
+      open.newestCommit = head.commit;
+      if (head.form !== 'pointer') this.#follow(head, open);
+      return;
+    }
+    if (open.picked !== undefined && !isReverse) return;
     const found = { at: versionOf(record.key), write: decodeWrite(record.value) };
-    onVersion?.(found);
-    if (found.at <= version && isData(found.write.kind) && (isReverse || picked === undefined)) picked = found;
+    if (found.at <= version && isData(found.write.kind)) open.picked = found;
+  }
+
+  /** Picks the version by the links from the head, which mostly holds that version itself. */
+  #follow(head: Head, open: OpenKey): void {
+    const { version, walkedVersions = maxLinks } = this.#options;
+    this.#passed = open.clusterKey;
+    open.picked = undefined;
+    open.state = 'whole';
+    for (let at = head.commit, links = 0; at > 0n; links += 1) {
+      if (links > Math.min(walkedVersions, maxLinks)) {
+        open.state = 'far';
+        return;
+      }
+      const record =
+        (links === 0 ? head.write : undefined) ?? readVersion(readerOf(this.#snapshot), open.clusterKey, head.form, at);
+      if (record === undefined) return;
+      const write = decodeWrite(record);
+      if (at <= version && isData(write.kind)) {
+        open.picked = { at, write };
+        return;
+      }
+      at = write.lastData ?? write.previous;
+    }
+  }
+
+  #finish(open: OpenKey, key: Uint8Array): WalkedKey {
+    this.#keys += 1;
+    const lock =
+      this.#options.mayBeLocked?.(key) === false ? undefined : this.#snapshot.getSync('lock', open.clusterKey);
+    open.lock = lock && decodeLock(lock);
+    return open as WalkedKey;
   }
 }
 
@@ -107,5 +215,5 @@ function isOfKey({ key }: KeyValue, clusterKey: Uint8Array): boolean {
 /** The part of a record's key that stands for the user's key; all of it where somebody else's record has come among ours. */
 export function clusterKeyIn(key: Uint8Array): Uint8Array {
   const length = transactionalKeyLength(key);
-  return length === 0 ? key : key.subarray(0, length);
+  return length === 0 || length === key.length ? key : key.subarray(0, length);
 }

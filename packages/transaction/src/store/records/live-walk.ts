@@ -4,60 +4,92 @@ import { clusterKeyOf } from '../../key-encoding.ts';
 import { laterOf } from '../../timestamp.ts';
 import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { transactionalRange, type WalkedKey, type WalkOptions, walkKeys } from './key-walk.ts';
+import { KeyWalk, transactionalRange, type WalkedKey, type WalkOptions } from './key-walk.ts';
 
 /** A range of users' keys, and how it is walked. */
-export interface LiveWalk
+export interface LiveWalkOptions
   extends kvrpcpb.ReadRange,
-    Pick<WalkOptions, 'version' | 'isReverse' | 'pagePairs' | 'pageBytes'> {
+    Pick<WalkOptions, 'version' | 'isReverse' | 'pagePairs' | 'pageBytes' | 'mayBeLocked' | 'walkedVersions'> {
   readonly dead: DeadRanges | undefined;
   /** The dead ranges that are skipped are dead from this timestamp on. */
   readonly deadAt: bigint;
   readonly survey?: DeadRangeSurvey | undefined;
-  /** Receives the `keyText` of each passed key that a snapshot from `version` on may have. */
-  readonly names?: string[] | undefined;
 }
 
 /**
  * Walks the keys of a range as far as the region has them. It jumps over known runs of deleted keys, and reports new ones. It jumps over
  * the keys of collections too, unless the range lies within them.
  */
-export async function* walkLiveKeys(snapshot: RecordSnapshot, walk: LiveWalk): AsyncGenerator<WalkedKey> {
-  const { dead, deadAt, endKey, isReverse, pageBytes, pagePairs, startKey, survey, version } = walk;
-  const hidesReserved = !isReservedRange(startKey, endKey);
-  const run = new DeadRun(keyText(isReverse ? endKey : startKey), isReverse, survey);
-  const skip = (edge: string): Uint8Array | undefined => {
-    const far = dead?.skip(edge, deadAt, isReverse) ?? edge;
-    if (far === edge) return undefined;
-    run.end(edge, far, true);
-    return Buffer.from(far, 'latin1');
-  };
-  const jump = (key: Uint8Array): Uint8Array | undefined => {
-    if (hidesReserved && isReservedKey(key)) {
+export class LiveWalk {
+  readonly #options: LiveWalkOptions;
+  readonly #hidesReserved: boolean;
+  readonly #run: DeadRun;
+  readonly #keys: KeyWalk;
+  #last: Uint8Array | undefined;
+
+  constructor(snapshot: RecordSnapshot, options: LiveWalkOptions) {
+    const { endKey, isReverse, mayBeLocked, pageBytes, pagePairs, startKey, survey, version, walkedVersions } = options;
+    this.#options = options;
+    this.#hidesReserved = !isReservedRange(startKey, endKey);
+    this.#run = new DeadRun(keyText(isReverse ? endKey : startKey), isReverse, survey);
+    const { end, start } = isReverse
+      ? rangeWithin(snapshot, startKey, (endKey.length > 0 ? this.#skip(keyText(endKey)) : undefined) ?? endKey)
+      : rangeWithin(snapshot, this.#skip(keyText(startKey)) ?? startKey, endKey);
+    const jump = (key: Uint8Array) => this.#jump(key);
+    this.#keys = new KeyWalk(snapshot, {
+      start,
+      end,
+      isReverse,
+      pageBytes,
+      pagePairs,
+      version,
+      jump,
+      mayBeLocked,
+      walkedVersions,
+    });
+  }
+
+  /** As `KeyWalk.take`. */
+  take(): WalkedKey | undefined {
+    const found = this.#keys.take();
+    if (found === undefined) return undefined;
+    const { key, lock, newestCommit, picked } = found;
+    const { version } = this.#options;
+    const isSettled = lock === undefined && newestCommit !== undefined && newestCommit <= version;
+    this.#last = key;
+    if (picked?.write.kind !== 'put' && isSettled) this.#run.add(key, newestCommit);
+    else this.#run.endAt(key);
+    return found;
+  }
+
+  /** As `KeyWalk.load`. */
+  load(wantedKeys?: number): Promise<boolean> {
+    return this.#keys.load(wantedKeys);
+  }
+
+  /** Reports the run of deleted keys in which the walk stands. */
+  end(): void {
+    if (this.#last !== undefined) this.#run.end(edgeBefore(this.#last, !this.#options.isReverse), '');
+  }
+
+  #jump(key: Uint8Array): Uint8Array | undefined {
+    const { dead, isReverse } = this.#options;
+    if (this.#hidesReserved && isReservedKey(key)) {
       const far = isReverse ? reservedStart : reservedEnd;
-      run.forget(keyText(far));
+      this.#run.forget(keyText(far));
       return clusterKeyOf(far);
     }
-    const far = dead === undefined || dead.isEmpty ? undefined : skip(edgeBefore(key, isReverse));
+    const far = dead === undefined || dead.isEmpty ? undefined : this.#skip(edgeBefore(key, isReverse));
     return far && clusterKeyOf(far);
-  };
-  const range = isReverse
-    ? rangeWithin(snapshot, startKey, (endKey.length > 0 ? skip(keyText(endKey)) : undefined) ?? endKey)
-    : rangeWithin(snapshot, skip(keyText(startKey)) ?? startKey, endKey);
-  let last: Uint8Array | undefined;
-  try {
-    for await (const found of walkKeys(snapshot, { ...range, isReverse, pageBytes, pagePairs, version, jump })) {
-      const { key, lock, newestCommit = version + 1n, picked } = found;
-      last = key;
-      if (lock === undefined && picked?.write.kind !== 'put' && newestCommit <= version) run.add(key, newestCommit);
-      else {
-        run.endAt(key);
-        walk.names?.push(keyText(key));
-      }
-      yield found;
-    }
-  } finally {
-    if (last !== undefined) run.end(edgeBefore(last, !isReverse), '');
+  }
+
+  /** The far end of the known run of deleted keys that begins at `edge`, if there is one. */
+  #skip(edge: string): Uint8Array | undefined {
+    const { dead, deadAt, isReverse } = this.#options;
+    const far = dead?.skip(edge, deadAt, isReverse) ?? edge;
+    if (far === edge) return undefined;
+    this.#run.end(edge, far, true);
+    return Buffer.from(far, 'latin1');
   }
 }
 
@@ -115,7 +147,7 @@ class DeadRun {
     if (this.#keys >= (leadsOn ? 0 : this.#minKeys) && !(this.#isReverse && this.#edge === '')) {
       const near = typeof this.#edge === 'string' ? this.#edge : edgeBefore(this.#edge, !this.#isReverse);
       const [from, to] = this.#isReverse ? [edge, near] : [near, edge];
-      for (const range of withoutReserved({ from, to, since: this.#since })) this.#survey?.add(range);
+      for (const range of withoutReserved({ from, to, since: this.#since, keys: this.#keys })) this.#survey?.add(range);
     }
     this.forget(next);
   }

@@ -22,8 +22,18 @@ export class RecordChanges {
   /** What the changes do to entries of collections. */
   readonly entries: EntryEvent[] = [];
 
+  /** The `keyText` of the keys whose lock the changes write, and of those whose lock they remove. */
+  readonly locked: string[] = [];
+  readonly unlocked: string[] = [];
+
   /** The `keyText` of the keys whose deletion the changes commit. */
   readonly deleted: string[] = [];
+
+  /** The record of the region's dead ranges, if the changes write it. */
+  savedDeadRanges: Uint8Array | undefined;
+
+  /** Whether the changes begin a deletion that copies much to the history. A nearly exhausted disk lets them wait. */
+  needsRoom = false;
 
   put(family: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
     this.list.push({ family, key, value });

@@ -1,5 +1,6 @@
 import type { ColumnFamily, KeyValue } from '@flotilla/engine';
 import { compareKeys, successorOf } from '@flotilla/region';
+import { firstWhere } from '@flotilla/runtime';
 import { defaultTransactionLimits } from '../limits.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 
@@ -13,6 +14,9 @@ export interface CursorRange {
   readonly pagePairs: number;
   readonly pageBytes?: number | undefined;
 }
+
+/** The most pairs of a page. */
+const maxPagePairs = 1_025;
 
 /** Reads one family of a snapshot record by record, page by page behind it. */
 export class RecordCursor {
@@ -59,12 +63,22 @@ export class RecordCursor {
     this.#pagePairs = pagePairs;
   }
 
-  async load(): Promise<void> {
+  /** Goes on at a key of the cluster, or in reverse just before it. Keeps the page if that reaches so far. */
+  jumpTo(target: Uint8Array, pagePairs: number): void {
+    const direction = this.#isReverse ? -1 : 1;
+    const isReached = (at: number): boolean =>
+      compareKeys((this.#page[at] as KeyValue).key, target) * direction >= (this.#isReverse ? 1 : 0);
+    this.#position = firstWhere(this.#position, this.#page.length, isReached);
+    if (this.needsLoad) this.skip({ start: target, end: target, pagePairs });
+  }
+
+  /** Reads the next page: of `wantedPairs`, but of no more than twice the one before. */
+  async load(wantedPairs: number = maxPagePairs): Promise<void> {
     const last = this.#page.at(-1)?.key;
     if (last !== undefined && this.#isReverse) this.#end = last;
     else if (last !== undefined) this.#start = successorOf(last);
-    const [limit, pageBytes] = [this.#pagePairs, this.#pageBytes];
-    this.#pagePairs = Math.min(limit * 2, 1024);
+    const [limit, pageBytes] = [Math.min(wantedPairs, this.#pagePairs, maxPagePairs), this.#pageBytes];
+    this.#pagePairs = limit * 2;
     const range = { start: this.#start, end: this.#end, limit, maxBytes: pageBytes, isReverse: this.#isReverse };
     const isEmpty = compareKeys(this.#start, this.#end) >= 0;
     this.#page = isEmpty ? [] : await this.#snapshot.scan(this.#family, range);

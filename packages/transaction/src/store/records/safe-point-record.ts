@@ -36,14 +36,14 @@ export function recordSafePoint(view: RegionView, safePoint: bigint): RecordChan
  * Where a region keeps its safe point: at its start, where no version of a key can lie. A start that is a text may be a key of TinyKV's
  * raw calls, so the record lies just behind it. `undefined` if the region ends before that.
  */
-function recordKeyOf({ endKey, startKey }: RegionView): Uint8Array | undefined {
+export function recordKeyOf({ endKey, startKey }: RegionView): Uint8Array | undefined {
   const start = compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
   const key = isForTransactions(start) ? start : Buffer.concat([start, Buffer.of(0, 0xff)]);
   return endKey.length === 0 || compareKeys(key, endKey) < 0 ? key : undefined;
 }
 
 /** A damaged record counts as missing, so that the leader asks the scheduler for the safe point and serves the keys that are whole. */
-function readUnlessDamaged(view: RegionView, key: Uint8Array): Uint8Array | undefined {
+export function readUnlessDamaged(view: RegionView, key: Uint8Array): Uint8Array | undefined {
   try {
     return view.get('default', key);
   } catch (error) {

@@ -29,7 +29,7 @@ export interface Version {
   readonly write: Write;
 }
 
-/** The newest commit and rollback of a key, so that a reader finds them without a search. Every locked key has this record. */
+/** The newest commit and rollback of a key, so that a reader finds them without a search. Every locked key has them in its head. */
 export interface Newest {
   /** The commit timestamp of the newest record that is no rollback; 0 for none. */
   readonly commit: bigint;
@@ -49,6 +49,11 @@ export function isData(kind: WriteKind): boolean {
   return kind === 'put' || kind === 'delete';
 }
 
+/** The kind of an encoded write. */
+export function kindOf(bytes: Uint8Array): WriteKind | undefined {
+  return kinds[bytes[0] ?? kinds.length];
+}
+
 /** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value or `lastData`, if any. */
 export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry }: Write): Uint8Array {
   const bytes = Buffer.allocUnsafe(headBytes + (lastData === undefined ? (value?.length ?? 0) : 8));
@@ -64,7 +69,7 @@ export function encodeWrite({ kind, start, hidesRollback, previous, value, lastD
 
 /** The inverse of `encodeWrite`. */
 export function decodeWrite(bytes: Uint8Array): Write {
-  const kind = kinds[bytes[0] ?? kinds.length];
+  const kind = kindOf(bytes);
   assert(kind !== undefined && bytes.length >= headBytes, 'a write record can be read');
   const flags = bytes[1] as number;
   return {

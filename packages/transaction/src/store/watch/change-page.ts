@@ -1,7 +1,20 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { isData, type Version } from '../records/write-record.ts';
+import type { KeyRecords } from '../records/key-records.ts';
+import { isData, type Write } from '../records/write-record.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
+
+/** The change that a key's write record stands for; `undefined` if there is no record, or if it changes nothing. */
+export function changeOf(
+  records: KeyRecords,
+  commitTs: bigint,
+  write: Write | undefined,
+): kvrpcpb.EntryChange | undefined {
+  if (write === undefined || !isData(write.kind)) return undefined;
+  const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
+  const value = write.kind === 'put' ? records.valueOf(write) : noBytes;
+  return { kind, key: records.key, value, commitTs, startTs: write.start };
+}
 
 /** One answer to a request for changes, which are added by key and then by commit. */
 export class ChangePage {
@@ -14,12 +27,10 @@ export class ChangePage {
     this.#upTo = upTo;
   }
 
-  /** Adds a write record, unless it changes nothing. Returns whether the page is full. */
-  add(key: Uint8Array, { at, write }: Version, value: Uint8Array | undefined): boolean {
-    if (!isData(write.kind)) return false;
-    const kind = write.kind === 'put' ? Kind.PUT : write.isExpiry === true ? Kind.EXPIRE : Kind.DELETE;
-    this.#changes.push({ kind, key, value: value ?? noBytes, commitTs: at, startTs: write.start });
-    this.#room -= key.length + (value?.length ?? 0);
+  /** Returns whether the page is full. */
+  add(change: kvrpcpb.EntryChange): boolean {
+    this.#changes.push(change);
+    this.#room -= change.key.length + change.value.length;
     return this.#room <= 0;
   }
 

@@ -1,30 +1,22 @@
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
+import { kvrpcpb } from '@flotilla/protocol';
 import { maxTimestamp } from '../../timestamp.ts';
 import { lockedError } from '../key-error.ts';
 import { isBlocking, snapshotRefusal } from '../read.ts';
-import { scanLocks } from '../records/region-locks.ts';
-import { isData } from '../records/write-record.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
-import type { RegionOutcome, RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
-import { ChangePage } from './change-page.ts';
-import { EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
+import { ChangePage, changeOf } from './change-page.ts';
+import { EarliestChanges, type RecentChange } from './earliest-changes.ts';
 import { HistoryBudget } from './history-budget.ts';
 import { HistoryIndex } from './history-index.ts';
 import type { RecentChanges } from './recent-changes.ts';
+import { beginWatching, rangeOf, remembers, watchedView } from './watched-region.ts';
 
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
 const lockedWaitMs = 200;
 
-const notReady = errorpb.Error.create({
-  message: 'the leader has not read its open locks yet',
-  serverIsBusy: { reason: 'locks unknown' },
-});
-
 /**
- * The store's side of watches. A watcher reads the changes up to a timestamp as a transaction reads a snapshot: the answer comes only when
- * no lock that could commit up to there is open, and later commits lie beyond it. So that timestamp is the region's watermark.
+ * Answers watches that catch up, and those that poll because they have no feed. A watcher reads the changes up to a timestamp as a transaction
+ * reads a snapshot: the answer comes only when no lock that could commit up to there is open, and later commits lie beyond it.
  */
 export class ChangeReads {
   readonly #steps: RegionSteps;
@@ -45,14 +37,14 @@ export class ChangeReads {
     await steps.horizon.beforeRange(startKey, endKey, upTo);
     const regionError = await steps.storage.confirm(context);
     if (regionError !== undefined) return create({ regionError });
-    await this.#beginWatching(context);
-    const view = this.#watchedView(context);
+    await beginWatching(steps, context);
+    const view = watchedView(steps, context);
     if (view.type === 'refused') return create({ regionError: view.error });
     const scope = steps.scopeOf(view.value);
     const { recent } = steps.knowledge.memory(view.value);
     const errors = this.#blockingLocks(request, recent, scope);
     if (errors.length > 0) return create({ errors });
-    if (this.#remembers(view.value, after)) {
+    if (remembers(steps, view.value, after)) {
       steps.hits.commitList += 1;
       return changesFrom(recent.commits, request, scope, steps);
     }
@@ -66,7 +58,7 @@ export class ChangeReads {
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'refused') return create({ regionError: view.error });
     const { recent } = knowledge.memory(view.value);
-    if (recent.locks === undefined || !this.#remembers(view.value, request.after))
+    if (recent.locks === undefined || !remembers(this.#steps, view.value, request.after))
       return create({ latest: maxTimestamp });
     recent.watchedAtMs = runtime.clock.monotonicMs();
     const range = rangeOf(request);
@@ -137,41 +129,6 @@ export class ChangeReads {
     return changesFrom(index, index.upTo < upTo ? { ...request, upTo: index.upTo } : request, scope, steps);
   }
 
-  /** Whether the leader remembers every commit after a timestamp. */
-  #remembers(view: RegionView, after: bigint): boolean {
-    const { knowledge } = this.#steps;
-    const { began, recent } = knowledge.memory(view);
-    return knowledge.knowsReads(view) && after >= began && after >= recent.commits.forgottenUpTo;
-  }
-
-  #watchedView(context: kvrpcpb.Context): RegionOutcome<RegionView> {
-    const view = this.#steps.withSafePoint(this.#steps.storage.view(context));
-    if (view.type === 'refused' || this.#steps.knowledge.memory(view.value).recent.hasAllLocks) return view;
-    return { type: 'refused', error: notReady };
-  }
-
-  /** Has the leader follow the region's locks, beginning with those that are there or being written. */
-  async #beginWatching(context: kvrpcpb.Context): Promise<void> {
-    const steps = this.#steps;
-    const view = await steps.prepared(context);
-    if (view.type === 'refused') return;
-    const { recent } = steps.knowledge.memory(view.value);
-    recent.watchedAtMs = steps.runtime.clock.monotonicMs();
-    await recent.followLocks(async () => {
-      const latched = steps.latches.firsts().flatMap(({ names }) => names);
-      const query = { maxVersion: maxTimestamp, startKey: entriesPrefix, limit: Number.POSITIVE_INFINITY };
-      const found = await steps.withSnapshot({ context }, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
-        scanLocks(snapshot, query),
-      );
-      if (found.regionError !== undefined) return undefined;
-      const locked = found.locks.filter(({ key }) => isEntryKey(key));
-      return [
-        ...latched.map((name) => [name, 0n] as const),
-        ...locked.map(({ key, lockVersion }) => [keyText(key), lockVersion] as const),
-      ];
-    });
-  }
-
   #blockingLocks(
     request: kvrpcpb.ReadChangesRequest,
     { locks }: RecentChanges,
@@ -217,10 +174,8 @@ function changesFrom(
     if (previous !== undefined && byKeyAndCommit(previous, change) === 0) continue;
     const key = Buffer.from(change.name, 'latin1');
     const records = scope.records(key, change.name);
-    const write = records.writeAt(change.commit);
-    if (write === undefined || !isData(write.kind)) continue;
-    const value = write.kind === 'put' ? records.valueOf(write) : undefined;
-    if (page.add(key, { at: change.commit, write }, value)) return page.answer(key, change.commit);
+    const stored = changeOf(records, change.commit, records.writeAt(change.commit));
+    if (stored !== undefined && page.add(stored)) return page.answer(key, change.commit);
   }
   return earliest.to < range.to ? page.answer(Buffer.from(earliest.to, 'latin1')) : page.answer();
 }
@@ -228,8 +183,4 @@ function changesFrom(
 function byKeyAndCommit(left: RecentChange, right: RecentChange): number {
   if (left.name !== right.name) return left.name < right.name ? -1 : 1;
   return Number(left.commit - right.commit);
-}
-
-function rangeOf({ endKey, startKey }: kvrpcpb.ReadRange): NameRange {
-  return { from: keyText(startKey), to: keyText(endKey) };
 }

@@ -45,6 +45,11 @@ export class CommitList {
     this.#newest.push({ name, commit, latest: this.#latest });
   }
 
+  /** No commit that was added is later. */
+  get latest(): bigint {
+    return this.#latest;
+  }
+
   /** Keeps the commits that are made during a history scan, so that its watcher needs no second scan. */
   hold(now: bigint): void {
     this.#heldUntil = now + heldTime;
@@ -77,6 +82,12 @@ export class CommitList {
       if (block.earliest <= found.upTo) for (const change of changesIn(block, after, found)) found.add(change);
     }
     for (const change of this.#newestIn(after, found)) found.add(change);
+  }
+
+  /** The commits of a range after a timestamp, in no order. */
+  *after(after: bigint, range: NameRange): Generator<RecentChange> {
+    for (const block of partAfter(this.#blocks, after)) yield* changesIn(block, after, range);
+    yield* this.#newestIn(after, range);
   }
 
   /** One of the latest commits of a range after a timestamp; 0 if there is none. */

@@ -1,8 +1,8 @@
-import { compareKeys, keyText, successorOf, transactionalKeyLength } from '@flotilla/region';
+import { compareKeys, keyText } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
-import { keyAfterVersions, userKeyOf, versionOf } from '../../key-encoding.ts';
+import { userKeyOf } from '../../key-encoding.ts';
 import type { TransactionLimits } from '../limits.ts';
-import { clusterKeyIn } from '../records/key-walk.ts';
+import { walkCommits } from '../records/commit-walk.ts';
 import { rangeWithin } from '../records/live-walk.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
@@ -95,12 +95,10 @@ export class HistoryIndex {
       Buffer.from(this.range.to, 'latin1'),
     );
     const found: RecentChange[] = [];
+    const onCommit = (clusterKey: Uint8Array, commit: bigint) => this.#note(clusterKey, commit, found);
     let start = this.#next ?? first;
     for (let pages = 0; pages < historyPagesPerStep && compareKeys(start, end) < 0; pages += 1) {
-      const page = await snapshot.scan('write', { start, end, limit: historyPageRecords, maxBytes: 256 * 1024 });
-      for (const { key } of page) this.#note(key, found);
-      const last = page.at(-1)?.key;
-      start = last === undefined ? end : this.#keyBehind(last);
+      start = await walkCommits(snapshot, { start, end, after: this.after, limit: historyPageRecords, onCommit });
     }
     this.#next = start;
     this.isComplete = compareKeys(start, end) >= 0;
@@ -108,18 +106,11 @@ export class HistoryIndex {
     this.#addChunk(found.filter(({ commit }) => commit <= this.upTo));
   }
 
-  #note(key: Uint8Array, found: RecentChange[]): void {
+  #note(key: Uint8Array, commit: bigint, found: RecentChange[]): void {
     this.firstName ??= nameOf(key);
-    const commit = commitOf(key);
-    if (commit === undefined || commit <= this.after || commit > this.upTo) return;
+    if (commit <= this.after || commit > this.upTo) return;
     const name = nameOf(key);
     if (name !== undefined) found.push({ name, commit });
-  }
-
-  /** The versions of a key lie newest first, so that the rest of a long history is skipped. */
-  #keyBehind(key: Uint8Array): Uint8Array {
-    const commit = commitOf(key);
-    return commit !== undefined && commit <= this.after ? keyAfterVersions(clusterKeyIn(key)) : successorOf(key);
   }
 
   #addChunk(found: RecentChange[]): void {
@@ -133,11 +124,6 @@ export class HistoryIndex {
 
 function firstAfter(commits: BigUint64Array, timestamp: bigint): number {
   return firstWhere(0, commits.length, (at) => (commits[at] as bigint) > timestamp);
-}
-
-function commitOf(recordKey: Uint8Array): bigint | undefined {
-  const length = transactionalKeyLength(recordKey);
-  return length > 0 && recordKey.length === length + 8 ? versionOf(recordKey) : undefined;
 }
 
 function nameOf(recordKey: Uint8Array): string | undefined {

@@ -4,10 +4,9 @@ import type { EntryEvent } from '../records/record-changes.ts';
 import { CommitList } from './commit-list.ts';
 import type { NameRange } from './earliest-changes.ts';
 import type { HistoryIndex } from './history-index.ts';
+import { IntervalTree } from './interval-tree.ts';
 
-interface Waiter extends NameRange {
-  readonly wake: (latest: bigint) => void;
-}
+type Wake = (latest: bigint) => void;
 
 /**
  * What the leader of one region remembers of its collections for watchers: the keys of the latest commits, and while somebody watches,
@@ -23,9 +22,10 @@ export class RecentChanges {
   readonly commits: CommitList;
   /** What passes over the records have found. */
   readonly indexes: Set<HistoryIndex> = new Set();
+  /** Hears of each write that has ended, while the region has subscriptions. */
+  feed: { hear(events: readonly EntryEvent[]): void } | undefined;
   #loading: Promise<void> | undefined;
-  readonly #rangeWaiters = new Set<Waiter>();
-  readonly #keyWaiters = new Map<string, Set<Waiter>>();
+  readonly #waiters = new IntervalTree<Wake>();
 
   constructor(limits: TransactionLimits) {
     this.commits = new CommitList(limits);
@@ -76,21 +76,13 @@ export class RecentChanges {
         continue;
       }
       const latest = event.type === 'changed' ? event.commit : maxTimestamp;
-      for (const waiter of this.#keyWaiters.get(name) ?? []) waiter.wake(latest);
-      for (const waiter of this.#rangeWaiters) if (waiter.from <= name && name < waiter.to) waiter.wake(latest);
+      for (const wake of this.#waiters.at(name)) wake(latest);
     }
+    this.feed?.hear(events);
   }
 
   /** Calls `wake` at each write to the range, until the returned function is called. */
-  listen(range: NameRange, wake: Waiter['wake']): () => void {
-    const { from, to } = range;
-    const waiter = { from, to, wake };
-    const isOneKey = to === `${from}\0`;
-    const waiters = isOneKey ? (this.#keyWaiters.get(from) ?? new Set()) : this.#rangeWaiters;
-    if (isOneKey) this.#keyWaiters.set(from, waiters);
-    waiters.add(waiter);
-    return () => {
-      if (waiters.delete(waiter) && isOneKey && waiters.size === 0) this.#keyWaiters.delete(from);
-    };
+  listen(range: NameRange, wake: Wake): () => void {
+    return this.#waiters.add(range, wake);
   }
 }

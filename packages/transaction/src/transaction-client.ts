@@ -1,34 +1,50 @@
 import type { RawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
-import type { SchedulerClient } from '@flotilla/scheduler-client';
-import type { CollectionCallOptions } from '../collection/call-options.ts';
-import { ChangeFeeds } from '../collection/change-feed.ts';
-import type { CollectionFactory } from '../collection/collection-calls.ts';
-import { type CollectionOptions, CollectionShape } from '../collection/collection-shape.ts';
-import { listCollections } from '../collection/entry-ranges.ts';
-import { type CollectionParts, RoutedCollection } from '../collection/routed-collection.ts';
-import { physicalOf, timestampOf } from '../timestamp.ts';
-import { TimestampSource } from '../timestamp-source.ts';
-import { type BeginOptions, checkBeginOptions } from './begin-options.ts';
-import type { ClientParts } from './client-parts.ts';
-import { collectionSupport } from './collection-support.ts';
-import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './config.ts';
-import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './data-codec.ts';
-import { HeartBeats } from './heart-beats.ts';
-import { historyStart } from './history-start.ts';
-import { LockResolver } from './lock-resolver.ts';
-import { type ReadView, type Snapshot, ViewReader } from './read-view.ts';
-import { RegionRequests } from './region-requests.ts';
-import { Retries } from './retries.ts';
-import { RetryQueue } from './retry-queue.ts';
-import { SecondaryCommits } from './secondary-commits.ts';
-import { SnapshotHold } from './snapshot-hold.ts';
-import { SnapshotReader } from './snapshot-reader.ts';
-import { TimeBudget, unlessCancelled } from './time-budget.ts';
-import { ClientTransaction, type CollectionCalls, type Transaction, type TransactionBody } from './transaction.ts';
-import { TransactionError, toTransactionError } from './transaction-error.ts';
-import { collectVersions, type GarbageCollectionResult } from './version-collector.ts';
+import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
+import { type BeginOptions, checkBeginOptions, checkMs } from './client/begin-options.ts';
+import { CallTime } from './client/call-time.ts';
+import type { ClientParts } from './client/client-parts.ts';
+import { collectionSupport } from './client/collection-support.ts';
+import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './client/config.ts';
+import { Contention } from './client/contention.ts';
+import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './client/data-codec.ts';
+import { HeartBeats } from './client/heart-beats.ts';
+import { historyStart } from './client/history-start.ts';
+import { LockResolver } from './client/lock-resolver.ts';
+import type { ReadView } from './client/read-view.ts';
+import { RegionRequests } from './client/region-requests.ts';
+import { Reservation } from './client/reservation.ts';
+import { Retries } from './client/retries.ts';
+import { RetryQueue } from './client/retry-queue.ts';
+import { SecondaryCommits } from './client/secondary-commits.ts';
+import { SnapshotHold } from './client/snapshot-hold.ts';
+import { SnapshotReader } from './client/snapshot-reader.ts';
+import type { Transaction, TransactionBody } from './client/transaction.ts';
+import { TransactionError, toTransactionError } from './client/transaction-error.ts';
+import { collectVersions, type GarbageCollectionResult } from './client/version-collector.ts';
+import type { CollectionCallOptions } from './collection/call-options.ts';
+import { ChangeFeeds } from './collection/change-feed.ts';
+import type { CollectionFactory, WholeCollectionFactory } from './collection/collection-calls.ts';
+import type { CollectionParts } from './collection/collection-parts.ts';
+import {
+  type CollectionCalls,
+  type Snapshot,
+  type WholeCollectionCalls,
+  WholeSnapshot,
+  WholeTransaction,
+} from './collection/collection-readers.ts';
+import { CollectionShape, type WholeCollectionOptions } from './collection/collection-shape.ts';
+import { listCollections } from './collection/entry-ranges.ts';
+import { RoutedCollection } from './collection/routed-collection.ts';
+import { IndexKeeper } from './indexes/index-keeper.ts';
+import { QueueActivity } from './queue/queue-activity.ts';
+import type { QueueCalls, QueueFactory } from './queue/queue-calls.ts';
+import { queueCollectionPrefix } from './queue/queue-records.ts';
+import type { QueueOptions, QueueParts } from './queue/queue-store.ts';
+import { StoredQueue } from './queue/stored-queue.ts';
+import { physicalOf, timestampOf } from './timestamp.ts';
+import { TimestampSource } from './timestamp-source.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions extends ClusterReach {
@@ -48,6 +64,8 @@ export interface SnapshotOptions {
   /** How long ago, in milliseconds; now unless given. */
   readonly agoMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** The time of this call, and of each read; the configured time unless given. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Transactions over any keys of a cluster. Every call rejects with a `TransactionError` of a stable `code`. */
@@ -74,7 +92,7 @@ export interface TransactionClient<Data> {
   close(): Promise<void>;
 }
 
-/** A `TransactionClient` with collections, as `createTransactionClient` makes it. */
+/** A `TransactionClient` with collections. */
 export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
   transaction<Result>(
     body: (tx: TransactionBody<Data> & CollectionCalls) => Promise<Result>,
@@ -88,6 +106,16 @@ export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
   collections(options?: CollectionCallOptions): Promise<string[]>;
 }
 
+/** What `createTransactionClient` makes: a client whose collections have indexes and take codecs, and whose transactions reach queues. */
+export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
+  transaction<Result>(
+    body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
+    options?: TransactionOptions,
+  ): Promise<Result>;
+  begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls>;
+  readonly collection: WholeCollectionFactory;
+}
+
 /**
  * A client whose keys and values come back as `encoding` says, as bytes unless given; they can be given as text or as bytes.
  *
@@ -95,31 +123,46 @@ export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
  */
 export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
-): WholeTransactionClient<DataOf<Encoding>> {
+): IndexingClient<DataOf<Encoding>> & QueueCalls {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
+}
+
+/** A client as the layers over collections use it. */
+export interface CollectionClient {
+  readonly parts: CollectionParts;
+  close(): Promise<void>;
+}
+
+/** Makes a client for a store's own work on collections. */
+export function createCollectionClient(options: TransactionClientOptions): CollectionClient {
+  return RoutingTransactionClient.forCollections(options);
 }
 
 const begin = { isolation: true, timeoutMs: true, signal: true } as const;
 const checkOptionsOf = {
   transaction: optionCheck<TransactionOptions>('transaction', { ...begin, attempts: true }),
   begin: optionCheck<BeginOptions>('begin', begin),
-  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, signal: true }),
+  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, signal: true, timeoutMs: true }),
 };
 
 /** The longest that one retry keeps others of the client waiting. */
 const maxTurnMs = 1_000;
 
-class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
-  readonly collection = ((name: string, options?: CollectionOptions) => {
+class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, QueueCalls {
+  readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
-  }) as CollectionFactory;
+  }) as WholeCollectionFactory;
+  readonly queue = ((name: string, options?: QueueOptions) =>
+    new StoredQueue(name, options, this.#queues)) as QueueFactory;
   readonly #entries: CollectionParts;
+  readonly #queues: QueueParts;
   readonly #parts: ClientParts;
   readonly #codec: DataCodec<Data>;
   readonly #routing: Routing;
   readonly #schedulerClient: SchedulerClient;
   readonly #hold: SnapshotHold;
   readonly #retryQueue: RetryQueue;
+  readonly #contention: Contention;
   readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
   #isClosed = false;
 
@@ -128,11 +171,20 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     const config = resolveTransactionConfig(options.config);
     const routingConfig = routingConfigOf(options.routing);
     const routing = createRouting({ ...options, config: routingConfig });
+    let areStoresUpgraded = false;
+    const getAllStores = async () => {
+      const stores = await schedulerClient.getAllStores();
+      areStoresUpgraded = usesHistoryFamily(stores);
+      return stores;
+    };
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
+    const indexes = new IndexKeeper(() => this.#parts);
+    const asideQueue = new RetryQueue(runtime.timers, maxTurnMs);
     this.#codec = codec;
     this.#retryQueue = new RetryQueue(runtime.timers, maxTurnMs);
+    this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
     this.#parts = {
@@ -140,13 +192,15 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
       // Half of the time after which an attempt is given up.
       maxWaitMs: Math.min(1_000, Math.floor(routingConfig.attemptTimeoutMs / 2)),
       heartBeats: new HeartBeats(runtime.timers, config.lockTtlMs),
+      indexes,
       requests,
       resolver,
       secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
-      requireCollections: collectionSupport(schedulerClient, runtime, config.timeoutMs),
+      requireCollections: collectionSupport({ getAllStores }),
+      areStoresUpgraded: () => areStoresUpgraded,
       historyStart: historyStart(schedulerClient),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,
@@ -156,10 +210,39 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     this.#hold = new SnapshotHold(this.#parts);
     this.#entries = {
       ...this.#parts,
+      home: {
+        clusterId: schedulerClient.clusterId,
+        soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
+      },
       turns: this.#retryQueue,
-      feeds: new ChangeFeeds(this.#parts),
+      feeds: new ChangeFeeds(this.#parts, routing.channels),
+      transact: (body, options) => this.#run(body, options),
+      transactAside: (body, options) => this.#run(body, options, asideQueue),
+      snapshotReader: (options) => this.snapshot(options),
+      indexes,
+      requireIndexes: collectionSupport(schedulerClient, 'indexes'),
+    };
+    this.#queues = {
+      runtime,
+      turns: this.#retryQueue,
+      activity: new QueueActivity(),
+      collection: this.collection,
       transact: (body, options) => this.#run(body, options),
     };
+  }
+
+  async queues(options?: CollectionCallOptions): Promise<string[]> {
+    const names = await listCollections(this.#entries, options, queueCollectionPrefix);
+    return names.map((name) => name.slice(queueCollectionPrefix.length)).filter((name) => name !== '');
+  }
+
+  closeQueues(): Promise<void> | undefined {
+    return this.#queues.activity.close();
+  }
+
+  static forCollections(options: TransactionClientOptions): CollectionClient {
+    const client = new RoutingTransactionClient(options, codecOf('bytes'));
+    return { parts: client.#entries, close: () => client.close() };
   }
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
@@ -167,15 +250,16 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
   }
 
   transaction<Result>(
-    body: (tx: TransactionBody<Data> & CollectionCalls) => Promise<Result>,
+    body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
     return this.#run(body, options);
   }
 
   async #run<Result>(
-    body: (tx: ClientTransaction<Data>) => Promise<Result>,
+    body: (tx: WholeTransaction<Data>) => Promise<Result>,
     options: TransactionOptions,
+    retryQueue = this.#retryQueue,
   ): Promise<Result> {
     checkOptionsOf.transaction(options);
     this.#checkOpen();
@@ -183,81 +267,86 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     if (typeof body !== 'function') {
       throw new TransactionError('invalidArgument', `body: must be a function, got ${typeof body}`);
     }
-    const { config, runtime } = this.#parts;
-    const attempts = options.attempts ?? config.maxAttempts;
+    const attempts = options.attempts ?? this.#parts.config.maxAttempts;
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
-    const budget = new TimeBudget(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
-    const { isolation, signal } = options;
+    const { isolation, signal, timeoutMs } = options;
+    const time = new CallTime(this.#parts, { signal, timeoutMs });
+    const reservation = new Reservation(this.#contention, this.#parts);
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
-        const tx = await this.#begin({ isolation, signal, timeoutMs: budget.remainingMs }, attempt, attempts);
+        const call = attempt === 1 ? time : time.renewed();
+        const tx = await this.#begin(options, attempt, attempt < attempts, call, reservation);
         try {
           if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
           const result = await body(tx);
           await tx.commit();
           return result;
         } catch (error) {
-          await tx.rollback().catch(() => {});
+          const rollback = tx.rollback();
+          this.#follow(rollback);
+          await time
+            .renewed()
+            .waitFor('the rollback', () => rollback)
+            .catch(() => {});
           const failure = tx.error;
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(this.#retryQueue.ticket(), this.#parts, budget, isolation !== 'serializable');
-          await retries.after(tx);
-          if (budget.remainingMs <= 0) throw error;
+          retries ??= new Retries(retryQueue.ticket(), this.#parts, time, isolation !== 'serializable');
+          const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
+          if (!isOver() && !reservation.claimRun()) await retries.after(tx);
+          time.heldUpBy(() => failure);
+          if (!isOver()) continue;
+          time.named(failure);
+          throw error;
         }
       }
     } finally {
       retries?.end();
+      reservation.release();
     }
   }
 
-  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & CollectionCalls> {
+  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & WholeCollectionCalls> {
     checkOptionsOf.begin(options);
     this.#checkOpen();
     checkBeginOptions(options);
-    return this.#begin(options, 1);
+    return this.#begin(options, 1, false);
   }
 
-  async snapshot(options: SnapshotOptions = {}): Promise<Snapshot<Data>> {
+  async snapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
     checkOptionsOf.snapshot(options);
-    const { agoMs = 0, signal } = options;
+    const { agoMs = 0, signal, timeoutMs } = options;
     this.#checkOpen();
+    checkMs('timeoutMs', timeoutMs);
     if (!Number.isFinite(agoMs) || agoMs < 0) {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
     }
-    const { config, runtime } = this.#parts;
-    const now = await unlessCancelled(this.#parts.timestamps.next(), signal).catch(rethrow);
+    const { config, timestamps } = this.#parts;
+    const limits = { signal, timeoutMs };
+    const now = await new CallTime(this.#parts, limits).timestamp(timestamps).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
-    return new ViewReader(new SnapshotReader(version, this.#parts), this.#codec, {
+    return new WholeSnapshot(this.#entries.home, new SnapshotReader(version, this.#parts), this.#codec, {
       config,
-      budget: () => {
+      time: () => {
         noteUse();
-        return new TimeBudget(runtime.clock, config, config.timeoutMs, signal);
+        return new CallTime(this.#parts, limits);
       },
-      guard: async (work) => {
-        try {
-          return await work();
-        } catch (error) {
-          throw toTransactionError(error);
-        }
-      },
+      guard: (work) => work().catch(rethrow),
     });
   }
 
-  async collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
-    try {
-      return await collectVersions(this.#parts, this.#schedulerClient, lifetimeMs, signal);
-    } catch (error) {
-      throw toTransactionError(error);
-    }
+  collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
+    return collectVersions(this.#parts, this.#schedulerClient, lifetimeMs, signal).catch(rethrow);
   }
 
   async close(): Promise<void> {
+    const queues = this.closeQueues();
+    if (queues !== undefined) await queues;
     this.#isClosed = true;
     this.#entries.feeds.close();
     this.#hold.close();
@@ -270,21 +359,32 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data> {
     if (this.#isClosed) throw new TransactionError('closed', 'the client is closed');
   }
 
-  /** `attempts` is given for the runs of a closure. */
-  #begin(options: BeginOptions, attempt: number, attempts?: number): Promise<ClientTransaction<Data>> {
-    const { config, runtime, timestamps } = this.#parts;
-    const startMs = runtime.clock.monotonicMs();
-    const budget = new TimeBudget(runtime.clock, config, options.timeoutMs ?? config.timeoutMs, options.signal);
-    return unlessCancelled(timestamps.next(budget), options.signal).then((start) => {
-      const transaction = new ClientTransaction(
-        { start, startMs, attempt, isOneCall: attempts !== undefined, isRepeatable: attempt < (attempts ?? 1) },
-        options,
-        this.#codec,
-        this.#parts,
-      );
+  /** `call` and `reservation` are given for the runs of a closure. */
+  async #begin(
+    options: BeginOptions,
+    attempt: number,
+    isRepeatable: boolean,
+    call?: CallTime,
+    reservation?: Reservation,
+  ): Promise<WholeTransaction<Data>> {
+    const parts = this.#parts;
+    const startMs = parts.runtime.clock.monotonicMs();
+    const time = call ?? new CallTime(parts, options);
+    try {
+      const beginning = {
+        start: await time.timestamp(parts.timestamps),
+        startMs,
+        attempt,
+        call,
+        isRepeatable,
+        reservation,
+      };
+      const transaction = new WholeTransaction(this.#entries.home, beginning, options, this.#codec, parts);
       this.#hold.follow(transaction);
       return transaction;
-    }, rethrow);
+    } catch (cause) {
+      throw time.explain(cause);
+    }
   }
 
   #follow(work: Promise<unknown>): void {

@@ -1,7 +1,7 @@
-// What each write to an entry of a collection does, given the entry as it is.
+// What each write to an entry of a collection does, given the entry as it is. A leader decides by these rules, and so does
+// a client where the collection has indexes.
 import { kvrpcpb } from '@flotilla/protocol';
-import { contentOf, expiryOf, stamped, storedValue } from '../../entry-value.ts';
-import { abortError } from '../key-error.ts';
+import { contentOf, expiryOf, numberIn, stamped, storedValue } from './entry-value.ts';
 
 /** An entry as it is stored, with the timestamps of the write that made it. */
 export interface StoredEntry {
@@ -20,7 +20,6 @@ export interface Ruling {
 export type Rule = (stored: () => StoredEntry | undefined, nowMs: number) => Ruling;
 
 const { EntryOp } = kvrpcpb;
-const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
 
 /** The rule of a client's request. */
 export function ruleOf(request: kvrpcpb.WriteEntryRequest): Rule {
@@ -57,21 +56,18 @@ export function clearingRule(upTo: bigint): Rule {
   };
 }
 
-/** The number in a stored value; `NaN` for any other value. */
-export function numberIn(value: Uint8Array): number {
-  const content = contentOf(value);
-  const text = content.length > 400 ? '' : Buffer.from(content).toString('latin1');
-  return jsonNumber.test(text) ? Number(text) : Number.NaN;
-}
-
 function increment(live: StoredEntry | undefined, by: number, expiresAtMs: number | undefined): Ruling {
   const before = live === undefined ? 0 : numberIn(live.value);
-  if (Number.isNaN(before)) return { answer: { error: abortError("the key's value is not a number") } };
+  if (Number.isNaN(before)) return refusal("the key's value is not a number");
   const number = before + by;
   if (!(Math.abs(number) <= Number.MAX_SAFE_INTEGER)) {
-    return { answer: { error: abortError('the sum would lie beyond ±(2^53 − 1), where numbers are not exact') } };
+    return refusal('the sum would lie beyond ±(2^53 − 1), where numbers are not exact');
   }
   return { write: storedValue(String(number), expiresAtMs), answer: { number } };
+}
+
+function refusal(abort: string): Ruling {
+  return { answer: { error: kvrpcpb.KeyError.create({ abort }) } };
 }
 
 function hasExpired({ value }: StoredEntry, nowMs: number): boolean {

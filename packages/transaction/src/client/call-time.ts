@@ -1,0 +1,150 @@
+import type { CallOptions } from '@flotilla/client';
+import type { RegionCallOptions } from '@flotilla/client/routing';
+import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import { isSchedulerError } from '@flotilla/scheduler-client';
+import type { TimestampSource } from '../timestamp-source.ts';
+import type { TransactionConfig } from './config.ts';
+import { TransactionError, toTransactionError } from './transaction-error.ts';
+
+interface TimeParts {
+  readonly config: Pick<TransactionConfig, 'timeoutMs'>;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+}
+
+/** The time that a request is expected to need at the end of a wait. */
+const lastRequestMs = 50;
+
+/** The pause before a scheduler that could not answer is asked again. */
+const askAgainMs = 200;
+
+const notDone = (limitMs: number): string => `the call was not done within ${Math.round(limitMs)} ms`;
+
+const errors: DeadlineErrors<TransactionError> = {
+  timeout: (limitMs) => new TransactionError('unavailable', notDone(limitMs)),
+  cancelled: (cause) => new TransactionError('cancelled', 'the caller gave up', { cause }),
+};
+
+/** The deadline of a call, which all its requests and waits share. It needs no disposal, because nothing reads its `signal`. */
+export class CallTime extends Deadline<TransactionError> {
+  /** Whether the caller has chosen the time. Only the default time begins anew with the steps of a long call. */
+  readonly isGiven: boolean;
+  /** The options of the call's requests. */
+  readonly options: RegionCallOptions;
+  readonly #parts: TimeParts;
+  readonly #limits: CallOptions;
+  readonly #waitMs: number;
+  #met: Set<bigint> | undefined;
+  #obstacle: (() => TransactionError) | undefined;
+
+  /** `waitMs` limits the wait for locks alone. A `timeoutMs` of 0 waits for no lock, and leaves the requests the default time. */
+  constructor(
+    parts: TimeParts,
+    limits: CallOptions = {},
+    waitMs?: number,
+    startMs = parts.runtime.clock.monotonicMs(),
+  ) {
+    const { signal, timeoutMs: givenMs } = limits;
+    const timeoutMs = Math.max(givenMs || parts.config.timeoutMs, waitMs ?? 0);
+    super(parts.runtime, { signal, startMs, timeoutMs }, errors);
+    this.isGiven = Boolean(givenMs);
+    this.options = { signal, timeoutMs, sinceMs: startMs };
+    this.#parts = parts;
+    this.#limits = limits;
+    this.#waitMs = waitMs ?? givenMs ?? timeoutMs;
+  }
+
+  /** How much longer the call may wait for other transactions. */
+  get waitLeftMs(): number {
+    return Math.max(0, this.#waitMs - this.spentMs);
+  }
+
+  /** Whether a request that is sent now would be cut off by the deadline. */
+  get isTooLateToAsk(): boolean {
+    return this.remainingMs <= Math.min(lastRequestMs, this.limitMs / 10);
+  }
+
+  /** The time for the next step of a call that may be long: the rest of a given time, or the whole default time. */
+  renewed(): CallTime {
+    return this.isGiven ? this : new CallTime(this.#parts, this.#limits);
+  }
+
+  /** The same deadline, with at most `waitMs` from now on for locks. */
+  waitingFor(waitMs: number): CallTime {
+    return new CallTime(this.#parts, this.#limits, Math.min(this.limitMs, this.spentMs + waitMs), this.options.sinceMs);
+  }
+
+  /** Notes that another transaction is in the way; returns whether this is the first time in this call. */
+  meetsFirst(other: bigint): boolean {
+    this.#met ??= new Set();
+    if (this.#met.has(other)) return false;
+    this.#met.add(other);
+    return true;
+  }
+
+  /** @throws {TransactionError} with code `cancelled` once the caller has given up. */
+  throwIfCancelled(): void {
+    const { signal } = this.options;
+    if (signal?.aborted === true) throw errors.cancelled?.(signal.reason);
+  }
+
+  /**
+   * Waits for work that goes on without this call, such as a request that callers share. The work is begun again while the scheduler
+   * cannot answer, because the scheduler's client has shorter limits of its own.
+   *
+   * @param what Completes "it waited for" in the error.
+   */
+  waitFor<T>(what: string, work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      let failure: Error | undefined;
+      const giveUp = (end: TransactionError): void => {
+        reject(end.code === 'cancelled' ? end : this.late(`it waited for ${what}`, failure));
+      };
+      // A timer would let quick work succeed after the deadline, again and again.
+      if (this.ended !== undefined) giveUp(this.ended);
+      const leave = this.onEnd(giveUp);
+      const succeed = (result: T): void => {
+        leave();
+        resolve(result);
+      };
+      const fail = (error: unknown): void => {
+        if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'notBootstrapped')) {
+          failure = error as Error;
+          this.#parts.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
+          return;
+        }
+        leave();
+        reject(error);
+      };
+      work().then(succeed, fail);
+    });
+  }
+
+  /** A timestamp that is later than this moment. */
+  timestamp(source: TimestampSource): Promise<bigint> {
+    return this.waitFor('a timestamp from the scheduler', () => source.next());
+  }
+
+  /** The error for a time that has ended for the given reason. */
+  late(reason: string, cause?: Error): TransactionError {
+    const text = `${notDone(this.limitMs)}: ${reason}${cause === undefined ? '' : ` (${cause.message})`}`;
+    return new TransactionError('unavailable', text, { cause });
+  }
+
+  /** Notes that a lock or a conflict has held the call up until now. In the first half of the time that does not explain a timeout. */
+  heldUpBy(obstacle: () => TransactionError): void {
+    if (this.spentMs >= this.limitMs / 2) this.#obstacle = obstacle;
+  }
+
+  /** The caller's error for a failure. Whichever request the deadline has cut off, the error tells what has used the time up. */
+  explain(cause: unknown): TransactionError {
+    const error = toTransactionError(cause);
+    return error.code === 'unavailable' && this.#obstacle !== undefined ? this.named(this.#obstacle()) : error;
+  }
+
+  /** Names the time in an error's message, if the time is over. */
+  named(error: TransactionError): TransactionError {
+    const text = notDone(this.limitMs);
+    if (this.isTooLateToAsk && !error.message.includes(text)) error.message += `; ${text}`;
+    return error;
+  }
+}

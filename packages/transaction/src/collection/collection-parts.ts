@@ -1,0 +1,26 @@
+import type { ClientParts } from '../client/client-parts.ts';
+import type { RetryQueue } from '../client/retry-queue.ts';
+import type { ClientTransaction, PairReader } from '../client/transaction.ts';
+import type { IndexKeeper } from '../indexes/index-keeper.ts';
+import type { CollectionCallOptions as Options } from './call-options.ts';
+import type { ChangeFeeds } from './change-feed.ts';
+import type { Home } from './collection-home.ts';
+
+/** What the collections of one client share. */
+export interface CollectionParts extends ClientParts {
+  readonly home: Home;
+  /** Lets the client's updates of one key take turns. */
+  readonly turns: RetryQueue;
+  readonly feeds: ChangeFeeds;
+  readonly transact: <Result>(
+    body: (tx: ClientTransaction<unknown>) => Promise<Result>,
+    options: Options & { readonly attempts?: number },
+  ) => Promise<Result>;
+  /** As `transact`, but retries wait in a queue of their own, since the caller may hold its turn in `turns`. */
+  readonly transactAside: CollectionParts['transact'];
+  /** A reader of a new snapshot, whose versions are kept while it is used. */
+  readonly snapshotReader: (options: Options) => Promise<PairReader>;
+  readonly indexes: IndexKeeper;
+  /** As `requireCollections`, for indexes. */
+  readonly requireIndexes: ClientParts['requireCollections'];
+}

@@ -1,0 +1,92 @@
+import type { Runtime } from '@flotilla/runtime';
+import type { RetryTicket } from '../client/retry-queue.ts';
+import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
+import type { Collection, WholeCollectionFactory } from '../collection/collection-calls.ts';
+import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { WholeTransaction } from '../collection/collection-readers.ts';
+import { CollectionShape, type WholeCollectionOptions } from '../collection/collection-shape.ts';
+import type { QueueActivity } from './queue-activity.ts';
+import { type QueueCollections, QueueEdit } from './queue-edit.ts';
+import { prefixOf, queueCollectionPrefix } from './queue-records.ts';
+
+/** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
+export type QueueOptions = Omit<WholeCollectionOptions, 'keys'>;
+
+type EditOptions = CollectionCallOptions & { readonly attempts?: number };
+
+/** What the queues of one client share. */
+export interface QueueParts extends Pick<CollectionParts, 'runtime' | 'turns'> {
+  readonly activity: QueueActivity;
+  readonly collection: WholeCollectionFactory;
+  readonly transact: <Result>(
+    body: (tx: WholeTransaction<unknown>) => Promise<Result>,
+    options: EditOptions,
+  ) => Promise<Result>;
+}
+
+/** With its prefix this is the longest name of a collection. */
+const maxNameLength = 122;
+/** One in this many transactions folds the records of counts. Chance serves also where every process adds a single job. */
+const transactionsPerFold = 64;
+
+/** One client's way to the records of one queue. */
+export class QueueStore<Value> implements QueueCollections {
+  readonly name: string;
+  readonly runtime: Runtime;
+  readonly records: Collection<string>;
+  readonly values: Collection<Uint8Array>;
+  /** Encodes and decodes the values of jobs. */
+  readonly shape: CollectionShape<Value, string>;
+  readonly #parts: QueueParts;
+  #isFolding = false;
+
+  /** @throws {TransactionError} with code `invalidArgument`. */
+  constructor(name: string, options: QueueOptions | undefined, parts: QueueParts) {
+    if (typeof name !== 'string' || name === '' || [...name.slice(0, 1_000)].length > maxNameLength) {
+      throw invalid(`name: a queue's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
+    }
+    checkOptions('queue', options, { values: true, schema: true });
+    const collectionName = queueCollectionPrefix + name;
+    this.name = name;
+    this.runtime = parts.runtime;
+    this.shape = new CollectionShape(collectionName, options);
+    this.records = parts.collection(collectionName, { values: 'text' });
+    this.values = parts.collection(collectionName, { values: 'bytes' });
+    this.#parts = parts;
+  }
+
+  /** Runs steps in a transaction of their own. */
+  edit<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}): Promise<Result> {
+    return this.#parts.transact(async (tx) => steps(new QueueEdit(this, tx)), options);
+  }
+
+  /** @throws {TransactionError} with code `invalidArgument` for a value that is missing, or of another kind. */
+  decode(id: string, content: Uint8Array | undefined): Value {
+    const key = this.shape.storedKey(prefixOf.job + id);
+    if (content === undefined) throw invalid(`${this.shape.describe(key)}: the job's value was deleted`);
+    return this.shape.decodeContent(key, content);
+  }
+
+  /** Lets the workers of one client take their jobs in turns, so that they do not conflict. */
+  async awaitTurn(): Promise<RetryTicket> {
+    const ticket = this.#parts.turns.ticket();
+    await ticket.awaitTurn([this.shape.storedKey(prefixOf.due)]);
+    return ticket;
+  }
+
+  onCounted(): void {
+    if (this.#isFolding || this.runtime.random.integer(0, transactionsPerFold) > 0) return;
+    this.#isFolding = true;
+    this.#parts.activity.follow(this.#fold());
+  }
+
+  async #fold(): Promise<void> {
+    try {
+      while (await this.edit((edit) => edit.foldCounts(), { attempts: 1 }));
+    } catch (error) {
+      // After a conflict another client has done the work.
+      this.runtime.logger.debug('the counts of a queue are left for a later fold', { error });
+    }
+    this.#isFolding = false;
+  }
+}

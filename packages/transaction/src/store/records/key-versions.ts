@@ -1,0 +1,185 @@
+import { assert } from '@flotilla/runtime';
+import { clusterKeyOf, versionKeyOf } from '../../key-encoding.ts';
+import type { KnownKey } from '../memory/known-keys.ts';
+import type { RecordReader } from '../region-storage.ts';
+import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';
+import type { RecordChanges } from './record-changes.ts';
+import { kindOf, type Newest } from './write-record.ts';
+
+/** Moving a write record of this size to the history costs clearly more room than the rest of a deletion does. */
+const bulkyRecordBytes = 256;
+
+/** What a store knows about the places of versions. */
+export interface VersionPlaces {
+  /** Whether every store can read heads that are no pointers. */
+  readonly hasHistoryFamily: boolean;
+  /** The write record of a known key's newest commit, if the store has that in memory. */
+  knownWrite?(known: KnownKey): Uint8Array | undefined;
+}
+
+/**
+ * Reads and writes one key's head and write records, wherever they lie (`head-record.ts`). Used for one step, whose own changes of the head
+ * and the newest record it remembers.
+ *
+ * A garbage collection looks only at keys that have a record in the history. So a head takes in only a put, or the delete that replaces
+ * a put: any other version is garbage without leaving such a record.
+ */
+export class KeyVersions {
+  readonly #key: Uint8Array;
+  readonly #reader: RecordReader;
+  readonly #places: VersionPlaces;
+  #encodedKey: Uint8Array | undefined;
+  #known: KnownKey | undefined;
+  #newest: Newest | undefined;
+  #form: HeadForm = 'pointer';
+  #newestRecord: Uint8Array | undefined;
+  /** The write record of the newest commit, if that had to be read from the database. */
+  loadedRecord: Uint8Array | undefined;
+
+  constructor(key: Uint8Array, reader: RecordReader, places: VersionPlaces, known?: KnownKey) {
+    this.#key = key;
+    this.#reader = reader;
+    this.#places = places;
+    this.#known = known;
+    if (known !== undefined) this.#begin(known, known.form);
+  }
+
+  get clusterKey(): Uint8Array {
+    this.#encodedKey ??= clusterKeyOf(this.#key);
+    return this.#encodedKey;
+  }
+
+  /** Whether `newest` and `form` need no read. */
+  get hasHead(): boolean {
+    return this.#newest !== undefined;
+  }
+
+  get newest(): Newest {
+    return this.#newest ?? this.#readHead();
+  }
+
+  get form(): HeadForm {
+    if (this.#newest === undefined) this.#readHead();
+    return this.#form;
+  }
+
+  /** Whether the next commit copies a long record from the head to the history. */
+  get isBulky(): boolean {
+    return this.form === 'full' && this.#recordInHead().length >= bulkyRecordBytes;
+  }
+
+  /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
+  recordAt(at: bigint): Uint8Array | undefined {
+    if (at !== this.newest.commit) return readVersion(this.#reader, this.clusterKey, this.#form, at);
+    this.#newestRecord ??= this.#known && this.#places.knownWrite?.(this.#known);
+    if (this.#newestRecord !== undefined) return this.#newestRecord;
+    this.loadedRecord =
+      this.#form === 'full'
+        ? decodeHead(this.#reader.get('write', this.clusterKey)).write
+        : readVersion(this.#reader, this.clusterKey, this.#form, at);
+    this.#newestRecord = this.loadedRecord;
+    return this.#newestRecord;
+  }
+
+  /** Adds a commit that is later than all others. `replacesRollback` tells that a record lies at its timestamp already. */
+  append(changes: RecordChanges, commit: bigint, record: Uint8Array, replacesRollback: boolean): void {
+    const { rollback } = this.newest;
+    const kind = kindOf(record);
+    // The engine gives back the space of deleted records, and would not notice that a head has shrunk.
+    if (kind === 'delete' && this.isBulky) this.deleteHead(changes);
+    const replaced = this.#form === 'full' ? this.#leaveHead(changes) : undefined;
+    const fitsHead = kind === 'put' || (kind === 'delete' && replaced !== undefined && kindOf(replaced) === 'put');
+    if (fitsHead && !replacesRollback && this.#mayBeFull) this.#form = 'full';
+    else this.put(changes, commit, record);
+    this.#newest = { commit, rollback };
+    this.#newestRecord = record;
+    this.putHead(changes);
+  }
+
+  /** Writes a record outside the head, in the place of the one at its timestamp if there is one. */
+  put(changes: RecordChanges, at: bigint, record: Uint8Array): void {
+    if (at === this.newest.commit) {
+      this.#newestRecord = record;
+      if (this.#form === 'full') {
+        this.#form = 'bare';
+        this.putHead(changes);
+      }
+    }
+    const key = versionKeyOf(this.clusterKey, at);
+    changes.put(this.#familyOf(key), key, record);
+  }
+
+  /** Writes the head with other timestamps. A version that is no longer the newest moves to the history. */
+  setNewest(changes: RecordChanges, newest: Newest): void {
+    if (newest.commit !== this.newest.commit) {
+      if (this.#form === 'full') this.#leaveHead(changes);
+      this.#newestRecord = this.#known = undefined;
+    }
+    this.#newest = newest;
+    this.putHead(changes);
+  }
+
+  /** Forgets the version that is in the head, without a trace. */
+  dropNewest(): void {
+    this.#newest = { commit: 0n, rollback: this.newest.rollback };
+    this.#newestRecord = this.#known = undefined;
+    this.#form = 'bare';
+  }
+
+  /** Moves the newest version into the head if it is a put. This converts a key of the former layout. */
+  promote(changes: RecordChanges): void {
+    const { commit } = this.newest;
+    const record = this.#form !== 'full' && this.#mayBeFull && commit > 0n ? this.recordAt(commit) : undefined;
+    if (record === undefined || kindOf(record) !== 'put') return;
+    const key = versionKeyOf(this.clusterKey, commit);
+    changes.delete(this.#familyOf(key), key);
+    this.#form = 'full';
+    this.putHead(changes);
+  }
+
+  putHead(changes: RecordChanges): void {
+    const { commit, rollback } = this.newest;
+    const write = this.#form === 'full' ? this.#recordInHead() : undefined;
+    changes.put('write', this.clusterKey, encodeHead({ commit, rollback, form: this.#form, write }));
+  }
+
+  deleteHead(changes: RecordChanges): void {
+    changes.delete('write', this.clusterKey);
+  }
+
+  get #mayBeFull(): boolean {
+    return this.#form !== 'pointer' || this.#places.hasHistoryFamily;
+  }
+
+  #readHead(): Newest {
+    const head = decodeHead(this.#reader.get('write', this.clusterKey));
+    this.#newestRecord = this.loadedRecord = head.write;
+    this.#begin(head, head.form);
+    return head;
+  }
+
+  /** A key without versions has nothing to convert. */
+  #begin(newest: Newest, form: HeadForm): void {
+    const isEmpty = form === 'pointer' && newest.commit === 0n && newest.rollback === 0n;
+    this.#newest = newest;
+    this.#form = isEmpty && this.#places.hasHistoryFamily ? 'bare' : form;
+  }
+
+  /** Moves the head's version to the history, and returns its record. */
+  #leaveHead(changes: RecordChanges): Uint8Array {
+    const record = this.#recordInHead();
+    changes.put('history', versionKeyOf(this.clusterKey, this.newest.commit), record);
+    this.#form = 'bare';
+    return record;
+  }
+
+  #recordInHead(): Uint8Array {
+    const record = this.recordAt(this.newest.commit);
+    assert(record !== undefined, 'a full head has a write record');
+    return record;
+  }
+
+  #familyOf(versionKey: Uint8Array): 'write' | 'history' {
+    return this.#form === 'pointer' || this.#reader.get('write', versionKey) !== undefined ? 'write' : 'history';
+  }
+}
