@@ -1,5 +1,6 @@
 import { styleText } from 'node:util';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
+import { certificatePlaceOf } from './etcd/peer-options.ts';
 import type { StorageNode } from './storage-node.ts';
 
 /** The banner printed once the node is up: its addresses, and commands to try next. */
@@ -8,7 +9,8 @@ export function bannerOf(node: StorageNode, config: StorageNodeConfig, version: 
     showsColour ? styleText(format, text, { validateStream: false }) : text;
   const { addresses } = node;
   const where = node.hasScheduler ? 'inside this process' : 'another process';
-  const scheme = config.certs === undefined ? 'http' : 'https';
+  const place = certificatePlaceOf(config);
+  const scheme = place === undefined ? 'http' : 'https';
   const rows = [
     ['data', config.dataDir, `cluster ${node.clusterId}, store ${node.storeId}`],
     ['clients', addresses.grpc, config.coordination === 'on' ? 'gRPC, and etcd’s clients' : 'gRPC'],
@@ -19,7 +21,7 @@ export function bannerOf(node: StorageNode, config: StorageNodeConfig, version: 
   ];
   const width = Math.max(...rows.map((row) => row[1]!.length));
   const isDefault = addresses.scheduler === defaultStorageNodeConfig.schedulerListen;
-  const certs = config.certs === undefined ? '' : ` --certs ${config.certs}`;
+  const certs = place === undefined ? '' : ` --certs ${place.directory}`;
   const flag = `${certs}${isDefault ? '' : ` --scheduler ${addresses.scheduler}`}`;
   return [
     '',

@@ -17,7 +17,9 @@ import {
 } from '@flotilla/program';
 import * as z from 'zod';
 import { etcdClientSchema, etcdClientViolations } from './etcd/client-options.ts';
+import { etcdPeerSchema, etcdPeerViolations, hasPeerFiles } from './etcd/peer-options.ts';
 import { retentionOf } from './history-retention.ts';
+import { tlsLimitSchema, tlsLimitViolations } from './tls-limits.ts';
 
 /** The schema of the options. Its keys are the options' names in configuration files. */
 export const storageNodeSchema = z.object({
@@ -27,6 +29,7 @@ export const storageNodeSchema = z.object({
   console: z.enum(['on', 'read-only', 'off'], { error: 'expected on, read-only or off' }).optional(),
   advertise: dialAddress.optional(),
   ...protectionSchema,
+  ...tlsLimitSchema,
   ...siteSchema,
   scheduler: dialAddress.optional(),
   join: dialAddresses.optional(),
@@ -42,6 +45,7 @@ export const storageNodeSchema = z.object({
     .regex(/^3\.\d{1,3}\.\d{1,3}$/, { error: 'expected a version such as 3.5.24' })
     .optional(),
   ...etcdClientSchema,
+  ...etcdPeerSchema,
   etcdProgressIntervalMs: wholeNumber(100, 86_400_000).optional(),
   renewal: z.enum(['on', 'off'], { error: 'expected on or off' }),
   versionLifetimeMs: wholeNumber(1_000, 31_536_000_000),
@@ -77,9 +81,10 @@ export const storageNodeSchema = z.object({
  *   this machine reaches them.
  * - `advertise`: where other stores and clients reach `listen`, if elsewhere.
  * - `certs`, `insecure`: one of them is needed where other machines can connect.
+ * - `tlsMinVersion`, `tlsMaxVersion`, `tlsCipherSuites`: what TLS may use on every port, with etcd's names.
  * - `allowHosts`, `allowOrigins`: further names under which HTTP requests are accepted, and sites whose pages may make them; lists with commas.
  * - `join`: addresses of a cluster, nodes' or schedulers', with commas between them. The node becomes one of the cluster's, and while the
- *   scheduler has fewer than three members, it runs one. Empty nodes that all have the same list, themselves included, found the cluster.
+ *   scheduler has too few members, it runs one. Empty nodes that all have the same list, themselves included, found the cluster.
  * - `scheduler`: the cluster's scheduler, where that runs in processes of its own. With neither, the node begins a cluster, with the
  *   first member of its scheduler inside, also served at `schedulerListen`, for `maxPeerCount` replicas of each region.
  * - `coordination`: whether the cluster has a coordination machine, in a region of its own. The same on all its nodes, from the
@@ -91,6 +96,7 @@ export const storageNodeSchema = z.object({
  * - `etcdListen`, `etcdMetricsListen`: URLs with commas, at which only etcd's clients, or only their monitors, are served. `etcdName` and
  *   `etcdAdvertise` are what etcd's member list shows of the node.
  * - `etcdCertFile`, `etcdKeyFile`, `etcdTrustedCaFile`, `etcdClientCertAuth`: the TLS of those URLs, as etcd's options of these names.
+ * - `etcdPeer…`: the peer certificate of an etcd member, which takes the place of `certs`, and who else counts as a node.
  * - `etcdVersion`: the version of etcd that the node reports, by which clients decide what they use.
  * - `etcdProgressIntervalMs`: how often an idle watch of etcd's clients is told the revision, if it asked for that.
  * - `renewal`: whether a node gives up a damaged store, or a damaged member of the scheduler, and gets the data anew from its cluster.
@@ -228,7 +234,8 @@ function contradictions(config: StorageNodeConfig): OptionViolation[] {
     ] as const
   ).map((option) => [option as 'listen' | 'http' | 'schedulerListen', config[option as 'listen']] as const);
   const reachable = { program: 'flotilla-node', listeners: Object.fromEntries(listeners), advertise: config.advertise };
-  violations.push(...protectionViolations(config, reachable), ...etcdClientViolations(config));
+  if (!hasPeerFiles(config)) violations.push(...protectionViolations(config, reachable));
+  violations.push(...etcdClientViolations(config), ...etcdPeerViolations(config), ...tlsLimitViolations(config));
   for (const [position, [option, where]] of listeners.entries()) {
     const taken = listeners.slice(0, position).find(([, other]) => other === where && portOf(where) !== 0);
     if (taken !== undefined) refuse(option, `is the same address as ${taken[0]}`);

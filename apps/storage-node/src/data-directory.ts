@@ -1,6 +1,7 @@
 import { readdir, realpath } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { hasFormerMarker } from '@flotilla/engine';
 import { keepPrivate, makeWritable } from '@flotilla/program';
 import { type DirectoryIdentity, formatVersion, type Marker, readMarker, updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
@@ -16,6 +17,7 @@ import { NodeError } from './node-error.ts';
  * snapshots/   snapshots of regions, being sent and received
  * scheduler/   the database of the scheduler's member, where one runs inside the node
  * MEMBERS      where the other members of the scheduler are; MEMBERS.copy is the same
+ * FORCED       the last start had etcd's --force-new-cluster
  * history/     what the console shows of the last hours; may be missing
  * set-aside/   the files of a damaged store, for a while after its renewal
  * ```
@@ -47,11 +49,28 @@ export interface DataDirectory {
  * @throws {NodeError} `directoryNotWritable`, `otherVersion` or `damagedData`; nothing is changed then.
  */
 export async function openDataDirectory(dataDir: string): Promise<DataDirectory> {
+  const directory = await findDataDirectory(dataDir, writeFirstMarker);
+  await keepPrivate(directory.path);
+  return directory;
+}
+
+/**
+ * Describes the directory as `openDataDirectory` will find it once a directory of an earlier `open()` is taken over, and writes no marker.
+ *
+ * @throws {NodeError} as `openDataDirectory` does.
+ */
+export function inspectDataDirectory(dataDir: string): Promise<DataDirectory> {
+  return findDataDirectory(dataDir, async (path) => ({ format: formatVersion, isEmbedded: hasFormerMarker(path) }));
+}
+
+async function findDataDirectory(
+  dataDir: string,
+  withoutMarker: (path: string) => Promise<Marker>,
+): Promise<DataDirectory> {
   const path = resolve(dataDir);
   await makeWritable(path, (message, options) => new NodeError('directoryNotWritable', message, options));
   const found = await readMarker(path);
-  const marker = found?.marker ?? (await writeFirstMarker(path));
-  await keepPrivate(path);
+  const marker = found?.marker ?? (await withoutMarker(path));
   // A symbolic link may be pointed elsewhere while the node runs.
   const realPath = await realpath(path);
   const inside = (name: string): string => join(realPath, name);

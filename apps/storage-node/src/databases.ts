@@ -73,7 +73,7 @@ export async function openDatabases(
 }
 
 /**
- * Brings the marker to the present format, so that earlier versions refuse the directory before any value in it has a checksum. The
+ * Brings the marker to the present format, so that earlier versions refuse the directory before it holds anything that they would misread. The
  * database is open meanwhile, as those versions open it, because only its lock shows that none of them runs here.
  */
 async function upgradeMarker(directory: DataDirectory, mayBeNew: boolean): Promise<void> {
@@ -88,12 +88,11 @@ async function upgradeMarker(directory: DataDirectory, mayBeNew: boolean): Promi
 /** Names why a store's databases cannot be opened or locked. */
 export function nameOpenFailure(directory: DataDirectory, cause: unknown): NodeError {
   const error = toPartError('store', `cannot open the data directory ${directory.path}`, cause, directory.identity);
-  if (error.code === 'directoryInUse') {
-    return new NodeError(
-      'directoryInUse',
-      `${directory.path} is in use by another process; stop it, or give this node a --data-dir of its own`,
-      { cause },
-    );
-  }
-  return error;
+  return error.code === 'directoryInUse' ? directoryInUse(directory, cause) : error;
+}
+
+/** The refusal of a directory whose lock another process holds. */
+export function directoryInUse({ path }: DataDirectory, cause: unknown): NodeError {
+  const message = `${path} is in use by another process; stop it, or give this node a --data-dir of its own`;
+  return new NodeError('directoryInUse', message, { cause });
 }

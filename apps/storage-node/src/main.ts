@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
 import {
   type CommandLine,
   createProgramLogger,
@@ -16,11 +17,14 @@ import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
+import { saveMemoryWhileIdle } from './idle-memory.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
 import { startStorageNode } from './start-storage-node.ts';
 import type { StorageNode } from './storage-node.ts';
 import { storageNodeProgram } from './storage-node-program.ts';
+import { notifierOf } from './systemd/notify-socket.ts';
+import { StartReport } from './systemd/start-report.ts';
 
 // The one module of this program that owns the process: its streams, its signals and its exit code.
 
@@ -73,9 +77,11 @@ const isTty = (destination ?? process.stdout).isTTY === true;
 const hasColour = showsColour(isTty, process.env);
 const isPretty = isPrettyLog(config, isTty);
 const logger = createProgramLogger(config, { isTerminal: isTty, showsColour: hasColour, destination });
-for (const variable of etcd?.ignored ?? []) logger.warn('a variable is no option, and is ignored', { variable });
+for (const warning of etcd?.warnings ?? []) logger.warn(warning);
 routeGrpcLogs(logger);
 const runtime = createSystemRuntime({ logger });
+const notifySocket = process.platform === 'linux' ? process.env['NOTIFY_SOCKET'] : undefined;
+const systemd = notifySocket ? new StartReport(notifierOf(notifySocket), runtime) : undefined;
 const starting = new AbortController();
 let started: Promise<StorageNode> | undefined;
 let outcome: ExitCode = exitCode.stopped;
@@ -99,6 +105,7 @@ const requestStop = stopOnRequest(process, {
     if (error !== undefined) outcome = refuse(toNodeError('an unexpected error', error));
     if (signal !== undefined) logger.info('stopping; a second signal forces', { signal });
     starting.abort();
+    void systemd?.stopping();
     // A start that was given up, or has failed, has let go of everything itself.
     const node = await started?.catch(() => undefined);
     await node?.close();
@@ -110,13 +117,23 @@ const requestStop = stopOnRequest(process, {
 try {
   // Only what was started by another Node program has a channel to it, as the nodes of a playground have.
   const playground = process.send === undefined ? undefined : new PlaygroundLink(process, portOf(config.http));
-  const ports = etcd === undefined ? {} : { withoutHttp: !etcd.hasHttp, withoutSchedulerPort: true };
-  started = startStorageNode(config, runtime, { version, signal: starting.signal, playground, ...ports });
+  const ports =
+    etcd === undefined ? {} : { withoutHttp: !etcd.hasHttp, withoutSchedulerPort: true, holdsAllData: true };
+  started = startStorageNode(config, runtime, {
+    version,
+    signal: starting.signal,
+    playground,
+    onWait: systemd?.onWait,
+    forceNewCluster: etcd?.forceNewCluster,
+    ...ports,
+  });
+  void systemd?.follow(started, starting.signal);
   const node = await started;
   // Test frameworks wait for these words of etcd's.
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
   else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));
   else logger.info('the node is ready', { ...node.addresses, clusterId: node.clusterId, storeId: node.storeId });
+  saveMemoryWhileIdle({ v8Version: process.versions.v8, cpuMs, setV8Flag: setFlagsFromString }, runtime.timers);
   outcome = refuse(await node.failed);
   requestStop();
 } catch (error) {
@@ -124,6 +141,11 @@ try {
     outcome = refuse(toNodeError('the node cannot start', error));
     process.exit(outcome);
   }
+}
+
+function cpuMs(): number {
+  const { system, user } = process.cpuUsage();
+  return (system + user) / 1_000;
 }
 
 /** Reports why the node stops, as one readable line or as a JSON log line. The stack is included only where it helps. */

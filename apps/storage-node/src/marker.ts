@@ -6,7 +6,8 @@ import type { RenewalRecord } from '@flotilla/server';
 import { NodeError } from './node-error.ts';
 
 /**
- * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. Both are
+ * 5: transactions' keys may have their newest version in their head, and the others in the family `history`.
+ * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. All are
  * taken over when they are opened. In 1 users' keys stood without their prefix, where nobody would look for them.
  */
 export const formatVersion: number = nodeFormats.latest;
@@ -37,13 +38,21 @@ export interface Marker extends DirectoryIdentity {
   readonly hasFormerLog?: boolean | undefined;
   /** Set in a directory of `open()` until a node has started on it. Its databases exist, although no store is named. */
   readonly isEmbedded?: boolean | undefined;
+  /** How many nodes have founded the cluster together. Set until this node has seen the cluster replicated. */
+  readonly foundingNodes?: number | undefined;
   readonly renewal?: StoreRenewal | undefined;
-  /** Set once the directory must never serve again. */
+  /** Set once the directory must never serve again as it is. */
   readonly retirement?: Retirement | undefined;
+  /** With the retirement `rival`, the other cluster. `flotilla recover` gives that one up if it is run on this directory. */
+  readonly rivalClusterId?: number | undefined;
 }
 
-/** `givenUp`: `flotilla recover` has replaced the store's cluster. `secondCluster`: the store has founded a cluster at an address of another. */
-export type Retirement = 'givenUp' | 'secondCluster';
+/**
+ * - `givenUp`: `flotilla recover` has replaced the store's cluster.
+ * - `secondCluster`: the store has founded a cluster at an address of another.
+ * - `rival`: at its start the node has met a cluster that another recovery has made from the same origin.
+ */
+export type Retirement = 'givenUp' | 'secondCluster' | 'rival';
 
 /**
  * Reads the marker of a directory; `undefined` if there is none. `isFromCopy` tells that only its copy is whole.

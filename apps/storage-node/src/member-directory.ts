@@ -1,17 +1,21 @@
-import type { Runtime } from '@flotilla/runtime';
+import type { flotillapb } from '@flotilla/protocol';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import { type Invitation, nodeMemberName } from '@flotilla/scheduler';
 import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import type { KnownMembers } from '@flotilla/server';
 
 /** How long an answer serves further askers. */
 const freshMs = 500;
+/** How long an asker waits for a fresh answer. Two nodes without members may be asking each other, and a member may hang. */
+const patienceMs = 1_000;
 
-/** Tracks the scheduler's members for a node that does not run one, or whose member was removed. */
+/** A node's questions about the scheduler's members, for the times when it runs none, or when its member has no leader. */
 export class MemberDirectory {
   readonly #runtime: Runtime;
   readonly #scheduler: Pick<SchedulerClient, 'clusterId' | 'endpoints'>;
   readonly #ownAddress: string;
   readonly #closing = new AbortController();
-  #client: OperatorClient | undefined;
+  #client: Promise<OperatorClient> | undefined;
   #latest: KnownMembers | undefined;
   #latestAtMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<KnownMembers> | undefined;
@@ -29,13 +33,35 @@ export class MemberDirectory {
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = undefined;
     });
-    return this.#asking.catch(() => this.#latest);
+    using patience = new Deadline(this.#runtime, { timeoutMs: patienceMs });
+    return await untilAborted(this.#asking, patience.signal).catch(() => this.#latest);
+  }
+
+  /** The members as the leader sees them. @throws {SchedulerError} */
+  async listMembers(signal: AbortSignal): Promise<readonly flotillapb.MemberInfo[]> {
+    return (await untilAborted(this.#reach(), signal)).listMembers(signal);
+  }
+
+  /** Offers the leader a member in this node; `undefined` if none is wanted. @throws {SchedulerError} */
+  async offerMember(signal: AbortSignal): Promise<Invitation | undefined> {
+    const client = await untilAborted(this.#reach(), signal);
+    const offer = { name: nodeMemberName, address: this.#ownAddress, ifNeeded: true };
+    const { memberId, members } = await client.addMember(offer, signal);
+    return memberId === 0 ? undefined : { clusterId: client.clusterId, memberId, members };
   }
 
   async close(): Promise<void> {
     this.#closing.abort(new Error('the node is closing'));
     await this.#asking?.catch(() => {});
-    await this.#client?.close();
+    await (await this.#client?.catch(() => undefined))?.close();
+  }
+
+  #reach(): Promise<OperatorClient> {
+    this.#client ??= this.#connect().catch((error: unknown) => {
+      this.#client = undefined;
+      throw error;
+    });
+    return this.#client;
   }
 
   async #connect(): Promise<OperatorClient> {
@@ -48,15 +74,10 @@ export class MemberDirectory {
   }
 
   async #ask(): Promise<KnownMembers> {
-    this.#client ??= await this.#connect();
-    const {
-      formerClusterIds = [],
-      leader,
-      members,
-      timestampLeadMs,
-    } = await this.#client.getMembers(this.#closing.signal);
+    const client = await this.#reach();
+    const { formerClusterIds = [], leader, members, timestampLeadMs } = await client.getMembers(this.#closing.signal);
     this.#latest = {
-      clusterId: this.#client.clusterId,
+      clusterId: client.clusterId,
       leader,
       members,
       ancestry: { formerClusterIds },

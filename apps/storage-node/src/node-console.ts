@@ -5,6 +5,7 @@ import { hostOf, isLoopback, type Runtime } from '@flotilla/runtime';
 import { findLostMajority, OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { createLocalStore, defaultServerConfig } from '@flotilla/server';
 import type { CleanupStack } from './cleanup-stack.ts';
+import type { ClusterLook } from './cluster-look.ts';
 import type { StorageNodeConfig } from './config.ts';
 import type { DataDirectory } from './data-directory.ts';
 import type { PlaygroundLink } from './playground-link.ts';
@@ -50,7 +51,12 @@ export class NodeConsole {
   }
 
   /** Shows the cluster from now on. */
-  join({ damage, store, transactions }: ServingStore, link: SchedulerLink, history: StoreHistory): void {
+  join(
+    { damage, store, transactions }: ServingStore,
+    link: SchedulerLink,
+    history: StoreHistory,
+    look: ClusterLook,
+  ): void {
     const { runtime, cleanup } = this.#parts;
     // It uses the store and the scheduler, and so ends before them.
     cleanup.push('the console', () => this.pages.close());
@@ -67,6 +73,7 @@ export class NodeConsole {
         return OperatorClient.connect({ endpoints: currentEndpoints(link), runtime, signal, config });
       },
       findLostMajority: (signal) => findLostMajority(currentEndpoints(link), runtime, signal),
+      tolerance: (hasChanged) => look.tolerance(hasChanged),
       localStore: createLocalStore(store, defaultServerConfig, transactions),
       history,
     };

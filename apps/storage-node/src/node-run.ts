@@ -1,3 +1,5 @@
+import type { EngineReader } from '@flotilla/engine';
+import { isDirectoryLocked } from '@flotilla/engine';
 import type { RaftStore } from '@flotilla/raftstore';
 import { Deadline, type Runtime } from '@flotilla/runtime';
 import { AccessList } from '@flotilla/security';
@@ -19,11 +21,15 @@ import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import { ClusterGuard } from './cluster-guard.ts';
+import { ClusterLook } from './cluster-look.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
-import { openDataDirectory, recordIdentity } from './data-directory.ts';
-import { openDatabases } from './databases.ts';
+import { type DataDirectory, inspectDataDirectory, openDataDirectory, recordIdentity } from './data-directory.ts';
+import { directoryInUse, openDatabases } from './databases.ts';
 import { refuseJoining, takeOverEmbedded } from './embedded-directory.ts';
 import { openClientPorts } from './etcd/client-ports.ts';
+import { forceNewCluster, forgetForcing } from './etcd/force-new-cluster.ts';
+import { withStandby } from './etcd/standby.ts';
+import { Founding } from './founding.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { damageReportOf } from './healing/damage-report.ts';
 import { DamageWatch, type RunEnd } from './healing/damage-watch.ts';
@@ -36,8 +42,11 @@ import { markerPath, updateMarker } from './marker.ts';
 import { NodeConsole, overhear } from './node-console.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
+import { registerQueueMetrics } from './queue-metrics.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
+import { checkFirstStart } from './start-checks.ts';
+import type { WaitListener } from './start-wait.ts';
 import type { NodeAddresses } from './storage-node.ts';
 import { openStore, type ServingStore } from './store.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
@@ -53,8 +62,11 @@ export interface RunOptions {
   readonly playground?: PlaygroundLink | undefined;
   readonly withoutHttp?: boolean | undefined;
   readonly withoutSchedulerPort?: boolean | undefined;
+  readonly holdsAllData?: boolean | undefined;
+  readonly forceNewCluster?: boolean | undefined;
   /** Gives up starting. */
   readonly signal: AbortSignal;
+  readonly onWait?: WaitListener | undefined;
   readonly probe: ReadinessProbe;
   readonly healing: HealingState;
   /** The metrics of the process, whose collection cannot be stopped and so is begun only once. */
@@ -85,7 +97,7 @@ interface StartContext extends RunOptions {
 }
 
 /**
- * Opens a node's directory, its databases, its servers, its way to the scheduler and its store. On the way it heals the damage that
+ * Opens a node's ports, its directory, its databases, its way to the scheduler and its store. On the way it heals the damage that
  * `healing` knows of.
  *
  * @throws {FoundDamage} for further damage, or another error; what had been opened by then is closed again.
@@ -118,38 +130,44 @@ export async function startRun(options: RunOptions): Promise<NodeRun> {
 }
 
 async function start(context: StartContext): Promise<NodeRun> {
-  const { clusterAddresses, config, runtime, cleanup, healing, registry, probe, watch } = context;
+  const { config, runtime, cleanup, healing, registry, probe, watch } = context;
   const { clock, logger } = runtime;
   const observe = registerCallMetrics(registry);
-  const { guard, members, steps } = await openDirectory(context);
-  const early =
-    healing.damage.store === undefined
-      ? await openDatabases(steps.directory, cleanup, runtime, context.signal)
-      : undefined;
+  const found = await inspectDataDirectory(config.dataDir);
+  refuseJoining(found, config);
+  const guard = new ClusterGuard(found, runtime, cleanup, context.halt);
+  let members = await RememberedMembers.open(found.membersPath, runtime);
   const { maxRequestBytes } = defaultServerConfig;
   const host = new SchedulerHost({ logger, maxRequestBytes, nowMs: () => clock.monotonicMs(), observe });
   registerSchedulerMetrics(registry, () => host.member?.status());
   registerLinkMetrics(registry, runtime.links);
-  cleanup.push('relaying to members', clusterAddresses.add({ known: () => members.addressesBeside(host) }));
-  const grpc = await attempt(
-    'cannot serve gRPC',
-    startGrpcServer({
-      ...{ services: host.services, listen: config.listen, awaitsMore: true, clusterAddresses },
-      ...{ config: defaultServerConfig, runtime, access: context.access },
-    }),
-  );
-  cleanup.push('the gRPC server', () => grpc.close());
-  const etcdPorts = await attempt("cannot serve etcd's clients", openClientPorts(config, runtime));
-  cleanup.push("the ports of etcd's clients", async () => etcdPorts.close());
-  const listen = formatListenAddress(grpc.address);
-  const address = config.advertise ?? listen;
-  clusterAddresses.own = address;
-  await refuseTwin(steps.directory, address, runtime);
+  cleanup.push('relaying to members', context.clusterAddresses.add({ known: () => members.addressesBeside(host) }));
   const opened: { store?: ServingStore } = {};
   const nodeConsole = new NodeConsole({ ...context, playground: context.playground });
-  const http = context.withoutHttp === true ? '' : await serveHttp(context, nodeConsole, () => opened.store);
+  const { address, etcdPorts, grpc, http, listen } = await unlessInUse(found, async () => {
+    const ports = await openPorts(context, host, nodeConsole, () => opened.store);
+    await refuseTwin(found, ports.address, runtime);
+    const checked = { ...context, directory: found, members };
+    await checkFirstStart(checked);
+    // Up to here the directory is as it was found.
+    if (context.forceNewCluster === true) {
+      await forceNewCluster(checked);
+      members = await RememberedMembers.open(found.membersPath, runtime);
+    } else await forgetForcing(found);
+    return ports;
+  });
+  const steps = await openDirectory(context, members);
+  const early =
+    healing.damage.store === undefined
+      ? await openDatabases(steps.directory, cleanup, runtime, context.signal)
+      : undefined;
   await steps.renewMember(address);
-  const link = await linkScheduler({ ...context, directory: steps.directory, guard, members, host, address });
+  const starting = { ...context, directory: steps.directory, host, address };
+  const founding = new Founding(starting);
+  const linking = linkScheduler({ ...starting, founding, guard, members });
+  const link = await (early === undefined
+    ? linking
+    : withStandby({ ...starting, databases: early, etcdPorts }, linking));
   await steps.renewStore(address, link);
   const { directory } = steps;
   const databases = early ?? (await openDatabases(directory, cleanup, runtime, context.signal));
@@ -173,43 +191,77 @@ async function start(context: StartContext): Promise<NodeRun> {
     history,
     damageOf: (store) => damageReportOf(store, { kv: databases.kv, followUp, members }),
   });
-  nodeConsole.join(serving, link, history);
+  const look = new ClusterLook(link, runtime);
+  cleanup.push('the look at the cluster', () => look.close());
+  look.register(registry);
+  nodeConsole.join(serving, link, history, look);
   opened.store = serving;
   const { clusterId, storeId } = serving.store;
   await recordIdentity(directory, { clusterId, storeId, address });
   followUp.start({ storeId, endpoints: () => currentEndpoints(link), cleanup });
+  founding.follow((answerTimeoutMs) => new ClusterLook(link, runtime, answerTimeoutMs));
   watch.watchStore(databases.kv);
   probe.watch(serving.store);
   probe.phase = 'serving';
   const { clientUrls: etcd, metricsUrls: etcdMetrics } = etcdPorts;
   const further = { ...(etcd.length > 0 && { etcd }), ...(etcdMetrics.length > 0 && { etcdMetrics }) };
-  return runOf({ ...context, host }, serving, link, { grpc: listen, http, ...further });
+  return runOf({ ...context, host }, serving, databases.kv, link, { grpc: listen, http, ...further });
 }
 
-async function openDirectory(
+/** A second process on a directory finds the ports of the first taken, or takes the first for its twin. The lock tells the cause. */
+async function unlessInUse<T>(directory: DataDirectory, task: () => Promise<T>): Promise<T> {
+  try {
+    return await task();
+  } catch (error) {
+    throw (await isDirectoryLocked(directory.kvPath)) ? directoryInUse(directory, error) : error;
+  }
+}
+
+/** Opens every port but the scheduler's own. `address` is where others reach the node. */
+async function openPorts(
   context: StartContext,
-): Promise<{ guard: ClusterGuard; members: RememberedMembers; steps: RenewalSteps }> {
+  { services }: SchedulerHost,
+  nodeConsole: NodeConsole,
+  opened: () => ServingStore | undefined,
+) {
+  const { cleanup, clusterAddresses, config, runtime } = context;
+  const grpc = await attempt(
+    'cannot serve gRPC',
+    startGrpcServer({
+      ...{ services, listen: config.listen, awaitsMore: true, clusterAddresses },
+      ...{ config: defaultServerConfig, runtime, access: context.access },
+    }),
+  );
+  cleanup.push('the gRPC server', () => grpc.close());
+  const etcdPorts = await attempt("cannot serve etcd's clients", openClientPorts(config, runtime));
+  cleanup.push("the ports of etcd's clients", async () => etcdPorts.close());
+  const listen = formatListenAddress(grpc.address);
+  const address = config.advertise ?? listen;
+  clusterAddresses.own = address;
+  const http = context.withoutHttp === true ? '' : await serveHttp(context, nodeConsole, opened);
+  return { address, etcdPorts, grpc, http, listen };
+}
+
+async function openDirectory(context: StartContext, members: RememberedMembers): Promise<RenewalSteps> {
   const { config, healing, registry, runtime } = context;
   await takeOverEmbedded(config.dataDir, runtime.clock);
   const directory = await resumeSettingAside(await openDataDirectory(config.dataDir));
-  refuseJoining(directory, config);
-  const guard = new ClusterGuard(directory, runtime, context.cleanup, context.halt);
   if (directory.isMarkerFromCopy) {
     const file = markerPath(directory.path);
     runtime.logger.warn('the marker is damaged or missing, and will be written again from its copy', { file });
   }
-  const members = await RememberedMembers.open(directory.membersPath, runtime);
   const steps = new RenewalSteps(context, directory, members);
   registerHealingMetrics(registry, healing, (part) => {
     return part === 'store' ? steps.directory.marker.renewal : members.record.renewal;
   });
   await steps.begin();
-  return { guard, members, steps };
+  return steps;
 }
 
 function runOf(
   context: StartContext & { readonly host: SchedulerHost },
   { store, transactions, failed }: ServingStore,
+  data: EngineReader,
   link: SchedulerLink,
   addresses: Omit<NodeAddresses, 'scheduler'>,
 ): NodeRun {
@@ -217,6 +269,7 @@ function runOf(
   const localStore = createLocalStore(store, defaultServerConfig, transactions);
   const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore });
   context.cleanup.push('the transaction client', () => collector.close());
+  registerQueueMetrics(context.registry, data, collector, runtime);
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
   let hasFailed = false;

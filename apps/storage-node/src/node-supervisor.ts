@@ -1,20 +1,25 @@
 import { insecureWarning, portOf } from '@flotilla/program';
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import { type Runtime, untilAborted, withSharedBeat } from '@flotilla/runtime';
 import { CertificateFiles } from '@flotilla/security';
-import { watchLinks } from '@flotilla/server';
-import { collectDefaultMetrics, Registry } from 'prom-client';
+import { registerProcessMetrics, watchLinks } from '@flotilla/server';
+import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
 import type { StorageNodeConfig } from './config.ts';
+import { certificatePlaceOf } from './etcd/peer-options.ts';
 import { FoundDamage } from './healing/found-damage.ts';
 import { HealingState } from './healing/healing-state.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { type NodeRun, type RunOptions, startRun } from './node-run.ts';
 import { ReadinessProbe } from './readiness-probe.ts';
+import { tlsLimitsOf } from './tls-limits.ts';
 
-type SupervisorOptions = Pick<RunOptions, 'version' | 'playground' | 'withoutHttp' | 'withoutSchedulerPort'> & {
+type SupervisorOptions = Pick<
+  RunOptions,
+  'version' | 'playground' | 'withoutHttp' | 'withoutSchedulerPort' | 'onWait' | 'holdsAllData' | 'forceNewCluster'
+> & {
   readonly signal?: AbortSignal | undefined;
 };
-type LastingParts = Omit<RunOptions, 'signal'>;
+type LastingParts = Omit<RunOptions, 'signal' | 'onWait'>;
 
 /** Runs a node, and starts it again on the same addresses whenever damage ends a run. */
 export class NodeSupervisor {
@@ -38,16 +43,17 @@ export class NodeSupervisor {
 
   /** @throws {NodeError}; what had been opened by then is closed again. Rejects with the signal's reason when it aborts. */
   static async start(config: StorageNodeConfig, world: Runtime, options: SupervisorOptions): Promise<NodeSupervisor> {
-    const { signal = new AbortController().signal, ...lasting } = options;
+    const { onWait, signal = new AbortController().signal, ...lasting } = options;
     const cleanup = new CleanupStack((name, error) => world.logger.error(`${name} could not be closed`, { error }));
     try {
-      const { close, clusterAddresses, runtime } = watchLinks(await protect(config, world, cleanup));
+      const { close, clusterAddresses, runtime } = watchLinks(await protect(config, withSharedBeat(world), cleanup));
       cleanup.push('the links', close);
       const processMetrics = new Registry();
-      collectDefaultMetrics({ register: processMetrics });
+      const stopSampling = registerProcessMetrics(processMetrics, runtime);
+      cleanup.push('the metrics of the process', async () => stopSampling());
       const [probe, healing] = [new ReadinessProbe(runtime.clock), new HealingState(runtime.clock)];
       const parts = { ...lasting, clusterAddresses, config, runtime, processMetrics, probe, healing };
-      return new NodeSupervisor(parts, await startHealedRun({ ...parts, signal }), cleanup);
+      return new NodeSupervisor(parts, await startHealedRun({ ...parts, onWait, signal }), cleanup);
     } catch (error) {
       await cleanup.run();
       signal.throwIfAborted();
@@ -127,11 +133,14 @@ async function startHealedRun(options: RunOptions): Promise<NodeRun> {
   }
 }
 
+const openClientsWarning = "other machines can reach the ports of etcd's clients without a certificate";
+
 /** The runtime with the node's certificates, if it has any. */
 async function protect(config: StorageNodeConfig, runtime: Runtime, cleanup: CleanupStack): Promise<Runtime> {
-  if (config.insecure) runtime.logger.warn(insecureWarning);
-  if (config.certs === undefined) return runtime;
-  const certificates = await CertificateFiles.open({ directory: config.certs, name: 'node' }, runtime);
+  const place = certificatePlaceOf(config);
+  if (config.insecure) runtime.logger.warn(place === undefined ? insecureWarning : openClientsWarning);
+  if (place === undefined) return runtime;
+  const certificates = await CertificateFiles.open({ ...place, limits: tlsLimitsOf(config) }, runtime);
   cleanup.push('the certificates', async () => certificates.close());
   return { ...runtime, certificates };
 }

@@ -30,6 +30,9 @@ const nodeRows: readonly Row[] = [
   ['scrubBytesPerSecond', '<bytes>', 'the rate at which the data are verified in the background; 0 turns that off'],
   ['shutdownTimeoutMs', '<ms>', 'the longest time that a shutdown spends on transferring leadership'],
   ...protectionRows,
+  ['tlsMinVersion', '<TLS1.2|TLS1.3>', 'the least version of TLS; by default TLS1.2'],
+  ['tlsMaxVersion', '<TLS1.2|TLS1.3>', 'the greatest version of TLS; by default TLS1.3'],
+  ['tlsCipherSuites', '<names>', 'the cipher suites that TLS may use, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'],
   ...siteRows,
 ];
 const clusterRows: readonly Row[] = [
@@ -62,6 +65,12 @@ const clusterRows: readonly Row[] = [
     '<bytes>',
     "size of etcd's keys, values and history beyond which puts are refused; by default no limit",
   ],
+  ['etcdPeerCertFile', '<path>', "an etcd member's peer certificate, which takes the place of --certs"],
+  ['etcdPeerKeyFile', '<path>', 'the key of that certificate'],
+  ['etcdPeerTrustedCaFile', '<path>', 'the authority that must have signed the peer certificate of every node'],
+  ['etcdPeerAllowedCn', '<names>', 'the common names of which a peer certificate must have one'],
+  ['etcdPeerAllowedHostname', '<names>', 'the hosts for one of which a peer certificate must be valid'],
+  ['etcdPeerAnyAddress', '', 'let a node connect from an address that its peer certificate does not name'],
   ['versionLifetimeMs', '<ms>', 'how long old versions of transactional keys can be read'],
 ];
 const etcdRows: readonly Row[] = [

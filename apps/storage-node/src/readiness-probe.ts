@@ -8,11 +8,16 @@ export type NodePhase = 'starting' | 'healing' | 'serving' | 'stopping' | 'faile
 /** How long a region that a split has made may take to elect its first leader. */
 const firstElectionMs = 5_000;
 
-/** Decides whether a node is ready: it serves, and every region here knows its leader or is just electing its first one. */
+/**
+ * Decides whether a node is ready: it serves, the founding of its cluster is over, and every region here knows its leader or is just electing
+ * its first one.
+ */
 export class ReadinessProbe {
   phase: NodePhase = 'starting';
   /** Why a node that heals cannot go on yet. */
   waitsFor: string | undefined;
+  /** What the cluster lacks, for as long as it is being founded. */
+  founding: string | undefined;
   #store: Pick<RaftStoreHandle, 'status'> | undefined;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When each new region without a leader was first seen. */
@@ -30,6 +35,7 @@ export class ReadinessProbe {
   read(): Readiness {
     const reasons = this.phase === 'serving' ? this.#leaderless() : [`the node is ${this.phase}`];
     if (this.phase === 'healing' && this.waitsFor !== undefined) reasons.push(this.waitsFor);
+    if (this.phase === 'serving' && this.founding !== undefined) reasons.push(this.founding);
     return { isReady: reasons.length === 0, reasons };
   }
 

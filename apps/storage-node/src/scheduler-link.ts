@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs';
-import type { Engine } from '@flotilla/engine';
 import { addressList } from '@flotilla/program';
-import type { Runtime } from '@flotilla/runtime';
 import {
   type Invitation,
   MemberSchedulerClient,
   type NodeSurvey,
+  nodeMemberName,
   openMemberDatabase,
   SchedulerMember,
 } from '@flotilla/scheduler';
@@ -25,16 +24,17 @@ import {
   SchedulerHost,
   startGrpcServer,
 } from '@flotilla/server';
-import type { CleanupStack } from './cleanup-stack.ts';
 import type { ClusterGuard } from './cluster-guard.ts';
 import { defaultStorageNodeConfig, type StorageNodeConfig } from './config.ts';
 import { checkCluster, type DataDirectory } from './data-directory.ts';
 import { raiseReplicas } from './embedded-directory.ts';
+import type { Founding } from './founding.ts';
 import { toPartError } from './healing/damage-of-error.ts';
-import type { DamageWatch } from './healing/damage-watch.ts';
 import { FoundDamage } from './healing/found-damage.ts';
 import { MemberDirectory } from './member-directory.ts';
 import { NodeError, toNodeError } from './node-error.ts';
+import { NodeMember, type NodeMemberOptions } from './node-member.ts';
+import { awaitedNodes, type WaitListener } from './start-wait.ts';
 import { volunteer } from './volunteer.ts';
 
 /** A node's way to its cluster's scheduler. */
@@ -44,7 +44,7 @@ export interface SchedulerLink {
   readonly address: string;
   /** Where the node serves the scheduler on a port of its own, if it does. */
   readonly listen?: string | undefined;
-  /** Whether this process runs a member of the scheduler. */
+  /** Whether this process has run a member of the scheduler from its start. */
   readonly isInside: boolean;
 }
 
@@ -60,22 +60,15 @@ export function knownEndpoints(config: StorageNodeConfig, members: RememberedMem
 }
 
 /** Options for connecting a node to its scheduler. */
-export interface SchedulerLinkOptions {
-  readonly config: StorageNodeConfig;
-  readonly directory: DataDirectory;
-  readonly members: RememberedMembers;
+export interface SchedulerLinkOptions extends NodeMemberOptions {
   readonly clusterAddresses: ClusterAddresses;
-  readonly watch: DamageWatch;
   readonly guard: ClusterGuard;
-  readonly runtime: Runtime;
-  readonly cleanup: CleanupStack;
   readonly signal: AbortSignal;
-  /** The process's place for a member. Its services are served where the node is reached. */
-  readonly host: SchedulerHost;
-  /** Where the other nodes reach this one, as host:port. */
-  readonly address: string;
   /** Whether the scheduler is served at `address` alone. */
   readonly withoutSchedulerPort?: boolean | undefined;
+  readonly onWait?: WaitListener | undefined;
+  /** Hears whether an empty node founds its cluster or joins it, before it does. */
+  readonly founding?: Pick<Founding, 'begin'> | undefined;
   /** The users' permissions. */
   readonly access?: AccessList | undefined;
 }
@@ -93,7 +86,6 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
     throw new FoundDamage('member', `the scheduler's database in ${directory.schedulerPath} is missing or empty`);
   }
   const closing = new AbortController();
-  cleanup.push('the survey of other nodes', async () => closing.abort());
   host.onStranger = (clusterId) => guard.stranger(clusterId, host.member);
   let link: SchedulerLink | undefined;
   const standing = () => {
@@ -106,15 +98,30 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
     };
   };
   const survey = host.beginSurvey(
-    { address, join: addressList(config.join), runtime, standing, onGivenUp: (at) => guard.givenUp(at) },
+    {
+      ...{ address, join: addressList(config.join), runtime, standing },
+      onGivenUp: (at) => guard.givenUp(at),
+      onRival: (rival) => guard.rival(rival),
+    },
     closing.signal,
   );
+  cleanup.push('the survey of other nodes', () => survey.whenRivalsKnow().finally(() => closing.abort()));
+  const awaited = () => knownEndpoints(config, members).filter((each) => each !== address);
+  const waitsFor = () => awaitedNodes(awaited(), survey, standing().isEmpty);
+  using _wait = awaited().length === 0 ? undefined : parts.onWait?.(waitsFor);
   // Before anything is served: the cluster may have been given up, or its members may have moved.
   if (!standing().isEmpty) await survey.round();
   signal.throwIfAborted();
-  link = await chooseLink(isMember, { ...parts, survey });
+  const own = new NodeMember(parts);
+  link = await chooseLink(isMember, { ...parts, survey, own });
   checkCluster(directory, link.client.clusterId);
+  // The first round came before the member was open, and so before this node knew where its cluster comes from.
+  if (survey.isRecovered) await survey.round();
+  signal.throwIfAborted();
+  guard.admit();
   const { client } = link;
+  const others = leadCallersOn(client, parts);
+  if (config.scheduler === undefined) volunteer(own, others, parts);
   cleanup.push('relaying to the scheduler', parts.clusterAddresses.add({ known: () => client.endpoints ?? [] }));
   cleanup.push("saving the addresses of the scheduler's members", members.follow(host, config.scheduler));
   return link;
@@ -123,6 +130,7 @@ export async function linkScheduler(parts: SchedulerLinkOptions): Promise<Schedu
 /** The options of a node that has begun to meet the others. */
 interface SurveyedOptions extends SchedulerLinkOptions {
   readonly survey: NodeSurvey;
+  readonly own: NodeMember;
 }
 
 async function chooseLink(isMember: boolean, options: SurveyedOptions): Promise<SchedulerLink> {
@@ -133,6 +141,7 @@ async function chooseLink(isMember: boolean, options: SurveyedOptions): Promise<
   if (isMember || (endpoints.length === 0 && clusterId === undefined)) return runMember(endpoints, options);
   if (clusterId === undefined && members.record.addresses.length === 0) {
     const way = await survey.chooseWay(signal);
+    await options.founding?.begin(way);
     if (way === 'found') return runMember(endpoints, options);
     endpoints = [...way, ...endpoints];
   }
@@ -142,11 +151,21 @@ async function chooseLink(isMember: boolean, options: SurveyedOptions): Promise<
     throw new FoundDamage('member', `the scheduler's database in ${directory.schedulerPath} is missing or empty`);
   }
   if (endpoints.length > 0) return joinScheduler(endpoints, options);
-  throw new NodeError(
+  throw noWayToCluster(directory);
+}
+
+/** The refusal of a store that has neither a scheduler nor the address of one. */
+export function noWayToCluster({ identity, path }: DataDirectory): NodeError {
+  return new NodeError(
     'otherCluster',
-    `${directory.path} belongs to cluster ${clusterId}, but has no scheduler and knows no address of that cluster; give one with ` +
+    `${path} belongs to cluster ${identity.clusterId}, but has no scheduler and knows no address of that cluster; give one with ` +
       '--join or --scheduler',
   );
+}
+
+/** Whether a member inside the node is served at `schedulerListen` too. */
+export function hasOwnPort({ join, schedulerListen }: StorageNodeConfig): boolean {
+  return join === undefined || schedulerListen !== defaultStorageNodeConfig.schedulerListen;
 }
 
 /** Whether the node has run a member of the scheduler before. */
@@ -169,16 +188,16 @@ async function joinScheduler(endpoints: readonly string[], options: SurveyedOpti
   const link = await reachScheduler(endpoints, options);
   checkCluster(directory, link.client.clusterId);
   const invitation = await SchedulerHost.requestPlace(
-    { name: 'node', address, ifNeeded: true },
+    { name: nodeMemberName, address, ifNeeded: true },
     { endpoints: [...options.survey.memberAddresses, ...endpoints], runtime, signal },
   );
   if (invitation !== undefined) {
     await link.client.close();
     return runMember(endpoints, options, invitation);
   }
-  volunteer(options, (place) => openMember(options, place));
-  // Callers may know only the scheduler's own port of the cluster's first node, whose place another node has taken.
-  if (options.config.join === undefined && options.members.record.renewal !== undefined) {
+  // Callers may know only the scheduler's own port of a node whose member has gone elsewhere.
+  const { hadMember, renewal } = options.members.record;
+  if (hasOwnPort(options.config) && (hadMember === true || renewal !== undefined)) {
     const listen = await serveApart(options);
     return { ...link, address: listen ?? address, listen };
   }
@@ -192,50 +211,25 @@ async function runMember(
   options: SurveyedOptions,
   invitation?: Invitation,
 ): Promise<SchedulerLink> {
-  const { address, cleanup, config, runtime, signal } = options;
+  const { address, cleanup, config, own, runtime, signal } = options;
   try {
-    const { member, close } = await openMember(options, invitation);
+    const member = await own.open(invitation);
     if (member.isRemoved) {
-      runtime.logger.warn("this node's member was removed from the scheduler, and stays out of it");
-      await close();
-      return await reachScheduler([...memberAddresses(member.members), ...endpoints], options);
+      await own.discard();
+      return await joinScheduler([...memberAddresses(member.members), ...endpoints], options);
     }
     const isAlone = member.members.length === 1;
     const core = isAlone ? await member.whenLeading() : undefined;
     if (core !== undefined && options.directory.marker.isEmbedded === true) await raiseReplicas(core, config);
-    const ownPort = config.join === undefined || config.schedulerListen !== defaultStorageNodeConfig.schedulerListen;
-    const listen = ownPort ? await serveApart(options) : undefined;
+    const listen = hasOwnPort(config) ? await serveApart(options) : undefined;
     const client = withReportThread(new MemberSchedulerClient(member, runtime, [address, ...endpoints]), runtime);
     cleanup.push("the scheduler's client", () => client.close());
-    leadCallersOn(client, options);
-    if (!isAlone) await waitForLeader(client, runtime, signal);
+    if (!isAlone) await waitForLeader(client, options);
     return { client, address: listen ?? address, listen, isInside: true };
   } catch (error) {
     signal.throwIfAborted();
     throw toPartError('member', 'cannot run the scheduler inside this node', error);
   }
-}
-
-/** An open member and the function that closes it. */
-export interface OpenMember {
-  readonly member: SchedulerMember;
-  close(): Promise<void>;
-}
-
-/** Opens this node's member: the first of a cluster, one that is invited, or the one that was there before. */
-export async function openMember(options: SchedulerLinkOptions, invitation?: Invitation): Promise<OpenMember> {
-  const { address, cleanup, config, directory, host, runtime } = options;
-  const engine: Engine = await openMemberDatabase({ path: directory.schedulerPath }, runtime);
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => {
-    closing ??= host.close().finally(() => engine.close());
-    return closing;
-  };
-  cleanup.push('the scheduler', close);
-  const own = { name: 'node', address, config: { maxPeerCount: config.maxPeerCount } };
-  const member = await host.open({ ...own, engine, runtime, invitation });
-  options.watch.watchMember(member, engine);
-  return { member, close };
 }
 
 /** Also serves the scheduler on its own address, where the command line and older nodes expect it, unless the node has no such port. */
@@ -255,15 +249,17 @@ async function serveApart(options: SchedulerLinkOptions): Promise<string | undef
   return formatListenAddress(server.address);
 }
 
-/** A member that is started again may have to wait for the others: two of three are needed. */
-async function waitForLeader(client: SchedulerClient, { logger }: Runtime, signal: AbortSignal): Promise<void> {
+/** A member that is started again may have to wait for the others: a majority is needed. */
+async function waitForLeader(client: SchedulerClient, options: SurveyedOptions): Promise<void> {
+  const { config, members, runtime, signal, survey } = options;
   for (;;) {
     try {
       await client.isBootstrapped(signal);
       return;
     } catch (error) {
       signal.throwIfAborted();
-      logger.warn('waiting for the other members of the scheduler', {
+      runtime.logger.warn('waiting for the other members of the scheduler', {
+        silent: survey.silentAmong(knownEndpoints(config, members)),
         reason: (error as Error).message,
         hint: 'if most of them are lost for good, see flotilla recover --help',
       });
@@ -272,10 +268,14 @@ async function waitForLeader(client: SchedulerClient, { logger }: Runtime, signa
 }
 
 /** Has the node's port tell callers where the members are, whenever the node runs no member that could. */
-function leadCallersOn(client: SchedulerClient, { address, cleanup, host, runtime }: SchedulerLinkOptions): void {
+function leadCallersOn(
+  client: SchedulerClient,
+  { address, cleanup, host, runtime }: SchedulerLinkOptions,
+): MemberDirectory {
   const members = new MemberDirectory(client, address, runtime);
   cleanup.push('the list of members', () => members.close());
   host.askElsewhere = () => members.ask();
+  return members;
 }
 
 /** How often a node that waits for its scheduler says so. */
@@ -318,7 +318,6 @@ async function connectTo(endpoints: readonly string[], options: SchedulerLinkOpt
       },
     });
     cleanup.push("the scheduler's client", () => client.close());
-    leadCallersOn(client, options);
     return { client, address, isInside: false };
   } catch (error) {
     signal.throwIfAborted();

@@ -6,6 +6,7 @@ import { createTransactionClient } from '@flotilla/transaction';
 import type { StorageNodeConfig } from './config.ts';
 import { NodeSupervisor } from './node-supervisor.ts';
 import type { PlaygroundLink } from './playground-link.ts';
+import type { WaitListener } from './start-wait.ts';
 import type { StorageNode } from './storage-node.ts';
 
 /** Options of `startStorageNode` other than the configuration and the runtime. */
@@ -16,8 +17,14 @@ export interface StartOptions {
   readonly withoutHttp?: boolean | undefined;
   /** Leaves the address `schedulerListen` unused. Callers reach the scheduler at `listen`, as they always can. */
   readonly withoutSchedulerPort?: boolean | undefined;
+  /** Runs the node as a member of etcd, which needs `etcdName`. A cluster of such nodes keeps a replica of every region on each of them. */
+  readonly holdsAllData?: boolean | undefined;
+  /** Makes the directory a cluster of one before the start, as etcd's `--force-new-cluster` does. Of several such starts in a row only the first does. */
+  readonly forceNewCluster?: boolean | undefined;
   /** Gives up starting. */
   readonly signal?: AbortSignal | undefined;
+  /** Hears whenever the start waits for other nodes, which it does without a limit. */
+  readonly onWait?: WaitListener | undefined;
   /** Where the node was started by a playground. */
   readonly playground?: PlaygroundLink | undefined;
 }

@@ -27,6 +27,7 @@ import {
   formatListenAddress,
   type GrpcServer,
   GrpcTransport,
+  type PortNeighbour,
   registerStoreMetrics,
   registerTransactionMetrics,
   StoreAddresses,
@@ -43,7 +44,10 @@ import { toPartError } from './healing/damage-of-error.ts';
 import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
 import { NodeError } from './node-error.ts';
+import type { ReadinessProbe } from './readiness-probe.ts';
 import { removeStore } from './remove-store.ts';
+import { lateSnapshot } from './start-checks.ts';
+import type { WaitListener } from './start-wait.ts';
 import { trustedSitesOfNode } from './trusted-sites.ts';
 
 const reopenPauseMs = 500;
@@ -73,11 +77,13 @@ export interface StoreParts {
   /** The server of the node's port, which has served nothing of the store's yet. */
   readonly grpc: GrpcServer;
   readonly etcdPorts: ClientPorts;
+  readonly holdsAllData?: boolean | undefined;
   readonly clusterAddresses: ClusterAddresses;
   readonly scheduler: SchedulerClient;
   /** Where the scheduler is reached now, each address as host:port. */
   readonly schedulerEndpoints: () => readonly string[];
   readonly registry: Registry;
+  readonly probe: ReadinessProbe;
   readonly observe: CallObserver;
   /** The users' permissions, kept up to date once the store is open. */
   readonly access: AccessList;
@@ -85,6 +91,7 @@ export interface StoreParts {
   /** The store's recent history, shown by the console. */
   readonly history: StoreHistory;
   readonly damageOf: (store: RaftStore) => flotillapb.DamageReport;
+  readonly onWait?: WaitListener | undefined;
   /** Gives up waiting for the scheduler. */
   readonly signal: AbortSignal;
 }
@@ -95,7 +102,7 @@ export interface StoreParts {
  * @throws {NodeError}; rejects with the signal's reason when it aborts first.
  */
 export async function openStore(parts: StoreParts): Promise<ServingStore> {
-  const { config, runtime, cleanup, directory, databases, scheduler, signal } = parts;
+  const { config, runtime, cleanup, scheduler, signal } = parts;
   let suspect = (_storeId: number): void => {};
   const addresses = new StoreAddresses(scheduler, runtime);
   cleanup.push('the addresses of stores', () => addresses.close());
@@ -116,16 +123,11 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   });
   const store = await openWithScheduler(parts, async () =>
     openRaftStore({
-      runtime,
-      config: raftStoreConfigOf(config),
-      kvEngine: databases.kv,
-      raftEngine: databases.raft,
+      ...storageOf(parts),
       transport,
       schedulerClient: scheduler,
       storeAddress: address,
-      etcdMember: etcdMemberOf(config, parts.etcdPorts),
-      snapshotDirectory: directory.snapshotPath,
-      machines: config.coordination === 'on' ? [coordinationMachineOf(config)] : [],
+      etcdMember: etcdMemberOf(config, parts.etcdPorts, parts.holdsAllData),
       firstData: await firstDataOf(parts),
       onFatal: fail,
       signal,
@@ -134,13 +136,42 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
-  const description = metapb.Store.create({ id: store.storeId, address, hasCollections: true });
+  const description = metapb.Store.create({
+    id: store.storeId,
+    address,
+    hasCollections: true,
+    hasIndexes: true,
+    hasHistoryFamily: true,
+  });
   registerStoreMetrics(parts.registry, store);
-  const transactions = openTransactionStore({ store, schedulerClient: scheduler, runtime });
+  const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
+  const transactions: TransactionStore = openTransactionStore({
+    store,
+    schedulerClient: scheduler,
+    runtime,
+    localStore,
+  });
   cleanup.push('the transactions', async () => transactions.close());
   registerTransactionMetrics(parts.registry, transactions);
   await serve(parts, { store, transactions }, description, startTimeMs);
   return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
+}
+
+/** The options of a raft store that follow from the node's configuration and its directory. */
+export function storageOf({
+  config,
+  databases,
+  directory,
+  runtime,
+}: Pick<StoreParts, 'config' | 'databases' | 'directory' | 'runtime'>) {
+  return {
+    runtime,
+    config: raftStoreConfigOf(config),
+    kvEngine: databases.kv,
+    raftEngine: databases.raft,
+    snapshotDirectory: directory.snapshotPath,
+    machines: config.coordination === 'on' ? [coordinationMachineOf(config)] : [],
+  };
 }
 
 /** History that nobody asked for gives way before it can raise the alarm of a full heap. */
@@ -150,9 +181,11 @@ function coordinationMachineOf(config: StorageNodeConfig) {
 
 /** Opens the store, and retries while no leader of the scheduler answers. A retry is safe because `bootstrapStore` can resume at any step. */
 async function openWithScheduler(
-  { directory, runtime, signal }: StoreParts,
+  { directory, onWait, runtime, signal }: StoreParts,
   open: () => Promise<RaftStore>,
 ): Promise<RaftStore> {
+  let wait: Disposable | undefined;
+  using _end = { [Symbol.dispose]: () => wait?.[Symbol.dispose]() };
   for (;;) {
     try {
       return await open();
@@ -161,6 +194,7 @@ async function openWithScheduler(
       if (!isSchedulerError(error, 'unavailable'))
         throw toPartError('store', `cannot open the store in ${directory.path}`, error, directory.identity);
       runtime.logger.warn('the store waits for a leader of the scheduler', { reason: error.message });
+      wait ??= onWait?.(() => `a majority of its cluster; ${error.message}`);
       await runtime.timers.sleep(reopenPauseMs, signal);
     }
   }
@@ -173,12 +207,7 @@ async function firstDataOf({ config, directory, scheduler, signal }: StoreParts)
   if (config.coordination === 'off') {
     throw new NodeError('snapshotRefused', 'a snapshot of etcd needs a cluster with coordination');
   }
-  if (await scheduler.isBootstrapped(signal)) {
-    throw new NodeError(
-      'snapshotRefused',
-      'the cluster has data already; only the first node of a new one takes a snapshot',
-    );
-  }
+  if (await scheduler.isBootstrapped(signal)) throw lateSnapshot();
   return recordsOfDump(readSnapshot(etcdSnapshot));
 }
 
@@ -188,7 +217,7 @@ async function serve(
   description: metapb.Store,
   startTimeMs: number,
 ): Promise<void> {
-  const { access, config, directory, runtime, cleanup, grpc, observe, version, registry, history } = parts;
+  const { access, config, runtime, cleanup, grpc, observe, version, history } = parts;
   const common = { store, transactions, config: defaultServerConfig, runtime, observe };
   const services = [
     createTinyKvService(common),
@@ -204,30 +233,10 @@ async function serve(
       version,
       history: (request) => history.read(request),
       damage: () => parts.damageOf(store),
+      isStopping: () => parts.probe.phase === 'stopping',
     }),
   ];
-  const neighbour =
-    config.coordination === 'off'
-      ? undefined
-      : createEtcdServer({
-          store,
-          localStore: createStoreCalls(store),
-          schedulerClient: parts.scheduler,
-          access,
-          trusted: trustedSitesOfNode(config),
-          removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
-          runtime,
-          ports: parts.etcdPorts,
-          version: config.etcdVersion,
-          progressIntervalMs: config.etcdProgressIntervalMs,
-          metrics: () => registry.metrics(),
-          scratchDirectory: directory.path,
-          quotaBytes: config.etcdQuotaBackendBytes,
-          maxHeapBytes: coordinationHeapBytes(),
-          databaseBytes: () => sizeOfDirectory(directory.kvPath),
-          compactDatabase: async (signal) =>
-            parts.databases.kv.space?.compact([dataRange('default', machineRange.start, machineRange.end)], signal),
-        });
+  const neighbour = config.coordination === 'off' ? undefined : serveEtcd(parts, store);
   const raft = createRaftProtocol(common);
   cleanup.push('the connections of other stores', async () => raft.close());
   grpc.serveMore({ services, neighbour, protocols: [raft, createCommandProtocol({ ...common, access })] });
@@ -235,6 +244,35 @@ async function serve(
   // Calls end before what they stand on.
   cleanup.push('the gRPC server', () => grpc.close());
   cleanup.push("the ports of etcd's clients", async () => parts.etcdPorts.close());
+}
+
+/** The parts of a store that its server of etcd's protocol needs. */
+export type EtcdParts = Omit<StoreParts, 'grpc' | 'observe' | 'history' | 'damageOf'>;
+
+/** Serves etcd's protocol on the ports of etcd's clients, and on the connections that are handed to the result. */
+export function serveEtcd(parts: EtcdParts, store: RaftStore): PortNeighbour {
+  const { access, config, directory, registry, runtime } = parts;
+  return createEtcdServer({
+    store,
+    localStore: createStoreCalls(store),
+    schedulerClient: parts.scheduler,
+    access,
+    trusted: trustedSitesOfNode(config),
+    removeStore: (storeId, signal) => removeStore(parts.schedulerEndpoints(), storeId, runtime, signal),
+    runtime,
+    ports: parts.etcdPorts,
+    holdsAllData: parts.holdsAllData,
+    isFounding: () => parts.probe.founding !== undefined,
+    version: config.etcdVersion,
+    progressIntervalMs: config.etcdProgressIntervalMs,
+    metrics: () => registry.metrics(),
+    scratchDirectory: directory.path,
+    quotaBytes: config.etcdQuotaBackendBytes,
+    maxHeapBytes: coordinationHeapBytes(),
+    databaseBytes: () => sizeOfDirectory(directory.kvPath),
+    compactDatabase: async (signal) =>
+      parts.databases.kv.space?.compact([dataRange('default', machineRange.start, machineRange.end)], signal),
+  });
 }
 
 /** Keeps the access list in step with the cluster. Without certificates callers are anonymous, and every call is allowed. */
@@ -259,7 +297,6 @@ function raftStoreConfigOf(config: StorageNodeConfig): Partial<RaftStoreConfig> 
     tickIntervalMs: config.tickIntervalMs,
     electionTicks: config.electionTicks,
     heartbeatTicks: config.heartbeatTicks,
-    maxLeaderlessWaitMs: Math.ceil(0.7 * config.electionTicks * config.tickIntervalMs),
     logGcIntervalMs: config.logGcIntervalMs,
     logGcThreshold: config.logGcThreshold,
     logGcMaxEntries: config.logGcMaxEntries,

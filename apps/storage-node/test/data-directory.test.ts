@@ -20,7 +20,7 @@ test('makes a directory, marks it, and finds it again', async () => {
   const again = await openDataDirectory(path);
   expect(again.identity).toMatchObject({ clusterId: 5, storeId: 2 });
   expect(await readFile(join(path, 'FLOTILLA'), 'utf8')).toMatch(
-    /^\{"format":4,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
+    /^\{"format":5,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
   );
 });
 
@@ -44,7 +44,7 @@ test('refuses another format', async () => {
   await expect(openDataDirectory(root)).rejects.toMatchObject({
     code: 'otherVersion',
     exitCode: 78,
-    message: `${root} is of format 9; this version reads format 4`,
+    message: `${root} is of format 9; this version reads format 5`,
   });
 });
 
@@ -81,7 +81,7 @@ test('no flipped bit of the marker is believed: its copy is read, or else the di
     const damaged = Buffer.from(whole);
     damaged[bit >> 3]! ^= 1 << (bit & 7);
     await writeFile(path, damaged);
-    expect(await readMarker(root), `bit ${bit}`).toEqual({ marker: { format: 4, ...identity }, isFromCopy: true });
+    expect(await readMarker(root), `bit ${bit}`).toEqual({ marker: { format: 5, ...identity }, isFromCopy: true });
   }
   await rm(`${path}.copy`);
   await expect(openDataDirectory(root)).rejects.toMatchObject({ exitCode: 65, message: expect.stringContaining(path) });

@@ -90,9 +90,11 @@ test('what is ordered for regions that hibernate is done without waiting for the
   const first = await start('one');
   await untilAsleep(1);
   const { scheduler } = first.addresses;
-  const second = await start('two', scheduler);
   const config = testGrpcSchedulerClientConfig;
   operators = await OperatorClient.connect({ endpoints: [scheduler], runtime, config });
+  // Otherwise the scheduler may add the second replica by itself, before the order comes.
+  await operators.changeSettings([{ key: 'replicaScheduleLimit', value: '0' }], false);
+  const second = await start('two', scheduler);
   const [region] = (await operators.listRegions()).map((info) => info.region!);
   await carryOut(region!.id, { type: OrderType.AddPeer, storeId: second.storeId });
   await untilAsleep(1);

@@ -8,7 +8,7 @@ import { OperatorClient } from '@flotilla/scheduler-client';
 import { expect, onTestFinished } from 'vitest';
 import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
-import { startStorageNode } from '../src/start-storage-node.ts';
+import { type StartOptions, startStorageNode } from '../src/start-storage-node.ts';
 import type { StorageNode } from '../src/storage-node.ts';
 
 /** The value of the key `ship`. It has no repetition, so that it stands in a compressed table as it is. */
@@ -87,11 +87,12 @@ export class TestCluster {
     position: number,
     options: Partial<StorageNodeConfig> = {},
     giveUp?: AbortSignal,
+    more: StartOptions = {},
   ): Promise<StorageNode> {
     const own = { dataDir: this.path(position), shutdownTimeoutMs: 300, ...this.#configs[position] };
     const config = { ...testStorageNodeConfig, ...own, ...options };
     const signal = giveUp ?? this.#ending.signal;
-    this.#nodes[position] = await startStorageNode(config, this.runtime, { version: 'test', signal });
+    this.#nodes[position] = await startStorageNode(config, this.runtime, { version: 'test', signal, ...more });
     return this.node(position);
   }
 

@@ -32,7 +32,7 @@ afterEach(async () => {
 
 async function start() {
   const logger = createMemoryLogger();
-  const often = { regionHeartbeatIntervalMs: 50, storeHeartbeatIntervalMs: 50 };
+  const often = { regionHeartbeatIntervalMs: 50, storeHeartbeatIntervalMs: 50, splitCheckIntervalMs: 50 };
   const whole = { ...testStorageNodeConfig, dataDir, ...often };
   node = await startStorageNode(whole, createSystemRuntime({ logger }), { version: '1.2.3' });
   return logger;
@@ -51,15 +51,20 @@ async function logBytes(): Promise<number> {
 const statsOf = (name: string) => (node.store as RaftStore).metrics().workers[name]!;
 const threadOf = (name: string) => threads.find(({ threadId }) => threadId === statsOf(name).threadId)!;
 
-test('a node with the scheduler inside runs four workers on threads, replaces them, and ends them', async () => {
+test('a node with the scheduler inside starts its workers on threads when they have work, replaces them, and ends them', async () => {
   const logger = await start();
   const client = node.createClient();
   for (let number = 0; number < 20; number += 1) await client.put(Buffer.from('key'), Buffer.alloc(mib, number));
   await client.delete(Buffer.from('key'));
-  await until(async () => (await workers()).every(({ runsOn, threadId }) => runsOn === 'thread' && threadId));
+  await until(async () => (await workers()).every(({ runsOn }) => runsOn === 'thread'));
+  await until(() => statsOf('split-check').done > 0 && statsOf('raft-log-gc').threadId);
   const listed = await workers();
   expect(listed.map(({ name }) => name).sort()).toEqual(['raft-log-gc', 'region', 'scheduler', 'split-check']);
-  expect(listed.map(({ threadId }) => threadId).sort()).toEqual(threads.map(({ threadId }) => threadId).sort());
+  // No region has moved, so the region worker has had no need of its thread.
+  expect(listed.find(({ name }) => name === 'region')).toEqual({ name: 'region', runsOn: 'thread' });
+  expect(threads.map(({ threadId }) => threadId)).toEqual(
+    expect.arrayContaining(listed.flatMap(({ threadId }) => threadId ?? [])),
+  );
   await until(async () => (await logBytes()) < 5 * mib);
 
   await Promise.all(['raft-log-gc', 'scheduler'].map((name) => threadOf(name).terminate()));

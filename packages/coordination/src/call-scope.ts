@@ -1,4 +1,5 @@
 import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
+import type { CallOptions } from './backend/coordination-backend.ts';
 import { cancelledBy } from './cancellation.ts';
 import { CoordinationError, TimeoutError } from './coordination-error.ts';
 
@@ -28,4 +29,9 @@ export function callScope(
     cancelled: (reason) => (reason instanceof CoordinationError ? reason : cancelledBy(reason, action)),
   };
   return new Deadline(runtime, { signal, timeoutMs, others }, errors);
+}
+
+/** The options of a backend's call within a scope. A scope with a time limit lifts the backend's own, which may be shorter. */
+export function callsWithin({ limitMs, signal }: Deadline): CallOptions & { readonly signal: AbortSignal } {
+  return { signal, timeoutMs: limitMs > 0 && Number.isFinite(limitMs) ? limitMs : undefined };
 }

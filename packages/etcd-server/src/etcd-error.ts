@@ -49,6 +49,7 @@ const errors = {
   memberNotLearner: [failedPrecondition, 'can only promote a learner member'],
   learnerNotReady: [failedPrecondition, 'can only promote a learner member which is in sync with leader'],
   tooManyLearners: [failedPrecondition, 'too many learner members in cluster'],
+  unhealthy: [unavailable, 'unhealthy cluster'],
   requestTooLarge: [invalidArgument, 'request is too large'],
   rootUserMissing: [failedPrecondition, 'root user does not exist'],
   rootRoleMissing: [failedPrecondition, 'root user does not have root role'],

@@ -25,6 +25,7 @@ import { renewExposedKey } from './machine/token-key.ts';
 import type { ClientPorts } from './port/client-ports.ts';
 import { type CapabilityCheck, createAuthService } from './service/auth-service.ts';
 import { allKeepSecrets, checkCapabilities, knowledgeHeader } from './service/capability-check.ts';
+import { ClusterRoster } from './service/cluster-roster.ts';
 import { createClusterService, type RemoveStore } from './service/cluster-service.ts';
 import { createElectionService } from './service/election-service.ts';
 import { createHealthService } from './service/health-service.ts';
@@ -32,6 +33,8 @@ import { createKvService } from './service/kv-service.ts';
 import { createLeaseService } from './service/lease-service.ts';
 import { createLockService } from './service/lock-service.ts';
 import { createMaintenanceService } from './service/maintenance-service.ts';
+import { MemberStanding } from './service/member-standing.ts';
+import { adoptPlannedMembers } from './service/planned-members.ts';
 import { createProbePages } from './service/probe-pages.ts';
 import { createWatchService } from './service/watch-service.ts';
 
@@ -42,8 +45,12 @@ export interface EtcdServerOptions extends SpaceLimits {
   /** The same store as a client of this process reaches it. */
   readonly localStore: LocalStore;
   readonly schedulerClient: SchedulerClient;
-  /** Carries out what `etcdctl member remove` asks for; without it members that run cannot be removed. */
+  /** Carries out `etcdctl member remove` where the scheduler, or its client, is of a version that has no roster. */
   readonly removeStore?: RemoveStore | undefined;
+  /** Whether the store has registered with `etcdMember.holdsAllData`. It is then neither healthy nor ready without the data. */
+  readonly holdsAllData?: boolean | undefined;
+  /** Whether the cluster is new and not replicated yet. The member is neither healthy nor ready meanwhile, and requests for keys wait. */
+  readonly isFounding?: (() => boolean) | undefined;
   readonly runtime: Runtime;
   /** The permissions of users identified by a certificate; none by default. */
   readonly access?: AccessList | undefined;
@@ -95,11 +102,15 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
   const space = new SpaceGuard({ ...options, machine, memberId, checkCapability });
   const { logger } = runtime;
   const guard = { access, logger, userOf: (token: string) => tokens.userOf(token) };
-  const methods = guardMethods(createServices(context, options, keepsSecrets, space), guard);
+  const roster = new ClusterRoster(options);
+  const closing = new AbortController();
+  void adoptPlannedMembers({ machine, roster, runtime, schedulerClient }, closing.signal);
+  const standing = new MemberStanding({ ...options, roster, replica: machine.replica, storeId: memberId });
+  const methods = guardMethods(createServices(context, { ...options, roster, standing }, keepsSecrets, space), guard);
   const leaderGuard = new LeaderGuard(machine.replica, runtime);
   const meter = new CallMeter(methods);
   const grpc = new GrpcFront(methods, leaderGuard, recentCallersOf(store), meter, runtime);
-  const common = { access, meter, pages: createPages(context, meter, options), runtime, trusted };
+  const common = { access, meter, pages: createPages(context, meter, { ...options, standing }), runtime, trusted };
   const http = new HttpFront({ ...common, methods });
   const metrics = new HttpFront({ ...common, methods: [] });
   options.ports?.serve({
@@ -112,8 +123,10 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
     serveHttp2: (socket, identity) => grpc.accept(socket, { identity }),
     serveHttp1: (socket, identity) => http.accept(socket, { identity }),
     async close() {
+      closing.abort();
       keyRenewal.cancel();
       space.close();
+      roster.close();
       accountChanges.close();
       http.close();
       metrics.close();
@@ -126,43 +139,43 @@ export function createEtcdServer(options: EtcdServerOptions): PortNeighbour {
 
 function createServices(
   context: ServiceContext,
-  options: EtcdServerOptions,
+  options: EtcdServerOptions & { readonly roster: ClusterRoster; readonly standing: MemberStanding },
   keepsSecrets: () => Promise<boolean>,
   space: SpaceGuard,
 ): ServedMethod[] {
-  const { runtime, schedulerClient, store } = options;
+  const { runtime, schedulerClient, standing, store } = options;
   const checkCapability: CapabilityCheck = (signal, wanted) => {
     return checkCapabilities(schedulerClient, store.storeId, runtime, signal, wanted);
   };
   return [
-    ...createKvService(context, space),
+    ...standing.holdBack(createKvService(context, space)),
     ...createWatchService(context, runtime, options.progressIntervalMs),
     ...createLeaseService(context, runtime.timers),
-    ...createClusterService(context, {
-      stores: schedulerClient,
-      runtime,
-      checkCapability,
-      removeStore: options.removeStore,
-    }),
+    ...createClusterService(context, options),
     ...createMaintenanceService(context, {
       ...options,
       version: options.version ?? defaultEtcdVersion,
       space: () => measureSpace(options, context.machine),
       checkCapability,
+      isLearner: () => standing.isLearner,
       findLeader: async (signal) => (await schedulerClient.getRegion(machineRange.start, signal))?.leader?.storeId,
     }),
     ...createAuthService(context, checkCapability, keepsSecrets, new Audit(runtime.logger)),
     ...createLockService(context),
     ...createElectionService(context),
-    ...createHealthService(context.machine.replica),
+    ...createHealthService(context.machine.replica, standing),
   ];
 }
 
-function createPages({ machine }: ServiceContext, meter: CallMeter, options: EtcdServerOptions): Pages {
-  const { metrics, runtime, store, version = defaultEtcdVersion } = options;
+function createPages(
+  { machine }: ServiceContext,
+  meter: CallMeter,
+  options: EtcdServerOptions & { readonly standing: MemberStanding },
+): Pages {
+  const { metrics, runtime, standing, store, version = defaultEtcdVersion } = options;
   const cluster = clusterVersionOf(version);
   return {
-    ...createProbePages(machine, runtime),
+    ...createProbePages(machine, standing, runtime),
     '/version': {
       isOpen: true,
       show: async () => ({

@@ -17,6 +17,8 @@ export interface MemoryNode {
   /** `host:port`. */
   readonly endpoint: string;
   readonly store: RaftStore;
+  /** Replaces the server by a new one over the same store, and resolves with its endpoint. */
+  serveAgain(): Promise<string>;
   close(): Promise<void>;
 }
 
@@ -41,12 +43,18 @@ export async function startMemoryNode(
     firstData: dump === undefined ? undefined : recordsOfDump(dump),
   });
   const scratchDirectory = mkdtempSync(join(tmpdir(), 'flotilla-etcd-'));
-  const server = await serveEtcd(store, schedulerClient, runtime, { scratchDirectory, ...more });
+  const serve = () => serveEtcd(store, schedulerClient, runtime, { scratchDirectory, ...more });
+  let server = await serve();
   const endpoint = formatListenAddress(server.address);
   await until(async () => (await fetch(`http://${endpoint}/health`)).ok);
   return {
     endpoint,
     store,
+    async serveAgain() {
+      await server.close();
+      server = await serve();
+      return formatListenAddress(server.address);
+    },
     async close() {
       await server.close();
       await store.close();

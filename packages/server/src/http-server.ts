@@ -3,7 +3,7 @@ import { createHttp1Server, type ListenAddress, parseListenAddress } from '@flot
 import { openListeningPort } from '@flotilla/rpc/server';
 import type { Certificates, Runtime } from '@flotilla/runtime';
 import { AccessList, Audit, type Demand, type Identity, siteRefusalOf, type TrustedSites } from '@flotilla/security';
-import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Registry } from 'prom-client';
 import { Visitors } from './access/visitors.ts';
 import { ScrapedMetrics } from './metrics/scraped-metrics.ts';
@@ -61,6 +61,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const wanted = parseListenAddress(options.listen);
   const { certificates } = runtime;
   if (certificates !== undefined) registerExpiry(registry, certificates);
+  // Loaded here, so that a node without an HTTP port, as `flotilla-etcd` usually is, does not hold the library's code.
+  const { default: fastify } = await import('fastify');
   const app = fastify({ logger: false, bodyLimit: 1_024, serverFactory: (handler) => createHttp1Server(handler) });
   const refusals = new WeakMap<Socket, string>();
   const audit = new Audit(runtime.logger);

@@ -53,6 +53,7 @@ export {
 } from './http-server.ts';
 export { registerCallMetrics } from './metrics/call-metrics.ts';
 export { registerLinkMetrics } from './metrics/link-metrics.ts';
+export { registerProcessMetrics } from './metrics/process-metrics.ts';
 export {
   createSchedulerMetrics,
   registerSchedulerMetrics,
@@ -64,6 +65,7 @@ export { type MeasuredStore, registerStoreMetrics } from './metrics/store-metric
 export { registerTransactionMetrics } from './metrics/transaction-metrics.ts';
 export { GrpcMemberNetwork } from './scheduler/member-network.ts';
 export {
+  discardMember,
   type MemberRenewalOptions,
   registerRenewalCount,
   renewMember,

@@ -12,6 +12,7 @@ const entryKey = Buffer.from('fffe464c54c011ec6361ff61', 'hex');
 function harmless(codec: Codec<unknown>): Record<string, unknown> {
   const entries = codec.fields().flatMap(({ isRepeated, message, name, type }): [string, unknown][] => {
     if (name === 'context') return [[name, testContext]];
+    if (name === 'collection') return [[name, 'users']];
     if (message !== undefined) return [[name, isRepeated ? [harmless(message)] : harmless(message)]];
     if (type === 'bytes' && !isRepeated) return [[name, entryKey]];
     return name === 'limit' ? [[name, 1]] : name === 'startTs' ? [[name, 1n]] : [];

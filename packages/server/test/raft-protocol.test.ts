@@ -1,5 +1,5 @@
 import { connect, createServer, type Socket } from 'node:net';
-import { raft_serverpb } from '@flotilla/protocol';
+import { encodeFrame, flotillapb, raft_serverpb } from '@flotilla/protocol';
 import { frameHeader, textFrame } from '@flotilla/rpc';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { expect, it, onTestFinished } from 'vitest';
@@ -51,6 +51,11 @@ function transportTo(port: number, clusterId = 7, config = testTransportConfig) 
 const messageFor = (regionId: number): raft_serverpb.RaftMessage =>
   raft_serverpb.RaftMessage.create({ regionId, toPeer: { id: 9, storeId: 2, role: 0 } });
 
+const signOfLife = raft_serverpb.RaftMessage.create({
+  ...messageFor(0),
+  extra: raft_serverpb.ExtraMessage.create({ type: raft_serverpb.ExtraMessageType.StoreAlive }),
+});
+
 /** Talks to the port as anybody could. */
 function dial(port: number): { readonly socket: Socket; readonly heard: () => string } {
   const socket = connect(port, '127.0.0.1');
@@ -73,6 +78,33 @@ it('carries messages in order, those of a turn at once when they are not to wait
   expect(transport.queued(2)).toBe(0);
   await until(() => store.delivered.length === 16);
   expect(store.delivered.map(({ regionId }) => regionId)).toEqual(Array.from({ length: 16 }, (_, index) => index + 1));
+});
+
+it('sends a sign of life with the next message while messages flow, and at once otherwise', async () => {
+  const { store, port } = await startStore();
+  const { transport } = transportTo(port);
+  transport.send(messageFor(1));
+  await until(() => store.delivered.length === 1);
+  const waitingAfterEach = [signOfLife, messageFor(1), signOfLife, signOfLife, signOfLife].map((message) => {
+    transport.send(message);
+    transport.flush();
+    return transport.queued(2);
+  });
+  expect(waitingAfterEach).toEqual([1, 0, 1, 0, 0]);
+  await until(() => store.delivered.length === 6);
+});
+
+it('replies to a sign of life that comes alone, and to no other message', async () => {
+  const { port, store } = await startStore();
+  const { heard, socket } = dial(port);
+  const batches = [[signOfLife], [signOfLife, messageFor(1)], [messageFor(1)]];
+  const frames = batches.map((messages) => encodeFrame(flotillapb.RaftMessageBatch, { messages }));
+  socket.write(Buffer.concat([raftOpening, textFrame('7'), ...frames]));
+  await until(() => store.delivered.length === 4);
+  await new Promise((resolve) =>
+    socket.once('close', resolve).write(textFrame('no message, which ends the connection')),
+  );
+  expect(heard()).toBe(Buffer.concat([raftOpening, frameHeader(0), frameHeader(0)]).toString('latin1'));
 });
 
 it('takes nothing from a store of another cluster, and tells it so', async () => {

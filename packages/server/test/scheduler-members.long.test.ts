@@ -1,5 +1,6 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { flotillapb, metapb, schedulerpb } from '@flotilla/protocol';
+import { Connection } from '@flotilla/rpc/client';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import type { Invitation, SchedulerMember } from '@flotilla/scheduler';
 import { GrpcSchedulerClient, OperatorClient } from '@flotilla/scheduler-client';
@@ -96,6 +97,20 @@ describe('members of a scheduler', () => {
     const client = await GrpcSchedulerClient.connect({ endpoints: [removed.address], runtime });
     closing.push(client);
     expect(client.endpoints[0]).toBe(leaderOf(staying).address);
+  });
+
+  test('are not waited for by a process that runs none, when it refuses a call', async () => {
+    const host = new SchedulerHost(context);
+    host.askElsewhere = () => new Promise(() => {});
+    const { services } = host;
+    const server = await startGrpcServer({ services, listen: '127.0.0.1:0', config: testServerConfig, runtime });
+    closing.push(server);
+    const patience = { connectTimeoutMs: 60_000, keepaliveTimeMs: 60_000, keepaliveTimeoutMs: 60_000 };
+    const address = `127.0.0.1:${server.address.port}`;
+    const connection = new Connection({ address, clusterId: undefined, ...patience, channelOptions: {}, runtime });
+    onTestFinished(() => connection.close());
+    const outcome = await connection.call(schedulerpb.Scheduler.getStore, schedulerpb.GetStoreRequest.create(), {});
+    expect(outcome).toMatchObject({ cause: { details: 'no member of the scheduler leads at this moment' } });
   });
 
   test('are found through a process that runs none', async () => {

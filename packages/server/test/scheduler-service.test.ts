@@ -12,7 +12,7 @@ import {
 import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { firstValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
 import { createSchedulerService } from '../src/scheduler/scheduler-service.ts';
@@ -121,6 +121,25 @@ describe('the scheduler goes and comes back', () => {
     client.regionHeartbeat(heartbeat);
     expect((await answer).regionId).toBe(100);
     expect((await client.getRegion(new Uint8Array(0)))?.leader).toEqual(region.peers[0]);
+  });
+
+  test("a node's routine calls move to frames, and other calls do not; after a restart all go on", async () => {
+    const first = await connect();
+    await first.bootstrap(store, region);
+    const options = { endpoints: [address()], runtime, config: testGrpcSchedulerClientConfig };
+    const client = GrpcSchedulerClient.resume(options, first.clusterId);
+    clients.push(client);
+    const overGrpc = vi.spyOn(Client.prototype, 'makeUnaryRequest');
+    onTestFinished(() => overGrpc.mockRestore());
+    const paths = () => overGrpc.mock.calls.map(([path]) => path).filter((path) => path !== Scheduler.getMembers.path);
+    await client.getAllStores();
+    overGrpc.mockClear();
+    await client.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1 }));
+    expect(await client.getAllStores()).toMatchObject([{ id: 1 }]);
+    await client.allocId();
+    expect(paths()).toEqual([Scheduler.allocID.path]);
+    await restart();
+    expect(await client.getAllStores()).toMatchObject([{ id: 1 }]);
   });
 
   test('while it is gone, calls end with unavailable and what waits is one heartbeat a region, bounded', async () => {
@@ -233,6 +252,8 @@ describe('what any client may send', () => {
     expect(config.cluster).toEqual(cluster);
     const raise = schedulerpb.UpdateGCSafePointRequest.create({ header, safePoint: 9 });
     expect((await call(Scheduler.updateGCSafePoint, raise)).newSafePoint).toBe(9);
+    const future = { ...raise, safePoint: 2 ** 45 };
+    await expect(call(Scheduler.updateGCSafePoint, future)).rejects.toThrow("beyond the cluster's time");
     await core.addOperator(100, { type: 'addPeer', peer: metapb.Peer.create({ id: 7, storeId: 2 }) });
     const asked = schedulerpb.GetOperatorRequest.create({ header, regionId: 100 });
     const operator = await call(Scheduler.getOperator, asked);

@@ -6,12 +6,14 @@ import { defaultStorageNodeConfig, resolveStorageNodeConfig, type StorageNodeCon
 import { addressOfUrl, isPortUrl, urlList } from './client-options.ts';
 import { durationMsOf } from './duration.ts';
 import { etcdFlags, ownKeys } from './etcd-flags.ts';
+import { hasPeerFiles } from './peer-options.ts';
 
 /** The node that etcd's options describe. */
 export interface EtcdMemberPlan {
   readonly config: StorageNodeConfig;
   /** Whether `--http` was given. */
   readonly hasHttp: boolean;
+  readonly forceNewCluster: boolean;
   readonly logOutput: 'stdout' | 'stderr';
 }
 
@@ -28,6 +30,14 @@ const copied = {
   etcdKeyFile: 'key-file',
   etcdTrustedCaFile: 'trusted-ca-file',
   etcdClientCertAuth: 'client-cert-auth',
+  etcdPeerCertFile: 'peer-cert-file',
+  etcdPeerKeyFile: 'peer-key-file',
+  etcdPeerTrustedCaFile: 'peer-trusted-ca-file',
+  etcdPeerAllowedCn: 'peer-cert-allowed-cn',
+  etcdPeerAllowedHostname: 'peer-cert-allowed-hostname',
+  tlsMinVersion: 'tls-min-version',
+  tlsMaxVersion: 'tls-max-version',
+  tlsCipherSuites: 'cipher-suites',
   etcdAutoCompactionMode: 'auto-compaction-mode',
   etcdAutoCompactionRetention: 'auto-compaction-retention',
   allowOrigins: 'cors',
@@ -83,10 +93,12 @@ class GivenOptions {
 /** Translates etcd's options, by flag, into those of a node. @throws {OptionsConfigError} with violations by etcd's flags. */
 export function planMember(values: Readonly<Record<string, unknown>>): EtcdMemberPlan {
   const given = new GivenOptions(values);
-  for (const { key, only, type } of etcdFlags) {
+  for (const { key, limit, only, type } of etcdFlags) {
     if (values[key] === undefined) continue;
     if (type === 'flag' && typeof values[key] !== 'boolean') given.refuse(key, 'expected true or false');
     if (only !== undefined && values[key] !== only) given.refuse(key, `Flotilla can honour only ${only}`);
+    if (limit !== undefined && (given.count(key) ?? limit) < limit)
+      given.refuse(key, `Flotilla cannot honour less than ${limit}`);
   }
   const name = given.text('name') ?? 'default';
   const logOutput = given.choice('log-outputs', { default: 'stderr', stderr: 'stderr', stdout: 'stdout' } as const);
@@ -99,6 +111,7 @@ export function planMember(values: Readonly<Record<string, unknown>>): EtcdMembe
       ...Object.fromEntries(Object.entries(copied).map(([key, flag]) => [key, values[flag]])),
       ...Object.fromEntries(ownKeys.map((key) => [key, values[key]])),
       ...membersOf(given, name),
+      ...peerChecksOf(given),
       ...timesOf(given),
       ...logsOf(given),
       etcdQuotaBackendBytes: quotaOf(given),
@@ -107,7 +120,12 @@ export function planMember(values: Readonly<Record<string, unknown>>): EtcdMembe
   refuseDataOfEtcd(given, String(node.dataDir));
   const config = resolve(given, { insecure: isMeantToBeOpen(node), ...node });
   if (config === undefined || given.violations.length > 0) throw new OptionsConfigError(given.violations);
-  return { config, hasHttp: values['http'] !== undefined, logOutput: logOutput ?? 'stderr' };
+  return {
+    config,
+    hasHttp: values['http'] !== undefined,
+    forceNewCluster: values['force-new-cluster'] === true,
+    logOutput: logOutput ?? 'stderr',
+  };
 }
 
 function resolve(given: GivenOptions, node: NodeValues): StorageNodeConfig | undefined {
@@ -124,17 +142,14 @@ function resolve(given: GivenOptions, node: NodeValues): StorageNodeConfig | und
 }
 
 function membersOf(given: GivenOptions, name: string): NodeValues {
-  const scheme = given.text('certs') === undefined ? 'http' : 'https';
+  const scheme = hasPeerTls(given) ? 'https' : 'http';
   const addressOf = (option: string, text: string | undefined): string | undefined => {
     const [url, ...more] = urlList(text);
     if (url === undefined) return undefined;
     if (more.length > 0) return given.refuse(option, 'a member has one peer URL');
     if (!isPortUrl(url)) return given.refuse(option, 'expected http://host:port or https://host:port');
     if (url.startsWith(`${scheme}:`)) return addressOfUrl(url);
-    return given.refuse(
-      option,
-      'peer URLs are https:// with --certs, which `flotilla cert` makes, and http:// without',
-    );
+    return given.refuse(option, 'peer URLs are https:// with --peer-cert-file or --certs, and http:// without');
   };
   const members = new Map<string, string | undefined>();
   for (const entry of urlList(given.text('initial-cluster'))) {
@@ -169,13 +184,31 @@ function membersOf(given: GivenOptions, name: string): NodeValues {
     advertise: advertise === listen && portOf(listen) === 0 ? undefined : advertise,
     // Nodes found a cluster only by a list that has themselves in it.
     join: others.length === 0 ? undefined : (isJoining ? others : [...members.values()]).join(','),
-    maxPeerCount: Math.max(defaultStorageNodeConfig.maxPeerCount, members.size),
+    // The scheduler raises and lowers this as members come and go.
+    maxPeerCount: Math.max(1, members.size),
   };
 }
 
+function hasPeerTls(given: GivenOptions): boolean {
+  return ['certs', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'].some(
+    (option) => given.text(option) !== undefined,
+  );
+}
+
+function peerChecksOf(given: GivenOptions): NodeValues {
+  if (given.values['peer-client-cert-auth'] === true && !hasPeerTls(given)) {
+    given.refuse('peer-client-cert-auth', 'needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file');
+  }
+  const isSkipped = ['', 'experimental-'].some(
+    (prefix) => given.values[`${prefix}peer-skip-client-san-verification`] === true,
+  );
+  return { etcdPeerAnyAddress: isSkipped || undefined };
+}
+
 function timesOf(given: GivenOptions): NodeValues {
-  const heartbeatMs = given.count('heartbeat-interval') ?? 100;
   const electionMs = given.count('election-timeout') ?? 1_000;
+  // A node's own default, where the timeout leaves room for it. Heartbeats are most of what an idle member does.
+  const heartbeatMs = given.count('heartbeat-interval') ?? (electionMs < 1_000 ? 100 : 200);
   if (electionMs < 5 * heartbeatMs)
     given.refuse('election-timeout', 'must be at least five times --heartbeat-interval');
   // Leases age by ticks, which must stay short.
@@ -216,8 +249,9 @@ function logsOf(given: GivenOptions): NodeValues {
  * Whether URLs that other machines can reach stand for `--insecure`, as they do in etcd. They do not where clients must show certificates,
  * because the peer URL would let everybody around that.
  */
-function isMeantToBeOpen({ certs, etcdListen, etcdTrustedCaFile, listen }: NodeValues): boolean {
-  const addresses = [String(listen), ...urlList(String(etcdListen)).map(addressOfUrl)];
+function isMeantToBeOpen(node: NodeValues): boolean {
+  const { certs, etcdListen, etcdTrustedCaFile, listen } = node;
+  const addresses = [...(hasPeerFiles(node) ? [] : [String(listen)]), ...urlList(String(etcdListen)).map(addressOfUrl)];
   return (
     certs === undefined && etcdTrustedCaFile === undefined && addresses.some((address) => !isLoopback(hostOf(address)))
   );

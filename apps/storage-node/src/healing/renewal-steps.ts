@@ -7,6 +7,7 @@ import { updateMarker } from '../marker.ts';
 import { toNodeError } from '../node-error.ts';
 import type { ReadinessProbe } from '../readiness-probe.ts';
 import { knownEndpoints, type SchedulerLink } from '../scheduler-link.ts';
+import type { WaitListener } from '../start-wait.ts';
 import { type FoundDamage, manualRefusalOf, type NodePart, refusalOf } from './found-damage.ts';
 import type { HealingState } from './healing-state.ts';
 import { lockStore } from './set-aside.ts';
@@ -20,6 +21,7 @@ export interface RenewalContext {
   readonly cleanup: CleanupStack;
   readonly probe: ReadinessProbe;
   readonly healing: HealingState;
+  readonly onWait?: WaitListener | undefined;
 }
 
 /** The steps that a start takes for damage which an earlier start or run has found. Without such damage they do nothing. */
@@ -71,6 +73,7 @@ export class RenewalSteps {
     const members = this.#members;
     const endpoints = knownEndpoints(config, members);
     const way = { clusterId: identity.clusterId, address, endpoints, runtime, signal };
+    using _wait = this.#waitFor('member');
     await renewMember({ ...way, path, damage, members, onWait: this.#noticeOf('member') }).catch((error: unknown) => {
       throw toNodeError(`${damage.message}. The damaged member cannot be replaced`, error);
     });
@@ -84,6 +87,7 @@ export class RenewalSteps {
     const damage = healing.damage.store;
     if (damage === undefined) return;
     const directory = this.#directory;
+    using _wait = this.#waitFor('store');
     await giveUpStore({ directory, damage, link, address, runtime, signal, onWait: this.#noticeOf('store') });
     healing.damage.store = undefined;
     this.#context.probe.waitsFor = undefined;
@@ -114,6 +118,13 @@ export class RenewalSteps {
     }
     runtime.logger.error(
       `${damage.message}. The node replaces its ${names[damage.part]} once the cluster can do without it`,
+    );
+  }
+
+  #waitFor(part: NodePart): Disposable | undefined {
+    const { onWait, probe } = this.#context;
+    return onWait?.(
+      () => `a cluster that can do without its damaged ${names[part]}; ${probe.waitsFor ?? 'none has answered yet'}`,
     );
   }
 

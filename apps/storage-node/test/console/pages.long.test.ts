@@ -100,6 +100,9 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
         await page.getByText(new RegExp(`^Store ${id} at .* does not answer`)).waitFor();
         await page.getByText(`flotilla store remove ${id}`).waitFor();
         await page.getByText(/^One more lost store/).waitFor();
+        await page
+          .getByText(new RegExp(`^Tolerates no loss: .*store ${id} does not answer.* Must stay up: store`))
+          .waitFor();
       });
       await page.getByText('The cluster is well').waitFor();
       await page.getByRole('rowheader', { name: new RegExp(`^${id} up`) }).waitFor();
@@ -157,6 +160,30 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       await page.getByRole('button', { name: 'Go back to this …' }).click();
       await page.getByRole('button', { name: 'Set it back' }).click();
       await page.getByText(/rollback to version/).waitFor();
+    },
+    limitMs,
+  );
+
+  test(
+    'shows the counts of queues as they change, and so do the metrics',
+    async () => {
+      const page = await open('queues');
+      await page.getByText('There are no queues').waitFor();
+      await sample.db.queue('mails').addMany([{ value: 1 }, { value: 2 }, { value: 3, delayMs: 3_600_000 }]);
+      await page.getByRole('row', { name: /^mails\D+2\D+1\D+0\D+0$/ }).waitFor();
+      await until(async () => {
+        const metrics = await (await fetch(`${cluster.urls[0]}/metrics`)).text();
+        return metrics.includes('flotilla_queue_jobs{queue="mails",state="waiting"} 2\n');
+      });
+      await sample.db.collection('queue:mails').clear();
+      const long = 'x'.repeat(122);
+      await sample.db.queue(long).add(1);
+      await page.getByRole('rowheader', { name: long }).waitFor();
+      const table = page.locator('.scroll');
+      expect(
+        await table.evaluate((box: { scrollWidth: number; clientWidth: number }) => box.scrollWidth - box.clientWidth),
+      ).toBe(0);
+      await sample.db.collection(`queue:${long}`).clear();
     },
     limitMs,
   );
@@ -237,6 +264,35 @@ describe.skipIf(browserPath === undefined)('the console in a real browser', () =
       expect(await sample.db.collection('scores', { keys: 'tuple' }).get(['eu', 7])).toBe(4711);
       await page.getByRole('link', { name: '["eu", 7]' }).click();
       await page.locator('.editor:focus').waitFor();
+    },
+    limitMs,
+  );
+
+  test(
+    'lists the indexes of a collection, and looks up by one',
+    async () => {
+      const crew = sample.db.collection('crew');
+      await crew.put('wild', { ship: 'Endurance', age: 41 });
+      await crew.put('wisting', { ship: 'Fram', age: 39 });
+      await crew.createIndex('aboard', { on: ['ship', 'age'], unique: true });
+      const page = await open('data/in:crew:');
+      await page.getByText('Indexes: aboard on ship, age (unique)').waitFor();
+      await page.getByRole('link', { name: 'wild' }).waitFor();
+      await page.getByRole('combobox', { name: 'Look up by' }).selectOption('aboard');
+      await page.getByRole('searchbox', { name: 'ship' }).fill('Fram');
+      await page.getByRole('searchbox', { name: 'age' }).fill('39');
+      await page.getByRole('link', { name: 'wild' }).waitFor({ state: 'detached' });
+      await page.getByRole('link', { name: 'wisting' }).waitFor();
+
+      // Without raw keys, the entrance leads to a collection. The sample's traffic keeps writing some.
+      let rawReads = 0;
+      await page.route(/api\/data(\?prefix=)?$/, (route: { fulfill(answer: object): Promise<void> }) => {
+        rawReads += 1;
+        return route.fulfill({ json: { pairs: [], hasMore: false, isEditable: true } });
+      });
+      await page.evaluate("location.hash = '#/data'");
+      await page.waitForURL(/#\/data\/in:/);
+      expect(rawReads).toBe(1);
     },
     limitMs,
   );

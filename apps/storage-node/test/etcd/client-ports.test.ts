@@ -1,6 +1,5 @@
-import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -14,9 +13,7 @@ import { until } from '../../../../packages/test-harness/test/until.ts';
 import { resolveStorageNodeConfig, type StorageNodeConfig, testStorageNodeConfig } from '../../src/config.ts';
 import { startStorageNode } from '../../src/start-storage-node.ts';
 import type { StorageNode } from '../../src/storage-node.ts';
-
-const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
-if (!hasOpenssl) console.warn("no openssl, which makes etcd's certificates: skipped");
+import { hasOpenssl, issueInto } from './test-authority.ts';
 
 const tls = { etcdListen: 'https://10.0.0.1:2379', etcdCertFile: 'a.crt', etcdKeyFile: 'a.key' };
 test.each([
@@ -43,16 +40,6 @@ describe.skipIf(!hasOpenssl)("a node with an etcd's certificates", () => {
     ca: read('ca.crt'),
     ...(name === undefined ? {} : { cert: read(`${name}.crt`), key: read(`${name}.key`) }),
   });
-
-  function issue(name: string, authority?: string, names = 'IP:127.0.0.1'): void {
-    const key = `-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=${name} -keyout ${name}.key`;
-    const openssl = (line: string) => execFileSync('openssl', line.split(' '), { cwd: directory, stdio: 'ignore' });
-    if (authority === undefined) return void openssl(`req -x509 ${key} -out ${name}.crt`);
-    writeFileSync(path('extensions'), `subjectAltName=${names}\n`);
-    openssl(`req ${key} -out request`);
-    const signer = `-CA ${authority}.crt -CAkey ${authority}.key -CAcreateserial`;
-    openssl(`x509 -req -in request ${signer} -extfile extensions -out ${name}.crt`);
-  }
 
   function start(options: Partial<StorageNodeConfig> = {}): Promise<StorageNode> {
     const config = resolveStorageNodeConfig({
@@ -83,9 +70,9 @@ describe.skipIf(!hasOpenssl)("a node with an etcd's certificates", () => {
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'flotilla-etcd-ports-'));
-    for (const name of ['ca', 'foreign']) issue(name);
-    for (const name of ['server', 'renewed', 'root', 'alice']) issue(name, 'ca');
-    issue('claimant', 'ca', 'URI:flotilla:node');
+    for (const name of ['ca', 'foreign']) issueInto(directory, name);
+    for (const name of ['server', 'renewed', 'root', 'alice']) issueInto(directory, name, 'ca');
+    issueInto(directory, 'claimant', 'ca', 'subjectAltName=URI:flotilla:node');
     node = await start();
     url = node.addresses.etcd?.[0] ?? '';
     await until(async () => (await fetch(`${node.addresses.etcdMetrics?.[0]}/readyz`)).ok);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { until } from '../../../../packages/test-harness/test/until.ts';
 import { TestCluster } from '../test-cluster.ts';
 
-test('a member without a leader is alive but not ready, and says so in its status and its metrics', async () => {
+test('a member without a leader is alive but not ready, says so in its status and its metrics, and gives a snapshot', async () => {
   const cluster = await TestCluster.start(3);
   const ask = (path: string, body?: string, signal?: AbortSignal) =>
     fetch(
@@ -11,6 +11,8 @@ test('a member without a leader is alive but not ready, and says so in its statu
     );
   const metric = async (name: string) =>
     Number(new RegExp(`^etcd_server_${name} (.*)`, 'm').exec(await (await ask('/metrics')).text())?.[1]);
+  // A dump of this value takes longer than a tick.
+  await ask('/v3/kv/put', JSON.stringify({ key: 'Yg==', value: 'dmFs'.repeat(300_000) }));
   const leaders = await metric('leader_changes_seen_total');
   await Promise.all([cluster.node(1).close(), cluster.node(2).close()]);
   await until(async () => (await metric('has_leader')) === 0);
@@ -27,6 +29,10 @@ test('a member without a leader is alive but not ready, and says so in its statu
   patience.abort();
   await put;
   await until(async () => (await metric('proposals_failed_total')) === 1);
+
+  for (const method of ['snapshot', 'hashkv', 'defragment']) {
+    expect((await (await ask(`/v3/maintenance/${method}`, '{}')).text()).slice(0, 200)).not.toContain('"error"');
+  }
 
   await Promise.all([cluster.restart(1), cluster.restart(2)]);
   await until(async () => (await ask('/readyz')).ok);

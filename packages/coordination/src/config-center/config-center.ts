@@ -3,6 +3,7 @@ import type { ZodType } from 'zod';
 import { isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions, CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyRange, KeyValue } from '../backend/key-value.ts';
+import { stepOptions } from '../backend/step-options.ts';
 import type { RangeRequest } from '../backend/transaction.ts';
 import { ValidationError, withCoordinationErrors } from '../coordination-error.ts';
 import { type ConfigCenterConfig, resolveConfigCenterConfig } from './config.ts';
@@ -119,7 +120,7 @@ export class ConfigCenter {
     checkOptionsOf.get(options);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading ${shown(key)}`, () =>
-      backend.range({ key: layout.valueKey(this.#full(key)) }, callOptionsIn(options)),
+      backend.range({ key: layout.valueKey(this.#full(key)) }, this.#steps(options)()),
     );
     return kvs[0] === undefined ? undefined : this.#decode(kvs[0]);
   }
@@ -132,7 +133,7 @@ export class ConfigCenter {
     checkOptionsOf.list(options);
     const { backend, layout } = this.#parts;
     const { kvs, revision } = await withCoordinationErrors('listing configuration', () =>
-      backend.range(layout.valueRange(this.#namespace + prefix), callOptionsIn(options)),
+      backend.range(layout.valueRange(this.#namespace + prefix), this.#steps(options)()),
     );
     return { values: kvs.map((kv) => this.#decode(kv)), version: revision };
   }
@@ -142,7 +143,7 @@ export class ConfigCenter {
     checkOptionsOf.getVersion(options);
     const { backend, layout } = this.#parts;
     const { kvs } = await withCoordinationErrors(`reading the version of ${shown(key)}`, () =>
-      backend.range({ key: layout.valueKey(this.#full(key)), keysOnly: true }, callOptionsIn(options)),
+      backend.range({ key: layout.valueKey(this.#full(key)), keysOnly: true }, this.#steps(options)()),
     );
     return kvs[0]?.modRevision ?? 0n;
   }
@@ -154,9 +155,8 @@ export class ConfigCenter {
    */
   async set(key: string, value: string, options: ConfigSetOptions = {}): Promise<ConfigValue> {
     checkOptionsOf.set(options);
-    const { version, metadata, author, comment } = options;
-    const rest = { ...callOptionsIn(options), author, comment };
-    const [written] = await this.transact([{ type: 'set', key, value, version, metadata }], rest);
+    const { version, metadata } = options;
+    const [written] = await this.#transact([{ type: 'set', key, value, version, metadata }], options);
     return written as ConfigValue;
   }
 
@@ -182,7 +182,15 @@ export class ConfigCenter {
     options: ConfigCallOptions & WriteNote = {},
   ): Promise<readonly ConfigValue[]> {
     checkOptionsOf.transact(options);
-    const { version, written } = await this.#write(operations, options);
+    return this.#transact(operations, options);
+  }
+
+  async #transact(
+    operations: readonly ConfigOperation[],
+    options: ConfigCallOptions & WriteNote,
+    next = this.#steps(options),
+  ): Promise<readonly ConfigValue[]> {
+    const { version, written } = await this.#write(operations, options, next);
     const { author, comment } = options;
     return operations.flatMap((operation, index) => {
       if (operation.type === 'delete') return [];
@@ -198,14 +206,18 @@ export class ConfigCenter {
     if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1)) {
       throw new ValidationError(`limit: must be a whole number from 1, got ${limit}`);
     }
-    return this.#versions(key, { limit }, options);
+    return this.#versions(key, { limit }, this.#steps(options));
   }
 
   /** One version of the history. @throws {ValidationError} when it is not kept, or never was. */
   async getHistoryVersion(key: string, version: bigint, options: ConfigCallOptions = {}): Promise<ConfigVersion> {
     checkOptionsOf.getHistoryVersion(options);
+    return this.#version(key, version, this.#steps(options));
+  }
+
+  async #version(key: string, version: bigint, next: () => CallOptions): Promise<ConfigVersion> {
     const range = { minModRevision: version, maxModRevision: version };
-    const [found] = await this.#versions(key, range, options);
+    const [found] = await this.#versions(key, range, next);
     if (found !== undefined) return found;
     throw new ValidationError(`version: ${shown(key)} has no version ${version} in its history`);
   }
@@ -213,10 +225,8 @@ export class ConfigCenter {
   /** The difference between two versions, in either order. @throws {ValidationError} when one is not kept. */
   async diff(key: string, from: bigint, to: bigint, options: ConfigCallOptions = {}): Promise<ConfigDiff> {
     checkOptionsOf.diff(options);
-    return diffVersions(
-      await this.getHistoryVersion(key, from, callOptionsIn(options)),
-      await this.getHistoryVersion(key, to, callOptionsIn(options)),
-    );
+    const next = this.#steps(options);
+    return diffVersions(await this.#version(key, from, next), await this.#version(key, to, next));
   }
 
   /**
@@ -226,14 +236,16 @@ export class ConfigCenter {
    */
   async rollback(key: string, toVersion: bigint, options: ConfigSetOptions = {}): Promise<ConfigValue> {
     checkOptionsOf.rollback(options);
-    const { value } = await this.getHistoryVersion(key, toVersion, callOptionsIn(options));
+    const next = this.#steps(options);
+    const { value } = await this.#version(key, toVersion, next);
     if (value === undefined) {
       throw new ValidationError(`version: version ${toVersion} of ${shown(key)} is a deletion; delete the key instead`);
     }
     const back = `rollback to version ${toVersion}`;
     const comment = options.comment === undefined ? back : `${back}: ${options.comment}`;
     const { version, metadata, author } = options;
-    return this.set(key, value, { ...callOptionsIn(options), version, metadata, author, comment });
+    const [written] = await this.#transact([{ type: 'set', key, value, version, metadata }], { author, comment }, next);
+    return written as ConfigValue;
   }
 
   /** The changes of one key. */
@@ -270,18 +282,18 @@ export class ConfigCenter {
   async #versions(
     key: string,
     filter: Pick<RangeRequest, 'limit' | 'minModRevision' | 'maxModRevision'>,
-    options: ConfigCallOptions,
+    next: () => CallOptions,
   ): Promise<readonly ConfigVersion[]> {
     const { backend, layout, records } = this.#parts;
     const full = this.#full(key);
     const sort = { by: 'key', order: 'descending' } as const;
     const { kvs } = await withCoordinationErrors(`reading the history of ${shown(key)}`, () =>
-      backend.range({ ...layout.versionRange(full), ...filter, sort }, callOptionsIn(options)),
+      backend.range({ ...layout.versionRange(full), ...filter, sort }, next()),
     );
     return kvs.map((kv) => ({ ...records.decodeVersion(full, kv), key })).reverse();
   }
 
-  #write(operations: readonly ConfigOperation[], options: ConfigCallOptions & WriteNote) {
+  #write(operations: readonly ConfigOperation[], options: ConfigCallOptions & WriteNote, next = this.#steps(options)) {
     const { schemas, config } = this.#parts;
     if (operations.length < 1 || operations.length > maxConfigOperations) {
       throw new ValidationError(`operations: must be 1 to ${maxConfigOperations}, got ${operations.length}`);
@@ -302,19 +314,16 @@ export class ConfigCenter {
     const what = writes.length === 1 ? shown(operations[0]?.key ?? '') : `${writes.length} values`;
     return withCoordinationErrors(`writing ${what}`, async () => {
       try {
-        return await writeConfig(this.#parts, writes, options, this.#callOptions(options));
+        return await writeConfig(this.#parts, writes, options, next);
       } catch (cause) {
         throw sizeComplaint(writes, cause) ?? cause;
       }
     });
   }
 
-  /** Call options for a series of calls that share one timeout. */
-  #callOptions({ signal, timeoutMs }: ConfigCallOptions): () => CallOptions {
-    if (timeoutMs === undefined) return () => ({ signal });
-    const { clock } = this.#parts;
-    const endMs = clock.monotonicMs() + timeoutMs;
-    return () => ({ signal, timeoutMs: Math.max(1, Math.ceil(endMs - clock.monotonicMs())) });
+  /** Gives the options of each of the backend's calls, which share the time of one call. */
+  #steps({ signal, timeoutMs }: ConfigCallOptions): () => CallOptions {
+    return stepOptions(this.#parts.clock, { signal, timeoutMs });
   }
 
   #full(key: string): string {
@@ -322,11 +331,6 @@ export class ConfigCenter {
     if (key === '') throw new ValidationError('key: must not be empty');
     return this.#namespace + key;
   }
-}
-
-/** The options that every call knows, for a call that is made on behalf of another and must not warn of that one's options. */
-function callOptionsIn({ signal, timeoutMs }: ConfigCallOptions): CallOptions {
-  return { signal, timeoutMs };
 }
 
 /** Explains a backend's refusal of writes by the size of their values; `undefined` when no value is too large. */

@@ -17,6 +17,8 @@ export interface CoordinatedCluster {
   readonly localStore?: LocalStore | undefined;
   /** The cached regions and the connections of the program's other clients. The caller closes them, after the coordinator. */
   readonly routes?: Routes | undefined;
+  /** The default timeout of calls; 5,000 ms unless given. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /**
@@ -24,10 +26,11 @@ export interface CoordinatedCluster {
  * cluster answers.
  */
 export function coordinatorOver(cluster: CoordinatedCluster): Coordinator {
-  const { runtime, schedulerClient, schedulers, localStore, routes } = cluster;
+  const { runtime, schedulerClient, schedulers, localStore, routes, timeoutMs } = cluster;
   const reach = { schedulerClient, runtime, localStore, routes };
   const backend = backendOver(reach, {
     name: schedulers === undefined ? 'inside this process' : `the cluster at ${schedulers.join(', ')}`,
+    timeoutMs,
     location: () =>
       schedulers === undefined ? { type: 'here' } : clusterLocation(schedulerClient.endpoints ?? schedulers, runtime),
   });

@@ -8,6 +8,7 @@ import type {
   LeaseRequest,
   LeaseStatus,
 } from '../backend/coordination-backend.ts';
+import { type StepOptions, stepOptions } from '../backend/step-options.ts';
 import type {
   DeleteRequest,
   DeleteResult,
@@ -127,19 +128,17 @@ export class ObservedBackend implements CoordinationBackend {
 
   #call<T>(
     name: keyof typeof checkOptionsOf,
-    options: CallOptions | undefined,
+    options: StepOptions | undefined,
     call: (options: CallOptions) => Promise<T>,
   ): Promise<T> {
-    checkOptionsOf[name](options);
+    // The options of a step are not the user's, whose own were checked by the whole call.
+    if (options?.wholeMs === undefined) checkOptionsOf[name](options);
     const { clock, observer, retry } = this.#around;
     const { signal, timeoutMs } = options ?? {};
     const operation = `backend.${name}`;
     const endMs = timeoutMs === undefined ? undefined : clock.monotonicMs() + timeoutMs;
-    const attempt = (): Promise<T> =>
-      call({
-        signal,
-        timeoutMs: endMs === undefined ? undefined : Math.max(1, Math.ceil(endMs - clock.monotonicMs())),
-      });
+    const next = stepOptions(clock, options ?? {});
+    const attempt = (): Promise<T> => call(next());
     return observer.observe(operation, 'client', () =>
       retry.run(attempt, { mayRetry, signal, endMs, onRetry: (error) => observer.retry(operation, error) }),
     );

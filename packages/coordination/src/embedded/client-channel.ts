@@ -15,11 +15,11 @@ export class ClientChannel implements MachineChannel {
     this.#onClose = onClose;
   }
 
-  async call(payload: Uint8Array, { kind, signal, timeoutMs }: MachineCallOptions): Promise<Uint8Array> {
+  async call(payload: Uint8Array, { kind, signal, sinceMs, timeoutMs }: MachineCallOptions): Promise<Uint8Array> {
     const isRead = kind !== 'write';
     const readPreference = kind === 'anyReplicaRead' ? 'any' : 'leader';
     try {
-      return await this.#client.call(payload, { isRead, readPreference, signal, timeoutMs });
+      return await this.#client.call(payload, { isRead, readPreference, signal, sinceMs, timeoutMs });
     } catch (error) {
       throw backendErrorOf(error);
     }

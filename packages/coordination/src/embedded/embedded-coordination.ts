@@ -68,7 +68,7 @@ export async function openEmbeddedCoordination(options: EmbeddedCoordinationOpti
   const { localStore, schedulerClient } = node;
   const name = dataDirectory === undefined ? 'embedded in memory' : `embedded in ${dataDirectory}`;
   const backend = backendOver(
-    { schedulerClient, runtime, localStore },
+    { schedulerClient, runtime, localStore: { ...localStore, isAlone: true } },
     { name, location: { type: 'here' }, timeoutMs },
     () => node.close(),
   );

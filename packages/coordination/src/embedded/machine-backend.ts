@@ -9,6 +9,7 @@ import type {
   LeaseRequest,
   LeaseStatus,
 } from '../backend/coordination-backend.ts';
+import { stepOptions } from '../backend/step-options.ts';
 import type {
   DeleteRequest,
   DeleteResult,
@@ -74,7 +75,7 @@ export class MachineBackend implements CoordinationBackend {
 
   range(request: RangeRequest, options: CallOptions = {}): Promise<RangeResult> {
     // Later pages read the request again. The other calls encode theirs at once.
-    return readInPages(this.#caller, withOwnBytes(request), options);
+    return readInPages(this.#caller, withOwnBytes(request), stepOptions(this.#runtime.clock, options));
   }
 
   async put(request: PutRequest, options: CallOptions = {}): Promise<PutResult> {

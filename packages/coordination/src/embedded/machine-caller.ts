@@ -2,9 +2,10 @@ import { coordinationpb } from '@flotilla/protocol';
 import { type Runtime, whenAborted } from '@flotilla/runtime';
 import { BackendError, isBackendError } from '../backend/backend-error.ts';
 import type { CallOptions } from '../backend/coordination-backend.ts';
+import type { StepOptions } from '../backend/step-options.ts';
 import { encodeRequest } from '../backend/wire-message.ts';
 import { readAnswer } from './machine-answer.ts';
-import type { MachineCallKind, MachineChannel } from './machine-channel.ts';
+import type { MachineCallKind, MachineCallOptions, MachineChannel } from './machine-channel.ts';
 
 type Command = coordinationpb.Command;
 type Query = coordinationpb.Query;
@@ -72,15 +73,16 @@ export class MachineCaller {
     for (const call of this.#calls) call.abort(closed());
   }
 
-  async #call(payload: Uint8Array, kind: MachineCallKind, options: CallOptions): Promise<Answer> {
-    const { signal } = options;
+  async #call(payload: Uint8Array, kind: MachineCallKind, options: StepOptions): Promise<Answer> {
+    const { signal, timeoutMs: leftMs = this.#timeoutMs, wholeMs: timeoutMs = leftMs } = options;
     if (this.#isClosed) throw closed();
     if (signal?.aborted === true) throw cancelled(signal.reason);
+    const sinceMs = this.#runtime.clock.monotonicMs() - (leftMs < timeoutMs ? timeoutMs - leftMs : 0);
     const call = new AbortController();
     const unlisten = whenAborted(signal, () => call.abort(cancelled(signal?.reason)));
     this.#calls.add(call);
     try {
-      return await this.#attempt(payload, kind, options.timeoutMs ?? this.#timeoutMs, call.signal);
+      return await this.#attempt(payload, { kind, signal: call.signal, timeoutMs, sinceMs });
     } finally {
       this.#calls.delete(call);
       unlisten();
@@ -88,17 +90,19 @@ export class MachineCaller {
   }
 
   /** `signal` aborts with the error to end with. */
-  async #attempt(payload: Uint8Array, kind: MachineCallKind, wholeMs: number, signal: AbortSignal): Promise<Answer> {
+  async #attempt(
+    payload: Uint8Array,
+    options: MachineCallOptions & { readonly signal: AbortSignal; readonly sinceMs: number },
+  ): Promise<Answer> {
     const { clock, timers } = this.#runtime;
-    const deadlineMs = clock.monotonicMs() + wholeMs;
+    const { kind, signal, sinceMs, timeoutMs } = options;
     for (;;) {
-      const timeoutMs = Math.max(1, deadlineMs - clock.monotonicMs());
       try {
-        return readAnswer(await this.#channel.call(payload, { kind, signal, timeoutMs }));
+        return readAnswer(await this.#channel.call(payload, options));
       } catch (error) {
         if (signal.aborted && isBackendError(error, 'cancelled')) throw signal.reason;
         if (kind === 'write' || !isBackendError(error, 'unavailable')) throw error;
-        if (clock.monotonicMs() + retryMs >= deadlineMs) throw error;
+        if (clock.monotonicMs() + retryMs >= sinceMs + timeoutMs) throw error;
       }
       await timers.sleep(retryMs, signal);
     }

@@ -13,6 +13,8 @@ export interface MachineCallOptions {
   readonly signal?: AbortSignal | undefined;
   /** The whole time of the call, in milliseconds. */
   readonly timeoutMs: number;
+  /** When `timeoutMs` began to run, by the monotonic clock. Defaults to now. */
+  readonly sinceMs?: number | undefined;
 }
 
 /** A channel to the coordination machine: over the client of a cluster, or straight to a machine in tests. */

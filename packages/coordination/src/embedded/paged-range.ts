@@ -19,7 +19,7 @@ const mostAttempts = 5;
 export async function readInPages(
   caller: MachineCaller,
   request: RangeRequest,
-  options: CallOptions,
+  options: () => CallOptions,
 ): Promise<RangeResult> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -31,15 +31,19 @@ export async function readInPages(
   }
 }
 
-async function readOnce(caller: MachineCaller, request: RangeRequest, options: CallOptions): Promise<RangeResult> {
-  const first = await readPage(caller, request, options, false);
+async function readOnce(
+  caller: MachineCaller,
+  request: RangeRequest,
+  options: () => CallOptions,
+): Promise<RangeResult> {
+  const first = await readPage(caller, request, options(), false);
   const { limit = 0 } = request;
   const kvs: KeyValue[] = [...first.kvs];
   let { more } = first;
   // Only a page that ends for its size leaves keys that the limit allows.
   while (more && (limit === 0 || kvs.length < limit) && kvs.length > 0) {
     const rest = { ...restOf(request, kvs), revision: request.revision ?? first.revision, serializable: false };
-    const page = await readPage(caller, rest, options, true);
+    const page = await readPage(caller, rest, options(), true);
     kvs.push(...page.kvs);
     more = page.more;
   }

@@ -1,7 +1,7 @@
 import { assert } from '@flotilla/runtime';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { OperationResult } from '../backend/transaction.ts';
-import { callScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, callsWithin, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, withCoordinationErrors } from '../coordination-error.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 import { type LineOptions, lineName } from './line-options.ts';
@@ -37,9 +37,9 @@ export class AtomicCounter {
     using scope = callScope(runtime, `counting on ${this.#what}`, options);
     const { signal } = scope;
     try {
-      let seen = await this.#read({ signal });
+      let seen = await this.#read(callsWithin(scope));
       for (let attempts = 1; ; attempts += 1) {
-        const next = await this.#write(seen, seen.value + by, signal);
+        const next = await this.#write(seen, seen.value + by, callsWithin(scope));
         if (next === undefined) return seen.value + by;
         seen = next;
         await pauseAfterConflict(runtime, attempts, signal);
@@ -56,8 +56,8 @@ export class AtomicCounter {
     using scope = callScope(runtime, `setting ${this.#what}`, options);
     const { signal } = scope;
     try {
-      let seen: Seen | undefined = await this.#read({ signal });
-      while (seen !== undefined && seen.value === expected) seen = await this.#write(seen, value, signal);
+      let seen: Seen | undefined = await this.#read(callsWithin(scope));
+      while (seen !== undefined && seen.value === expected) seen = await this.#write(seen, value, callsWithin(scope));
       return seen === undefined;
     } catch (error) {
       throw signal.aborted && !isUnknown(error) ? signal.reason : error;
@@ -73,7 +73,7 @@ export class AtomicCounter {
   }
 
   /** Writes the value unless another client was faster. Returns that client's value, or `undefined` on success. */
-  async #write({ modRevision }: Seen, value: bigint, signal: AbortSignal): Promise<Seen | undefined> {
+  async #write({ modRevision }: Seen, value: bigint, options: ScopeOptions): Promise<Seen | undefined> {
     const { backend } = this.#options;
     const key = this.#key;
     const request = {
@@ -82,7 +82,7 @@ export class AtomicCounter {
       failure: [{ type: 'range', key }],
     } as const;
     const { succeeded, results } = await withCoordinationErrors(`counting on ${this.#what}`, () =>
-      backend.transact(request, { signal }),
+      backend.transact(request, options),
     );
     return succeeded ? undefined : this.#parse(onlyKey(results[0]));
   }

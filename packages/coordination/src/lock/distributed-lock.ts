@@ -119,7 +119,7 @@ export class DistributedLock implements AsyncDisposable {
     const what = `the lock ${JSON.stringify(key)}`;
     using scope = this.#keeper.scope(`acquiring ${what}`, options);
     const ownership = JSON.stringify([key, owner]);
-    const inner = { ...options, signal: scope.signal, timeoutMs: undefined };
+    const inner = { ...options, signal: scope.signal };
     for (;;) {
       const present = this.#owned.get(ownership);
       if (present === undefined) return await this.#acquireOwned(ownership, key, inner);
@@ -145,7 +145,7 @@ export class DistributedLock implements AsyncDisposable {
     const locks: Lock[] = [];
     try {
       for (const key of sorted) {
-        locks.push(await this.#acquire(key, 'exclusive', { ...options, signal: scope.signal, timeoutMs: undefined }));
+        locks.push(await this.#acquire(key, 'exclusive', { ...options, signal: scope.signal }));
       }
       return new MultiLock(locks);
     } catch (error) {

@@ -3,7 +3,7 @@ import type { KeyValue } from '../backend/key-value.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, ValidationError } from '../coordination-error.ts';
 import { callPersistently } from '../persistent-call.ts';
-import { openSession } from '../session/open-session.ts';
+import { openSessionWithin } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
 import { awaitChange } from './await-change.ts';
 import { leaseKeysOf } from './line-layout.ts';
@@ -61,14 +61,7 @@ export class DoubleBarrier {
     const ttlMs = options.ttlMs ?? this.#options.defaultTtlMs ?? defaultTtlMs;
     using bounds = callScope(runtime, `entering ${this.#what}`, options);
     const interval = intervalWithin(renewIntervalMs, ttlMs);
-    const session = await openSession(backend, {
-      ttlMs,
-      renewIntervalMs: interval,
-      runtime,
-      signal: bounds.signal,
-    }).catch((error: unknown) => {
-      throw bounds.signal.aborted ? bounds.signal.reason : error;
-    });
+    const session = await openSessionWithin(backend, { ttlMs, renewIntervalMs: interval, runtime }, bounds);
     try {
       using scope = callScope(runtime, `entering ${this.#what}`, {}, [bounds.signal, session.signal]);
       await this.#enter(session, scope.signal);

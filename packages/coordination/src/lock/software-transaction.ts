@@ -3,7 +3,7 @@ import { isBackendError } from '../backend/backend-error.ts';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import type { KeyValue } from '../backend/key-value.ts';
 import type { Operation, RangeResult, TransactionRequest } from '../backend/transaction.ts';
-import { callScope, type ScopeOptions } from '../call-scope.ts';
+import { callScope, callsWithin, type ScopeOptions } from '../call-scope.ts';
 import { ConflictError, callerError, withCoordinationErrors } from '../coordination-error.ts';
 import { pauseAfterConflict } from '../persistent-call.ts';
 
@@ -33,13 +33,13 @@ class Attempt implements TransactionBody {
   readonly reads = new Map<string, KeyValue | undefined>();
   readonly writes = new Map<string, Write>();
   readonly #backend: CoordinationBackend;
-  readonly #signal: AbortSignal;
+  readonly #options: ScopeOptions;
   /** The revision of all reads, once the first has brought it. */
   #revision: Promise<bigint> | undefined;
 
-  constructor(backend: CoordinationBackend, signal: AbortSignal) {
+  constructor(backend: CoordinationBackend, options: ScopeOptions) {
     this.#backend = backend;
-    this.#signal = signal;
+    this.#options = options;
   }
 
   async get(key: string | Uint8Array): Promise<Uint8Array | undefined> {
@@ -89,7 +89,7 @@ class Attempt implements TransactionBody {
   }
 
   #range(key: Uint8Array, revision: bigint | undefined): Promise<RangeResult> {
-    return this.#backend.range({ key, revision }, { signal: this.#signal });
+    return this.#backend.range({ key, revision }, this.#options);
   }
 }
 
@@ -111,12 +111,12 @@ export async function runTransaction<T>(
   const { signal } = scope;
   for (let attempts = 1; attempts <= maxAttempts; attempts += 1) {
     try {
-      const attempt = new Attempt(backend, signal);
+      const attempt = new Attempt(backend, callsWithin(scope));
       const outcome = await body(attempt);
       // Without writes there is nothing to decide: what was read is true of its revision.
       if (attempt.writes.size === 0) return outcome;
       const { succeeded } = await withCoordinationErrors('committing a transaction', () =>
-        backend.transact(attempt.request(), { signal }),
+        backend.transact(attempt.request(), callsWithin(scope)),
       );
       if (succeeded) return outcome;
     } catch (error) {

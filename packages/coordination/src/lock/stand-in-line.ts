@@ -2,7 +2,7 @@ import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import type { CoordinationBackend } from '../backend/coordination-backend.ts';
 import { callScope, type ScopeOptions } from '../call-scope.ts';
 import { ConnectionError, TimeoutError, ValidationError } from '../coordination-error.ts';
-import { openSession, type SessionOptions } from '../session/open-session.ts';
+import { openSessionWithin, type SessionOptions } from '../session/open-session.ts';
 import { type Session, SessionLostError } from '../session/session.ts';
 import { PlaceInLine, type PlaceRequest } from './place-in-line.ts';
 import { intervalWithin, type SessionHoldOptions } from './session-hold.ts';
@@ -79,7 +79,7 @@ export async function standInLine(
   const renewIntervalMs = intervalWithin(options.renewIntervalMs, ttlMs);
   using scope = callScope(runtime, `acquiring ${what}`, options, [stand.closed]);
   for (let isAgain = false; ; isAgain = true) {
-    const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime, signal: scope.signal }, isAgain);
+    const session = await openWithin(stand, { ttlMs, renewIntervalMs, runtime }, scope, isAgain);
     try {
       const held = await waitForTurn(stand, session, scope.signal, onlyIfFree);
       if (held !== undefined) {
@@ -99,19 +99,20 @@ export async function standInLine(
 /** Opens a session; for a caller that has waited already, retries until a server can be reached. */
 async function openWithin(
   { backend, runtime }: LineRequest,
-  options: SessionOptions & { readonly signal: AbortSignal },
+  options: SessionOptions,
+  scope: Deadline,
   isAgain: boolean,
 ): Promise<Session> {
   for (;;) {
-    options.signal.throwIfAborted();
+    scope.signal.throwIfAborted();
     try {
-      return await openSession(backend, options);
+      return await openSessionWithin(backend, options, scope);
     } catch (error) {
-      options.signal.throwIfAborted();
+      scope.signal.throwIfAborted();
       const isPassing = error instanceof ConnectionError || error instanceof TimeoutError;
       if (!isAgain || !isPassing) throw error;
     }
-    await runtime.timers.sleep(reopenMs, options.signal);
+    await runtime.timers.sleep(reopenMs, scope.signal);
   }
 }
 

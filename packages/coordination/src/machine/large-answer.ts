@@ -20,6 +20,7 @@ const maxAnswerBytes = 2 ** 31;
  * an answer that is held whole costs more in garbage collection than in reading.
  */
 export class LargeAnswer implements MachineSubscription {
+  readonly needsNoLeader = true;
   readonly #store: MvccStore;
   readonly #query: coordinationpb.Query;
   readonly #turns: Turns;

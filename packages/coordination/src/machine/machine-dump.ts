@@ -7,6 +7,7 @@ const pieceBytes = 512 * 1024;
 
 /** Everything that the machine keeps, as it is in the database when the first piece is asked for. */
 export class MachineDump implements MachineSubscription {
+  readonly needsNoLeader = true;
   readonly #pieces: AsyncGenerator<Uint8Array>;
   readonly #written: Promise<void> | undefined;
 

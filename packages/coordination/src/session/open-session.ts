@@ -1,5 +1,6 @@
-import type { Clock, Runtime } from '@flotilla/runtime';
+import { type Clock, type Deadline, firstAborted, type Runtime } from '@flotilla/runtime';
 import type { CallOptions, CoordinationBackend, LeaseGrant } from '../backend/coordination-backend.ts';
+import { callsWithin } from '../call-scope.ts';
 import { throwIfCancelled } from '../cancellation.ts';
 import {
   ConnectionError,
@@ -70,6 +71,21 @@ export async function openSession(backend: CoordinationBackend, options: Session
     sentAt,
     renewIntervalMs: renewIntervalMs ?? grant.ttlMs / 3,
   });
+}
+
+/** Opens a session as a step of a call. Once the call's scope has ended, the scope's error is thrown. */
+export async function openSessionWithin(
+  backend: CoordinationBackend,
+  options: SessionOptions,
+  scope: Deadline,
+): Promise<Session> {
+  try {
+    return await openSession(backend, { ...options, ...callsWithin(scope) });
+  } catch (error) {
+    // The request has the scope's limit, and its timer may be first by a moment.
+    if (scope.remainingMs <= 1) await firstAborted(scope.signal);
+    throw scope.signal.aborted ? scope.signal.reason : error;
+  }
 }
 
 /** Nothing hangs on a lease that nobody knows of: it runs out. So a grant whose answer was lost is asked for again, within the caller's time. */

@@ -39,8 +39,9 @@ export function guardMethods(methods: readonly ServedMethod[], options: MethodGu
 }
 
 const { Cluster, KV, Maintenance } = etcdserverpb;
+const memberChanges = [Cluster.memberAdd, Cluster.memberUpdate, Cluster.memberPromote, Cluster.memberRemove];
 const orders: ReadonlySet<string> = new Set(
-  [KV.compact, Cluster.memberRemove, Maintenance.defragment, Maintenance.moveLeader, Maintenance.snapshot].map(
+  [KV.compact, ...memberChanges, Maintenance.defragment, Maintenance.moveLeader, Maintenance.snapshot].map(
     ({ path }) => path,
   ),
 );

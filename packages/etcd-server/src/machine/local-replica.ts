@@ -28,6 +28,7 @@ export class LocalReplica {
   #term = 0;
   #ledTerm = 0;
   #leaderChanges = 0;
+  #hasGivenUp = false;
 
   constructor(store: RaftStoreHandle, keys: MachineKeys) {
     this.#store = store;
@@ -51,6 +52,13 @@ export class LocalReplica {
     return this.#status;
   }
 
+  /** How far the replica has applied its log; `undefined` when no replica is known here. */
+  get appliedIndex(): number | undefined {
+    const regionId = this.#status?.region?.id;
+    if (regionId === undefined) return undefined;
+    return this.#store.status(regionId).find(({ region }) => region?.id === regionId)?.appliedIndex;
+  }
+
   /** The leaders that this store has seen, the first one included. */
   get leaderChanges(): number {
     return this.#leaderChanges;
@@ -70,6 +78,11 @@ export class LocalReplica {
   /** Whether there is a replica here that knows no leader. */
   get isLeaderless(): boolean {
     return this.leaderId === undefined && this.#status !== undefined;
+  }
+
+  /** Whether this store has given up a write for want of a quorum, and has known no leader since. */
+  get isDeserted(): boolean {
+    return this.#hasGivenUp && this.refresh() !== undefined && this.isLeaderless;
   }
 
   get isLeader(): boolean {
@@ -104,6 +117,7 @@ export class LocalReplica {
   #note(term: number, leaderId: number | undefined): void {
     this.#term = term;
     this.#leaderId = leaderId;
+    if (leaderId !== undefined) this.#hasGivenUp = false;
     if (leaderId === undefined || term <= this.#ledTerm) return;
     this.#ledTerm = term;
     this.#leaderChanges += 1;
@@ -117,10 +131,11 @@ export class LocalReplica {
     const { response } = await this.#store.execute(raft_cmdpb.RaftCmdRequest.create({ header, requests }));
     const error = response.header?.error;
     if (error === undefined) return { type: 'answered', answer: response.responses[0]?.call?.payload ?? noBytes };
-    if (error.outcomeUnknown !== undefined && !isRead) return { type: 'unknown', error };
     // Members or leader may be others by now.
     this.refresh();
-    return { type: 'elsewhere' };
+    if (error.outcomeUnknown === undefined || isRead) return { type: 'elsewhere' };
+    this.#hasGivenUp = this.isLeaderless;
+    return { type: 'unknown', error };
   }
 
   #header(replicaRead: boolean): raft_cmdpb.RaftRequestHeader {

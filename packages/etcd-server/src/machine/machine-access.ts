@@ -42,6 +42,8 @@ export class MachineAccess {
       const outcome = await this.replica.write(payload);
       if (outcome.type === 'answered') return outcome.answer;
       if (outcome.type === 'unknown') throw etcdError('timeout', { cause: outcome.error });
+      // The caller has waited here once already, and the other members may have a leader by now.
+      if (this.replica.isDeserted) throw etcdError('noLeader');
       return await this.#ask(payload, { isRead: false, signal: call?.signal });
     } catch (error) {
       this.proposals.failed += 1;
@@ -69,6 +71,13 @@ export class MachineAccess {
     const answer = await outcome.subscription.next();
     outcome.subscription.close();
     return answer;
+  }
+
+  /** Answers a query linearizably while this store's replica has a leader, and else with what that replica has. */
+  async readLastKnown(payload: Uint8Array, call?: Patience): Promise<Uint8Array> {
+    const outcome = await this.replica.read(payload);
+    if (outcome.type === 'answered') return outcome.answer;
+    return (await this.readHere(payload)) ?? this.#ask(payload, { isRead: true, signal: call?.signal });
   }
 
   /** Answers a query that the leader alone can answer. */

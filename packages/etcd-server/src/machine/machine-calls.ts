@@ -18,6 +18,8 @@ type Command = Omit<coordinationpb.Command, 'caller'>;
 type Query = Omit<coordinationpb.Query, 'caller'>;
 type Answer = coordinationpb.Answer;
 
+const readers = { anyone: 'read', leader: 'readFromLeader', survivor: 'readLastKnown' } as const;
+
 /** Calls of the machine in decoded messages, in the name of whoever calls. Each is refused with an `EtcdError`. */
 export class MachineCalls {
   readonly #context: ServiceContext;
@@ -37,17 +39,16 @@ export class MachineCalls {
     return decodeAnswer(await this.#context.machine.write(payload, call))[answer] as NonNullable<Answer[Name]>;
   }
 
-  /** Asks a query and returns the field `answer` of the answer. */
+  /** Asks a query and returns the field `answer` of the answer. With `survivor`, this store's replica answers alone if it has no leader. */
   async query<Name extends keyof Answer>(
     call: Call,
     query: Partial<Query>,
     answer: Name,
-    who: 'anyone' | 'leader' = 'anyone',
+    who: keyof typeof readers = 'anyone',
   ): Promise<NonNullable<Answer[Name]>> {
     const { machine } = this.#context;
     const payload = await this.encodeQuery(call, query);
-    const bytes = who === 'leader' ? machine.readFromLeader(payload, call) : machine.read(payload, call);
-    return decodeAnswer(await bytes)[answer] as NonNullable<Answer[Name]>;
+    return decodeAnswer(await machine[readers[who]](payload, call))[answer] as NonNullable<Answer[Name]>;
   }
 
   /** The query with its caller. */

@@ -39,6 +39,8 @@ export class SpaceGuard {
   readonly #closing = new AbortController();
   /** The share of the nearer limit that was used at the last look. */
   #used = 0;
+  /** The replica's applied index at the last look that had an answer. */
+  #lookedAtIndex: number | undefined;
   #raising: Promise<boolean> | undefined;
 
   constructor(options: SpaceGuardOptions) {
@@ -69,7 +71,12 @@ export class SpaceGuard {
 
   /** Sees the growth that any protocol causes, through any store. */
   async #look(): Promise<void> {
-    const answer = await this.#options.machine.readHere(usageQuery);
+    const { machine } = this.#options;
+    const { appliedIndex } = machine.replica;
+    // The data grow only by the log. They may shrink later than the entry that compacts them.
+    if (appliedIndex !== undefined && appliedIndex === this.#lookedAtIndex && !this.isFull) return;
+    const answer = await machine.readHere(usageQuery);
+    this.#lookedAtIndex = answer === undefined ? undefined : appliedIndex;
     const before = this.#used;
     this.#used = answer === undefined ? 0 : this.#shareOf(decodeAnswer(answer).administration);
     if (this.isFull && this.#used > before) await this.#raiseIfFull();

@@ -61,8 +61,8 @@ export class ClientPorts {
     return ports;
   }
 
-  /** Hands connections to a server from now on. */
-  serve(fronts: ClientFronts): void {
+  /** Hands connections to a server from now on, or to none. */
+  serve(fronts: ClientFronts | undefined): void {
     this.#fronts = fronts;
   }
 

@@ -1,11 +1,10 @@
-import { constants, createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { createSecureContext, createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { firstRequestMs } from '@flotilla/rpc';
-import type { Runtime } from '@flotilla/runtime';
-import { CertificateError } from '@flotilla/security';
+import type { CertificateSet, Runtime, TlsLimits } from '@flotilla/runtime';
+import { checkPemFiles, commonNameOf, readPemFiles, secureContextOptions } from '@flotilla/security';
 import type { ConnectedClient } from '../front/connected-client.ts';
 
 /** etcd's options for the TLS of its clients. The files are in PEM form. */
@@ -16,6 +15,7 @@ export interface ClientCertificates {
   readonly trustedCaFile?: string | undefined;
   /** Whether the common name of a client's certificate is its user. */
   readonly clientCertAuth?: boolean | undefined;
+  readonly limits?: TlsLimits | undefined;
 }
 
 type World = Pick<Runtime, 'clock' | 'logger'>;
@@ -28,12 +28,12 @@ export class ClientTls {
   readonly #files: ClientCertificates;
   readonly #world: World;
   readonly #servers: Server[] = [];
-  #current: SecureContextOptions;
+  #current: CertificateSet;
   #refreshing: Promise<void> | undefined;
   /** Why the files could not be used when they were last read. */
   #failure = '';
 
-  private constructor(files: ClientCertificates, current: SecureContextOptions, world: World) {
+  private constructor(files: ClientCertificates, current: CertificateSet, world: World) {
     this.#files = files;
     this.#current = current;
     this.#world = world;
@@ -41,23 +41,24 @@ export class ClientTls {
 
   /** @throws {CertificateError} */
   static async open(files: ClientCertificates, world: World): Promise<ClientTls> {
-    const current = await readFiles(files);
-    check(files, current, world.clock.wallMs());
+    const current = await readPemFiles(files);
+    checkPemFiles(files, current, world.clock.wallMs());
     return new ClientTls(files, current, world);
   }
 
   /** Returns the function that takes over connections, from their first byte on. `serve` gets those whose handshake succeeds. */
   acceptor(serve: (socket: TLSSocket, client: ConnectedClient) => void): (socket: Socket) => void {
-    const { clientCertAuth = false, trustedCaFile } = this.#files;
+    const { clientCertAuth = false, limits, trustedCaFile } = this.#files;
     const requestCert = trustedCaFile !== undefined;
     const server = createServer({
-      ...{ ...this.#current, requestCert, rejectUnauthorized: requestCert, handshakeTimeout: firstRequestMs },
+      ...secureContextOptions(this.#current, limits),
+      requestCert,
+      rejectUnauthorized: requestCert,
+      handshakeTimeout: firstRequestMs,
       // Clients of gRPC offer HTTP/2 alone.
       ALPNProtocols: ['http/1.1', 'h2'],
     });
-    server.on('secureConnection', (socket) =>
-      serve(socket, clientCertAuth ? { commonName: commonNameOf(socket) } : {}),
-    );
+    server.on('secureConnection', (socket) => serve(socket, clientCertAuth ? clientOf(socket) : {}));
     server.on('tlsClientError', (error, socket) => {
       const { code = error.message } = error as NodeJS.ErrnoException;
       const reason = socket.authorizationError ? String(socket.authorizationError) : code;
@@ -77,10 +78,10 @@ export class ClientTls {
   async #refresh(): Promise<void> {
     const { clock, logger } = this.#world;
     try {
-      const next = await readFiles(this.#files);
+      const next = await readPemFiles(this.#files);
       if (!isDeepStrictEqual(next, this.#current)) {
-        check(this.#files, next, clock.wallMs());
-        for (const server of this.#servers) server.setSecureContext(next);
+        checkPemFiles(this.#files, next, clock.wallMs());
+        for (const server of this.#servers) server.setSecureContext(secureContextOptions(next, this.#files.limits));
         this.#current = next;
         logger.info("new certificates are in use for etcd's clients", { file: this.#files.certFile });
       }
@@ -94,46 +95,7 @@ export class ClientTls {
   }
 }
 
-/** Of several common names the last one counts, as in Go. */
-function commonNameOf(socket: TLSSocket): string {
-  return [socket.getPeerCertificate().subject?.CN ?? ''].flat().at(-1) ?? '';
-}
-
-async function readFiles({ certFile, keyFile, trustedCaFile }: ClientCertificates): Promise<SecureContextOptions> {
-  const read = (path: string): Promise<Buffer> =>
-    readFile(path).catch((cause: Error) => {
-      throw new CertificateError(`cannot read ${path}: ${cause.message}`, { cause });
-    });
-  return {
-    cert: await read(certFile),
-    key: await read(keyFile),
-    ...(trustedCaFile === undefined ? {} : { ca: await read(trustedCaFile) }),
-    minVersion: 'TLSv1.2',
-    // A session that is resumed would carry a name on for longer than its certificate says.
-    secureOptions: constants.SSL_OP_NO_TICKET,
-  };
-}
-
-function check(
-  { certFile, keyFile, trustedCaFile }: ClientCertificates,
-  read: SecureContextOptions,
-  nowMs: number,
-): void {
-  const attempt = <T>(failure: string, task: () => T): T => {
-    try {
-      return task();
-    } catch (cause) {
-      throw new CertificateError(failure, { cause });
-    }
-  };
-  const parse = (path: string, pem: unknown) =>
-    attempt(`${path} is not a certificate in PEM form`, () => new X509Certificate(String(pem)));
-  const own = parse(certFile, read.cert);
-  if (Date.parse(own.validTo) <= nowMs) throw new CertificateError(`${certFile} expired on ${own.validTo}`);
-  if (trustedCaFile !== undefined) parse(trustedCaFile, read.ca);
-  const isPair = attempt(`${keyFile} is not a private key in PEM form`, () =>
-    own.checkPrivateKey(createPrivateKey(String(read.key))),
-  );
-  if (!isPair) throw new CertificateError(`${keyFile} is not the key of ${certFile}`);
-  attempt(`TLS cannot use ${certFile}: its key may be too weak`, () => createSecureContext(read));
+function clientOf(socket: TLSSocket): ConnectedClient {
+  const { raw } = socket.getPeerCertificate();
+  return { commonName: raw === undefined ? '' : commonNameOf(new X509Certificate(raw)) };
 }

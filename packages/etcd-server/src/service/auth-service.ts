@@ -31,14 +31,14 @@ export function createAuthService(
     audit.note('change of users', nameOf(call), describeChange(account));
     return { header: calls.headerOf(answer) };
   };
-  const ask = async (call: Call, account: Partial<coordinationpb.AccountQuery>) => {
-    const answer = await calls.query(call, { account: coordinationpb.AccountQuery.create(account) }, 'account');
+  const ask = async (call: Call, account: Partial<coordinationpb.AccountQuery>, who?: 'survivor') => {
+    const answer = await calls.query(call, { account: coordinationpb.AccountQuery.create(account) }, 'account', who);
     return { ...answer, header: calls.headerOf(answer) };
   };
   return [
     unary(Auth.authenticate, async ({ name, password }, call) => {
-      const login = { login: { name } };
-      const { header, hashedPassword, ...rest } = await ask(call, login);
+      // A snapshot without a majority needs a login too. A member that knows of a later password refuses the token.
+      const { header, hashedPassword, ...rest } = await ask(call, { login: { name } }, 'survivor');
       const { verify } = await loadBcrypt();
       const isRight = await verify(passwordOf(password), hashedPassword);
       audit.note(isRight ? 'login' : 'refusal', `user ${name}`, isRight ? {} : { reason: 'the password is wrong' });

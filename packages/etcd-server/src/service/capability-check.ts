@@ -1,9 +1,12 @@
 import { request } from 'node:http';
 import { metapb } from '@flotilla/protocol';
 import { Deadline, type Runtime } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { createClusterAgent } from '@flotilla/security';
 import { etcdError } from '../etcd-error.ts';
-import type { StoreDirectory } from './cluster-members.ts';
+
+/** Finds the stores of the cluster. */
+type StoreDirectory = Pick<SchedulerClient, 'getAllStores'>;
 
 const answerTimeoutMs = 1_000;
 /** The header of the page `/version` that tells what the store's machine knows beyond accounts and alarms. */

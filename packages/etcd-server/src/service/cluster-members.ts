@@ -1,23 +1,19 @@
-import { type etcdserverpb, metapb } from '@flotilla/protocol';
+import { etcdserverpb, type schedulerpb } from '@flotilla/protocol';
 
-/** Finds the stores of the cluster, each of which serves etcd's clients. */
-export interface StoreDirectory {
-  getAllStores(signal?: AbortSignal): Promise<readonly metapb.Store[]>;
-}
-
-/** The stores of a cluster as members that etcd's clients know; one that is being removed is none. */
-export async function listStores(
-  stores: StoreDirectory,
+/** The roster as etcd's clients know it. In an etcd cluster a member that runs is listed as a learner until it votes in every region. */
+export function membersOf(
+  { isEtcdCluster, members }: Pick<schedulerpb.RosterResponse, 'isEtcdCluster' | 'members'>,
   scheme: 'http' | 'https',
-  signal?: AbortSignal,
-): Promise<etcdserverpb.Member[]> {
-  const found = await stores.getAllStores(signal);
-  return found
-    .filter(({ state }) => state === metapb.StoreState.Up)
-    .map(({ id, address, etcdMember }) => {
-      // A store has no address once another store has taken it over, as after a lost disk.
-      const peerURLs = address === '' ? [] : [`${scheme}://${address}`];
-      const clientURLs = etcdMember?.clientUrls.length ? etcdMember.clientUrls : peerURLs;
-      return { ID: BigInt(id), name: etcdMember?.name || `store-${id}`, peerURLs, clientURLs, isLearner: false };
-    });
+): etcdserverpb.Member[] {
+  return members.map(({ id, isLearner, peerUrls, store, votes }) => {
+    const ID = BigInt(id);
+    // Clients tell by the empty name that a member has not started.
+    if (store === undefined) return etcdserverpb.Member.create({ ID, peerURLs: peerUrls, isLearner });
+    const { address, etcdMember } = store;
+    // A store has no address once another store has taken it over, as after a lost disk.
+    const peerURLs = address === '' ? [] : [`${scheme}://${address}`];
+    const clientURLs = etcdMember?.clientUrls.length ? etcdMember.clientUrls : peerURLs;
+    const name = etcdMember?.name || `store-${id}`;
+    return { ID, name, peerURLs, clientURLs, isLearner: isLearner || (isEtcdCluster && !votes) };
+  });
 }

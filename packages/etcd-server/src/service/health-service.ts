@@ -2,11 +2,17 @@ import { healthpb } from '@flotilla/protocol';
 import { type ServedMethod, unary } from '@flotilla/rpc/server';
 import { healthCheckPath } from '../front/method-access.ts';
 import type { LocalReplica } from '../machine/local-replica.ts';
+import type { MemberStanding } from './member-standing.ts';
 
 const { HealthCheckResponseServingStatus: Status } = healthpb;
 
 /** gRPC's service for health checks, which some clients and proxies ask before anything else on a connection. */
-export function createHealthService(replica: LocalReplica): ServedMethod[] {
+export function createHealthService(replica: LocalReplica, standing: MemberStanding): ServedMethod[] {
   const check = { ...healthpb.Health.check, path: healthCheckPath };
-  return [unary(check, async () => ({ status: replica.isLeaderless ? Status.NOT_SERVING : Status.SERVING }))];
+  return [
+    unary(check, async () => {
+      const isServing = !replica.isLeaderless && (await standing.read()) !== 'joining';
+      return { status: isServing ? Status.SERVING : Status.NOT_SERVING };
+    }),
+  ];
 }

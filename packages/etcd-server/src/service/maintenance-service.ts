@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { etcdserverpb } from '@flotilla/protocol';
+import { etcdserverpb, metapb } from '@flotilla/protocol';
 import { type Call, type CallStream, type ServedMethod, streamed, unary } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { DatabaseSpace } from '../database-space.ts';
@@ -35,6 +35,7 @@ export interface MaintenanceOptions {
   readonly compactDatabase?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** The store that leads the machine's region, for a store that has no replica of it. */
   readonly findLeader: (signal: AbortSignal) => Promise<number | undefined>;
+  readonly isLearner: () => boolean;
   /** Makes sure that every store knows of alarms. */
   readonly checkCapability: (signal: AbortSignal) => Promise<void>;
 }
@@ -43,7 +44,8 @@ export interface MaintenanceOptions {
 export function createMaintenanceService(context: ServiceContext, options: MaintenanceOptions): ServedMethod[] {
   const calls = new MachineCalls(context);
   const { machine, headers } = context;
-  const administer = (call: Call) => calls.query(call, { administration: {} }, 'administration');
+  // These calls concern this member's own replica, and a rescue begins with them when the majority is lost.
+  const administer = (call: Call) => calls.query(call, { administration: {} }, 'administration', 'survivor');
   return [
     unary(Maintenance.status, (_request, call) => readStatus(context, options, call.signal)),
     unary(Maintenance.downgrade, async (request, call) => {
@@ -104,7 +106,7 @@ export function createMaintenanceService(context: ServiceContext, options: Maint
 
 async function readStatus(
   { machine, headers }: ServiceContext,
-  { findLeader, space, version }: MaintenanceOptions,
+  { findLeader, isLearner, space, version }: MaintenanceOptions,
   signal: AbortSignal,
 ): Promise<etcdserverpb.StatusResponse> {
   // The status of a member without a leader is the one that operators need most.
@@ -126,6 +128,7 @@ async function readStatus(
     raftIndex: BigInt(region?.lastIndex ?? 0),
     raftAppliedIndex: BigInt(region?.appliedIndex ?? 0),
     raftTerm: BigInt(region?.term ?? 0),
+    isLearner: isLearner(),
     errors: [
       ...(leader === undefined ? [etcdError('noLeader').message] : []),
       ...alarms.map((alarm) => `memberID:${alarm.memberID} alarm:${alarmNameOf(alarm)} `),
@@ -154,7 +157,7 @@ async function moveLeader(
   const region = machine.replica.refresh();
   if (!machine.replica.isLeader) throw etcdError('notLeader');
   const peer = region?.region?.peers.find(({ storeId }) => BigInt(storeId) === targetId);
-  if (peer === undefined) throw etcdError('badLeaderTransferee');
+  if (peer === undefined || peer.role === metapb.PeerRole.Learner) throw etcdError('badLeaderTransferee');
   const deadline = clock.monotonicMs() + transferTimeoutMs;
   while (machine.replica.refresh()?.leader?.storeId !== peer.storeId) {
     if (clock.monotonicMs() > deadline) throw etcdError('timeout');

@@ -2,16 +2,18 @@ import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
 import { jsonPage, type Page, type Pages } from '../front/page.ts';
 import type { MachineAccess } from '../machine/machine-access.ts';
 import { alarmNameOf, type MemberState, readMemberState } from '../machine/member-state.ts';
+import type { MemberStanding } from './member-standing.ts';
 
 /** How long the cluster may take to answer a probe's read. */
 const readTimeoutMs = 1_000;
+const joining = 'the member, or its new cluster, is still getting its data and its vote';
 
 type Read = (consistency: 'linearizable' | 'serializable') => Promise<MemberState>;
 /** Checks by their names in etcd. A check fails by rejecting. */
 type Checks = Readonly<Record<string, () => Promise<unknown>>>;
 
 /** `/health`, `/livez` and `/readyz`, with the checks, parameters and texts of etcd 3.6. */
-export function createProbePages(machine: MachineAccess, runtime: Runtime): Pages {
+export function createProbePages(machine: MachineAccess, standing: MemberStanding, runtime: Runtime): Pages {
   const read: Read = async (consistency) => {
     const timeout = () => new Error('context deadline exceeded');
     using patience = new Deadline(runtime, { timeoutMs: readTimeoutMs }, { timeout });
@@ -25,14 +27,17 @@ export function createProbePages(machine: MachineAccess, runtime: Runtime): Page
     },
     ...liveness,
     linearizable_read: () => read('linearizable'),
-    // A learner of etcd refuses most calls, which no node does.
-    non_learner: async () => {},
+    async non_learner() {
+      const own = await standing.read();
+      if (own !== 'voter') throw new Error(own === 'learner' ? 'not supported for learner' : joining);
+    },
   };
   return {
     '/health': {
       isOpen: true,
       async show(query) {
-        const reason = await illnessOf(machine, read, query);
+        const reason =
+          (await illnessOf(machine, read, query)) || ((await standing.read()) === 'joining' ? joining : '');
         return jsonPage(reason === '' ? 200 : 503, { health: String(reason === ''), reason });
       },
     },

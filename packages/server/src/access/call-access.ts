@@ -49,7 +49,7 @@ const { headerOnly, ofCut, ofOperator, ofRegion } = cluster;
 
 const tables = [
   rulesOf(schedulerpb.Scheduler, {
-    ...{ bootstrap: 'node', allocID: 'node', putStore: 'node', updateGCSafePoint: 'node' },
+    ...{ bootstrap: 'node', allocID: 'node', putStore: 'node', roster: 'node' },
     ...{ storeHeartbeat: 'node', regionHeartbeat: 'node', askSplit: 'node', reportSplit: 'node' },
     getMembers: call(membership, headerOnly),
     isBootstrapped: call(membership, headerOnly),
@@ -65,6 +65,8 @@ const tables = [
     scanRegions: call(membership, cluster.scanRegions),
     getOperator: call(monitor, ofRegion),
     putClusterConfig: call(order, cluster.putClusterConfig),
+    // A restore ends the history of the former cluster.
+    updateGCSafePoint: call(admin, cluster.updateSafePoint),
     scatterRegion: call(order, cluster.scatterRegion),
   }),
   rulesOf(tinykvpb.TinyKv, {
@@ -89,14 +91,19 @@ const tables = [
     kvValidateReads: storeCall(transaction.validateReads),
     kvCheckSecondaryLocks: storeCall(transaction.checkSecondaryLocks),
     kvAwaitUnlock: storeCall(transaction.awaitUnlock),
+    kvReserveKeys: storeCall(transaction.reserveKeys),
     kvTxnWait: storeCall(transaction.txnWait),
     kvGc: storeCall(transaction.gc, admin),
     kvScanLocks: storeCall(transaction.scanLocks, admin),
     kvWriteEntry: storeCall(transaction.writeEntry),
+    kvFenceEntries: storeCall(transaction.fenceEntries),
+    kvReadClock: storeCall(transaction.readClock),
     kvVisitEntries: storeCall(transaction.visitEntries),
     kvReadChanges: storeCall(transaction.readChanges),
     kvAwaitChange: storeCall(transaction.awaitChange),
+    kvSteerFeed: storeCall(transaction.steerFeed),
   }),
+  rulesOf(flotillapb.Feeds, { readFeed: storeCall(transaction.readFeed) }),
   rulesOf(flotillapb.RawBatch, { rawBatchWrite: storeCall(store.rawBatchWrite) }),
   rulesOf(flotillapb.Machines, {
     call: storeCall(store.machineCall, 'machine'),

@@ -99,6 +99,11 @@ export class Caller {
     return stop;
   }
 
+  /** @throws {RequestError} with code `permissionDenied` once the caller's login has ended. */
+  checkLogin(): void {
+    this.#identify();
+  }
+
   /** Audits a state machine's refusal, which arrives inside a successful response. */
   noteAnswer(path: string, response: unknown): void {
     if (path !== flotillapb.Machines.call.path || !this.isBound) return;

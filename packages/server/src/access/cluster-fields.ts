@@ -64,6 +64,7 @@ export const clusterFields = {
     ...{ ...ofStore, labels, namespace: text },
     ...{ leaderWeight: boundedByHandler, regionWeight: boundedByHandler },
   },
+  updateSafePoint: { header, safePoint: boundedByHandler },
   inherit: {
     header,
     // Later timestamps would be refused by every store, and the cluster's time cannot be set back.

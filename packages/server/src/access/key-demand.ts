@@ -1,4 +1,6 @@
 import {
+  collectionOfIndexRange,
+  collectionPrefix,
   entriesPrefix,
   isReservedRange,
   lockNameOfFence,
@@ -64,8 +66,16 @@ function demandOf(area: Area, access: 'read' | 'write', span: KeySpan): readonly
   return granted === undefined ? admin : [{ type: 'keys', area, access, ...granted }];
 }
 
-/** Collections are granted apart from other transactional keys. A lock's fence belongs to those who may take the lock. */
+/**
+ * Collections are granted apart from other transactional keys. An index tells of every entry, so it belongs to those who have the whole
+ * collection. A lock's fence belongs to those who may take the lock.
+ */
 function reservedDemandOf(access: 'read' | 'write', span: KeySpan): Demand {
+  const indexed = collectionOfIndexRange(span.start, span.end ?? noKey);
+  if (indexed !== undefined) {
+    const start = collectionPrefix(indexed);
+    return { type: 'keys', area: 'collections', access, start, end: prefixEnd(start) };
+  }
   const lockName = lockNameOfFence(span.start);
   if (lockName === undefined || Buffer.compare(span.end ?? noKey, spanOfKey(span.start).end ?? noKey) !== 0) {
     return { type: 'keys', area: 'collections', access, ...span };

@@ -3,6 +3,9 @@ import type { KeyRights } from '@flotilla/transaction/store';
 /** The user behind a request, as a handler needs to know them. */
 export interface Sender extends KeyRights {
   readonly boundUser: string | undefined;
+  /** As the methods of `Caller`. */
+  whileAdmitted(path: string, request: unknown, end: (refusal: unknown) => void): () => void;
+  checkLogin(): void;
 }
 
 /** A property of the request itself, because a `WeakMap` entry for each request would burden the garbage collector. */

@@ -1,9 +1,9 @@
 // The fields of the calls of transactions and collections. The store acts on the keys in a lock with its own rights, so a user may put
 // only such keys there as the user may write.
 import { kvrpcpb } from '@flotilla/protocol';
-import { isEntryKey, isReservedRange } from '@flotilla/region';
+import { indexCatalogKey, isEntryKey, isReservedRange } from '@flotilla/region';
 import { maxTimestamp } from '@flotilla/transaction/store';
-import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, valid } from './field-rules.ts';
+import { also, bound, boundedByHandler, compared, flag, list, message, type Rule, upTo, valid } from './field-rules.ts';
 import { readsKeys, readsRange, writesKeys, writesRange } from './key-demand.ts';
 import { context, key, usesTransactions, value } from './store-fields.ts';
 
@@ -14,9 +14,13 @@ const maxSecondaries = 65_536;
 const maxSecondaryBytes = 1024 * 1024;
 /** A lock's ttl counts from its transaction's start, and the garbage collector ends a transaction that is older than an hour. */
 const maxLockTtlMs = 24 * 3_600_000;
+/** Clients reserve up to 64 keys. */
+const maxReservedKeys = 256;
 const maxPassedLocks = 16_384;
 /** Each may take a pass over the region. Clients send one at a time. */
 const maxRanges = 64;
+/** A collection's name has up to 128 characters. */
+const maxNameBytes = 512;
 
 const area = 'transactions';
 const { EntryOp, Op } = kvrpcpb;
@@ -52,6 +56,7 @@ const readKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => readsKeys(area, 
 const writtenKey: Rule<Uint8Array> = { ...key, demandsOf: (one) => writesKeys(area, [one]) };
 const anyKeys = list<Uint8Array, unknown>(maxKeys, key);
 const writtenKeys: Rule<readonly Uint8Array[]> = { ...anyKeys, demandsOf: (keys) => writesKeys(area, keys) };
+const reservedKeys = { context, keys: { ...writtenKeys, ...list<Uint8Array, unknown>(maxReservedKeys, key) } };
 
 /** A key that was copied from a lock. Earlier versions stored locks that name impossible keys, and the handler answers for those. */
 const keyFromLock = bound;
@@ -87,9 +92,15 @@ const mutation = message<kvrpcpb.Mutation, unknown>({
     (op) => `${op} is no mutation, 0 (put), 1 (delete) or 3 (lock) is meant`,
   ),
   pessimistic: flag,
+  indexGeneration: compared,
 });
 
 const transactionName = message<kvrpcpb.TxnName, unknown>({ startVersion: compared, primaryLock: keyFromLock });
+
+const feedName = upTo(64);
+/** Each user has their own names of feeds, and each subscription was admitted for its range. */
+const ownFeed: Rule<string> = { ...feedName, demandsOf: () => [usesTransactions] };
+const feedIds = list<number, unknown>(maxKeys, compared);
 
 const entryOps = new Set<number>(Object.values(EntryOp));
 
@@ -200,6 +211,15 @@ export const transactionFields = {
     waitMs: boundedByHandler,
   }),
 
+  /** The answer tells no more than the conflict of a prewrite would. */
+  reserveKeys: message<kvrpcpb.ReserveKeysRequest>({
+    ...{ ...reservedKeys, startVersion: compared, waitMs: boundedByHandler, releases: flag },
+    further: also(list(maxReservedKeys, message<kvrpcpb.RegionKeys, unknown>(reservedKeys)), (parts) => {
+      const count = parts.reduce((sum, { keys }) => sum + keys.length, 0);
+      return count > maxReservedKeys ? `${count} keys, the limit is ${maxReservedKeys}` : undefined;
+    }),
+  }),
+
   /** Any user of transactions may follow a chain of waits. Only one who may write a transaction's primary key may speak for it. */
   txnWait: message<kvrpcpb.TxnWaitRequest>({
     context,
@@ -228,6 +248,19 @@ export const transactionFields = {
     increment: valid(Number.isFinite, () => 'must be a finite number'),
   }),
 
+  fenceEntries: message<kvrpcpb.FenceEntriesRequest>({
+    ...{ context, generation: compared, version: timestamp },
+    collection: {
+      ...valid(
+        (name: string) => name !== '' && Buffer.byteLength(name) <= maxNameBytes,
+        () => `must have from 1 to ${maxNameBytes} bytes`,
+      ),
+      demandsOf: (name) => writesKeys(area, [indexCatalogKey(name)]),
+    },
+  }),
+
+  readClock: { ...message<kvrpcpb.ReadClockRequest>({ context }), demandsOf: () => [usesTransactions] },
+
   visitEntries: message<kvrpcpb.VisitEntriesRequest>({
     ...{ context, ...entryRange, version: timestamp, passLocks },
     deletes: { demandsOf: (isSet, { endKey, startKey }) => (isSet ? writesRange(area, startKey, endKey) : []) },
@@ -242,5 +275,14 @@ export const transactionFields = {
   awaitChange: message<kvrpcpb.AwaitChangeRequest>({
     ...{ context, ...entryRange },
     ...{ after: compared, waitMs: boundedByHandler },
+    // A wrong place in the log misleads only its own subscription.
+    subscription: message<kvrpcpb.FeedSubscription, unknown>({
+      ...{ feed: feedName, id: compared },
+      ...{ regionId: compared, logIndex: boundedByHandler },
+    }),
   }),
+
+  readFeed: message<kvrpcpb.FeedRequest>({ feed: ownFeed }),
+
+  steerFeed: message<kvrpcpb.SteerFeedRequest>({ feed: ownFeed, dropped: feedIds, wanted: feedIds }),
 };

@@ -82,7 +82,8 @@ export async function openLocalDirectory(
   const raftEngine = new LogEngine(new NodeLogDisk(join(path, 'log'), clock));
   onOpen(raftEngine);
   await checkDatabaseMark(raftEngine, 'raft', isNew);
-  if (isNew || marker.damage !== undefined) {
+  // Earlier versions refuse the directory from now on, before it holds anything that they would misread.
+  if (isNew || marker.damage !== undefined || marker.format < nodeFormats.latest) {
     await writeDirectoryMarker(path, nodeFormats, marker?.fields ?? embeddedMarkerFields);
   }
   await rm(join(path, 'raft'), { recursive: true, force: true });

@@ -32,6 +32,9 @@ export interface LocalNode {
   close(): Promise<void>;
 }
 
+/** A measurement reads a whole region on the program's own thread, and a store that is alone gains little from small regions. */
+const measuring: Partial<RaftStoreConfig> = { measuresLazily: true, regionMaxBytes: 384 * 1024 * 1024 };
+
 /**
  * Opens a cluster of one: the real store and the real scheduler over databases in a directory, or in memory.
  *
@@ -68,7 +71,7 @@ async function openParts(
     transport: alone,
     schedulerClient,
     storeAddress: noAddress,
-    config: storeConfig,
+    config: { ...measuring, ...storeConfig },
     taskWorkers: 'inline',
     machines,
   });

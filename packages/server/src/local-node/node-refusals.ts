@@ -17,7 +17,7 @@ export function checkNodeMarker(path: string, { fields, format }: DirectoryMarke
     throw refusal(path, `this directory was given up in favour of another cluster, and must not serve; ${advice}`);
   }
   if (fields['isEmbedded'] === true) return;
-  if (format < nodeFormats.latest || fields['hasFormerLog'] === true) {
+  if (format < nodeFormats.firstChecked || fields['hasFormerLog'] === true) {
     throw refusal(path, `a storage node of an earlier version wrote this directory; to bring it up to date, ${asNode}`);
   }
   if (fields['storeId'] === undefined) {

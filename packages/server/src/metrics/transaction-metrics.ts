@@ -10,6 +10,7 @@ const counters = {
   lockedKeysMet: 'Requests that met the lock of another transaction.',
   abandoned: 'Transactions that were undone because their client was silent for too long.',
   collectedKeys: 'Keys whose old versions were collected.',
+  convertedKeys: 'Keys that were converted to the layout of format 5.',
 } satisfies Partial<Record<keyof TransactionFigures, string>>;
 
 const gauges = {
@@ -21,7 +22,7 @@ const gauges = {
 export function registerTransactionMetrics(registry: Registry, transactions: Pick<TransactionStore, 'figures'>): void {
   const metrics = new ScrapedMetrics(registry, 'flotilla_transactions_');
   for (const [field, help] of entriesOf(counters)) {
-    metrics.counter(`${snakeCase(field)}_total`, help, () => transactions.figures()[field]);
+    metrics.counter(`${snakeCase(field)}_total`, help, () => transactions.figures()[field] ?? 0);
   }
   const hits = () => Object.entries(transactions.figures().shortcutHits ?? {});
   metrics.counter(

@@ -54,7 +54,15 @@ export async function renewMember(options: MemberRenewalOptions): Promise<void> 
   runtime.logger.warn('the damaged member was removed from the scheduler, and its database was deleted', { path });
 }
 
-/** Finishes a renewal that was cut off while it deleted the database. */
+/** Deletes the closed database of a member that the scheduler has removed, so that the process can run a new member later. */
+export function discardMember(path: string, members: RememberedMembers): Promise<void> {
+  return withMemberDatabaseLocked(path, async () => {
+    await members.update({ memberId: undefined, isIndispensable: undefined, isDiscarding: true, hadMember: true });
+    await discard(path, members);
+  });
+}
+
+/** Finishes the deletion of a member's database that was cut off. */
 export async function resumeMemberRenewal(path: string, members: RememberedMembers): Promise<void> {
   if (members.record.isDiscarding === true) await withMemberDatabaseLocked(path, () => discard(path, members));
 }

@@ -24,13 +24,15 @@ export interface MembersRecord {
   readonly isIndispensable?: boolean | undefined;
   /** Whether the member was removed from the scheduler, and files of its database may still be there. */
   readonly isDiscarding?: boolean | undefined;
+  /** Whether a member has run in this process and was removed. Callers may still know the process by that member's own port. */
+  readonly hadMember?: boolean | undefined;
   readonly renewal?: RenewalRecord | undefined;
   /** How far timestamps were ahead of the clock, if they were. `flotilla recover` needs it when no member's database is left. */
   readonly timestampLeadMs?: number | undefined;
 }
 
 /** How often the list of the process's own member is read, which costs no call. */
-const lookEveryMs = 250;
+const lookEveryMs = 300;
 /** How often other processes are asked while this one has no member that follows a leader. */
 const askEveryMs = 5_000;
 
@@ -44,6 +46,7 @@ export class RememberedMembers {
   #record: MembersRecord;
   /** The record on disk, as JSON; `undefined` until this object has written one. */
   #saved: string | undefined;
+  #writing: Promise<unknown> = Promise.resolve();
 
   private constructor(path: string, runtime: Runtime, record: MembersRecord) {
     this.#path = path;
@@ -72,8 +75,14 @@ export class RememberedMembers {
     return [...this.#record.addresses, ...memberAddresses(member?.members ?? [])];
   }
 
-  /** Changes the record durably. Calls must not overlap. */
-  async update(changes: Partial<MembersRecord>): Promise<void> {
+  /** Changes the record durably, in the order of the calls. */
+  update(changes: Partial<MembersRecord>): Promise<void> {
+    const writing = this.#writing.then(() => this.#write(changes));
+    this.#writing = writing.catch(() => {});
+    return writing;
+  }
+
+  async #write(changes: Partial<MembersRecord>): Promise<void> {
     const record = { ...this.#record, ...changes };
     const text = JSON.stringify(record);
     if (text === this.#saved) return;

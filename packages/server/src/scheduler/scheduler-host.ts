@@ -42,6 +42,8 @@ export class SchedulerHost {
   askElsewhere: () => Promise<KnownMembers | undefined> = async () => undefined;
   /** Hears of a member or a store of another cluster that calls this process's address. */
   onStranger: (clusterId: number) => void = () => {};
+  /** How many nodes have founded the cluster, until this process has seen it replicated; 0 from then on. */
+  foundingNodes = 0;
   readonly #cores = new BehaviorSubject<SchedulerMember['core']>(undefined);
   readonly #closing = new AbortController();
   #member: SchedulerMember | undefined;
@@ -57,6 +59,7 @@ export class SchedulerHost {
       context,
       askElsewhere: () => this.askElsewhere(),
       isLeftOut: () => this.#isUnlisted && this.#member?.leader === undefined,
+      foundingNodes: () => this.foundingNodes,
       introduce: (card) => this.#survey?.answer(card),
       onStranger: (clusterId) => this.onStranger(clusterId),
     });
@@ -75,13 +78,14 @@ export class SchedulerHost {
     if (member?.isRemoved === false && member.leader !== undefined) return undefined;
     const known = await this.askElsewhere();
     const isListed = known?.members.some(({ memberId }) => memberId === member?.memberId);
-    this.#isUnlisted = member !== undefined && known?.leader !== undefined && isListed === false;
+    this.#isUnlisted =
+      member !== undefined && member === this.#member && known?.leader !== undefined && isListed === false;
     return known;
   }
 
   /**
    * Asks the members at `endpoints`, any addresses of the cluster, for a place for a member at `address`; goes on until one answers.
-   * Undefined when it is to join only `ifNeeded`, and there are members enough.
+   * Undefined when it is to join only `ifNeeded`, and no member is wanted at its address.
    *
    * @throws {SchedulerError} with code `impossible` when another member stays alive at the address; rejects when `signal` aborts.
    */
@@ -153,6 +157,15 @@ export class SchedulerHost {
     return member;
   }
 
+  /** Ends a member that was removed, and leaves the place free for a later one. Its engine may be closed then. */
+  async vacate(): Promise<void> {
+    const member = this.#member;
+    this.#member = undefined;
+    this.#isUnlisted = false;
+    await member?.close();
+    this.#network?.close();
+  }
+
   /** Ends the member. The servers of its services end before it, its engine after it. */
   async close(): Promise<void> {
     this.#closing.abort();
@@ -165,7 +178,8 @@ export class SchedulerHost {
     const { signal } = this.#closing;
     const isKnown = (own: schedulerpb.Member | undefined): boolean =>
       own === undefined || (memberAddress(own) === address && own.name === name);
-    while (!signal.aborted && !isKnown(member.members.find(({ memberId }) => memberId === member.memberId))) {
+    const isOver = (): boolean => signal.aborted || this.#member !== member;
+    while (!isOver() && !isKnown(member.members.find(({ memberId }) => memberId === member.memberId))) {
       try {
         if (member.core !== undefined) await member.moveMember(member.memberId, name, address);
         else await announceThrough(member, { memberId: member.memberId, name, address }, runtime, signal);

@@ -11,7 +11,7 @@ import {
   serveUnary,
   unaryHandlerOf,
 } from '@flotilla/rpc/server';
-import { isDialable } from '@flotilla/runtime';
+import { createSystemTimers, Deadline, isDialable, systemClock, untilAborted } from '@flotilla/runtime';
 import type { Ancestry, SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
 import { leaderHint, memberAddress, SchedulerError } from '@flotilla/scheduler-client';
 import {
@@ -43,6 +43,8 @@ export interface MemberServicesOptions {
   readonly isLeftOut?: () => boolean;
   /** Answers the card of another process; `undefined` while this one does not know its own standing. */
   readonly introduce?: (card: flotillapb.NodeCard) => flotillapb.NodeCard | undefined;
+  /** How many nodes have founded the cluster, until this process has seen it replicated. */
+  readonly foundingNodes?: () => number;
   /** Hears of a member or a store of another cluster that calls this address. */
   readonly onStranger?: (clusterId: number) => void;
 }
@@ -60,6 +62,9 @@ export interface KnownMembers {
 
 /** The longest delivery among members: the state of a very large cluster. */
 const maxDeliveryBytes = 1024 * 1024 * 1024;
+/** The longest that a refusal waits to learn which member leads. */
+const hintWaitMs = 100;
+const systemTime = { clock: systemClock, timers: createSystemTimers() };
 
 /**
  * All services of a scheduler that has members, on any process of the cluster. The leading member serves; any other process ends calls
@@ -78,7 +83,7 @@ export function createMemberServices(options: MemberServicesOptions): GrpcServic
       Scheduler,
       { cores, known, create: (core) => createSchedulerService(named(core)) },
       {
-        getMembers: serveMembers(context, known),
+        getMembers: serveMembers(options, known),
       },
     ),
     servedByLeader(Operators, { cores, known, create: (core) => createOperatorService({ core, context }) }),
@@ -127,7 +132,7 @@ function servedByLeader(
   cores.subscribe({ next: follow, error: () => follow(), complete: () => follow() });
   const entries = Object.entries(methods) as [string, MethodDefinition<unknown, unknown>][];
   const served = entries.map(([name, method]) => {
-    const leader = () => known().then(leadingAddress, () => undefined);
+    const leader = () => leaderHintOf(known());
     if (!method.requestStream && !method.responseStream) {
       const refuse = async (): Promise<never> => Promise.reject(refusalOf(await leader()));
       return [name, unaryHandlerOf((bytes, call) => (answerOf(current?.implementation[name]) ?? refuse)(bytes, call))];
@@ -146,8 +151,14 @@ function servedByLeader(
   };
 }
 
-function leadingAddress(known: KnownMembers | undefined): string | undefined {
-  return known?.leader === undefined ? undefined : memberAddress(known.leader);
+/**
+ * The leader's address, if it is known soon. A process without a member asks the leader that it knew last. When that one is lost, the
+ * caller finds the next sooner by asking the other members.
+ */
+async function leaderHintOf(known: Promise<KnownMembers | undefined>): Promise<string | undefined> {
+  using patience = new Deadline(systemTime, { timeoutMs: hintWaitMs });
+  const list = await untilAborted(known, patience.signal).catch(() => undefined);
+  return list?.leader && memberAddress(list.leader);
 }
 
 /** Ends the streams of a method with the address of the leading member, if it is known. */
@@ -176,7 +187,7 @@ function refusalOf(address: string | undefined): { code: status; details: string
   return { code: status.UNAVAILABLE, details, metadata: leaderHint(address) };
 }
 
-function serveMembers(context: CallContext, ask: () => Promise<KnownMembers | undefined>) {
+function serveMembers({ context, foundingNodes }: MemberServicesOptions, ask: () => Promise<KnownMembers | undefined>) {
   return serveUnary(Scheduler.getMembers, context, async () => {
     const known = await ask();
     if (known === undefined || known.clusterId === 0) {
@@ -191,6 +202,7 @@ function serveMembers(context: CallContext, ask: () => Promise<KnownMembers | un
       etcdLeader: undefined,
       formerClusterIds,
       timestampLeadMs,
+      foundingNodes: foundingNodes?.() ?? 0,
     };
   });
 }

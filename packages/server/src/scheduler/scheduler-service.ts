@@ -69,7 +69,8 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
     isBootstrapped: unary(Scheduler.isBootstrapped, async () => {
       return { bootstrapped: core.isBootstrapped };
     }),
-    allocID: unary(Scheduler.allocID, async () => ({ id: await core.ids.allocate() })),
+    allocID: unary(Scheduler.allocID, async ({ storeAddress }) => ({ id: await core.allocateId(storeAddress) })),
+    roster: unary(Scheduler.roster, (request) => core.roster(request)),
     getStore: unary(Scheduler.getStore, async ({ storeId }) => {
       const view = core.getStore(storeId);
       return { store: view?.store, stats: view?.stats };
@@ -146,8 +147,11 @@ function settingCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
     getGCSafePoint: unary(Scheduler.getGCSafePoint, async () => {
       return { safePoint: core.getGcSafePoint() };
     }),
-    updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async (request) => {
-      return { newSafePoint: await core.updateGcSafePoint(request.safePoint) };
+    updateGCSafePoint: unary(Scheduler.updateGCSafePoint, async ({ safePoint }) => {
+      // A safe point never goes back, and one in the future would fail every transaction.
+      if (safePoint > (await core.timestamps.allocate()).physical)
+        throw new SchedulerError('invalidArgument', `safe_point: ${safePoint} lies beyond the cluster's time`);
+      return { newSafePoint: await core.updateGcSafePoint(safePoint) };
     }),
   };
 }

@@ -18,6 +18,8 @@ export interface AdminServiceOptions {
   readonly history?: ((request: flotillapb.StoreHistoryRequest) => flotillapb.StoreHistoryResponse) | undefined;
   /** Returns what the node knows of damage to its data. */
   readonly damage?: (() => flotillapb.DamageReport) | undefined;
+  /** Whether the node has begun to stop. */
+  readonly isStopping?: (() => boolean) | undefined;
   readonly config: ServerConfig;
   readonly runtime: Runtime;
   readonly observe?: CallObserver;
@@ -43,7 +45,11 @@ export function createAdminService(options: AdminServiceOptions): GrpcService {
       storeHistory: undecoded(storeHistory),
     },
     implementation: {
-      storeStatus: serveUnary(status, context, async () => ({ ...storeStatus(options), links: links() })),
+      storeStatus: serveUnary(status, context, async () => ({
+        ...storeStatus(options),
+        links: links(),
+        isStopping: options.isStopping?.() ?? false,
+      })),
       regionHash: serveUnary(hash, context, (request) => regionHash(options.store, request)),
       storeHistory: serveUnary(storeHistory, context, async (request) => ({
         ...history(request),

@@ -2,6 +2,7 @@ import { flotillapb, type raft_serverpb } from '@flotilla/protocol';
 import type { CutPairs, RaftStoreHandle, StoreCut } from '@flotilla/raftstore';
 import { RequestError } from '@flotilla/rpc';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { toBackupLayout } from '@flotilla/transaction/store';
 
 /** The longest that one backup may have writes wait. */
 const maxHoldMs = 10_000;
@@ -120,7 +121,7 @@ class ServedCut {
     const found: raft_serverpb.KeyValue[] = [];
     let cf = '';
     for (let bytes = 0; bytes < pageBytes; ) {
-      const next: CutPairs | undefined = this.#ahead ?? (await this.#pages.next()).value;
+      const next = this.#ahead ?? (await this.#read());
       this.#ahead = undefined;
       if (next === undefined) return { cf, pairs: found, isLast: true };
       if (found.length > 0 && cf !== next.family) {
@@ -139,5 +140,10 @@ class ServedCut {
   async close(): Promise<void> {
     this.#timer?.cancel();
     await this.cut.close();
+  }
+
+  async #read(): Promise<CutPairs | undefined> {
+    const next = await this.#pages.next();
+    return next.done === true ? undefined : toBackupLayout(next.value);
   }
 }

@@ -1,16 +1,11 @@
 import type { Socket } from 'node:net';
 import { commandOpening, encodeFrame, flotillapb } from '@flotilla/protocol';
-import { emptyFrame } from '@flotilla/rpc';
 import type { PortProtocol } from '@flotilla/rpc/server';
 import { createFramedProtocol } from '@flotilla/rpc/server';
-import type { TimerHandle } from '@flotilla/runtime';
 import { AccessList, type Identity } from '@flotilla/security';
 import { CallGuard } from '../access/call-guard.ts';
 import { ServedCommands, servedCommandsPartsOf } from './served-commands.ts';
 import type { TinyKvServiceOptions } from './tinykv-service.ts';
-
-/** The interval of keepalives to a caller whose connection is paused, so that its own pings go unread. */
-const signMs = 500;
 
 /** The options of `createCommandProtocol`. */
 export interface CommandProtocolOptions extends TinyKvServiceOptions {
@@ -33,24 +28,11 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
   const accept = (socket: Socket, _named: string, identity?: Identity): ((payload: Buffer) => void) => {
     // The sender ends first, and still waits for answers.
     socket.allowHalfOpen = true;
-    let sign: TimerHandle | undefined;
-    const signLater = (): void => {
-      sign = runtime.timers.after(signMs, () => {
-        if (!socket.writableNeedDrain) socket.write(emptyFrame);
-        signLater();
-      });
-    };
     const answers = {
       write: (batch: flotillapb.CommandAnswerBatch) => socket.write(encodeFrame(flotillapb.CommandAnswerBatch, batch)),
       isPaused: () => socket.isPaused(),
-      pause: () => {
-        socket.pause();
-        signLater();
-      },
-      resume: () => {
-        sign?.cancel();
-        socket.resume();
-      },
+      pause: () => void socket.pause(),
+      resume: () => void socket.resume(),
       end: () => void socket.end(),
       fail: () => void socket.destroy(),
     };
@@ -61,10 +43,7 @@ export function createCommandProtocol(options: CommandProtocolOptions): PortProt
     streams.add(stream);
     socket.on('end', () => stream.ended());
     socket.on('drain', () => stream.drained());
-    socket.on('close', () => {
-      sign?.cancel();
-      stream.closed();
-    });
+    socket.on('close', () => stream.closed());
     if (isDraining) stream.drain();
     return (payload) => stream.take(payload);
   };

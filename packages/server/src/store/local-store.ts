@@ -1,9 +1,10 @@
-import { flotillapb, type raft_cmdpb } from '@flotilla/protocol';
+import { flotillapb, type kvrpcpb, type raft_cmdpb } from '@flotilla/protocol';
 import type { CommandResult, RaftStoreHandle } from '@flotilla/raftstore';
 import { type Runtime, withOwnBytes } from '@flotilla/runtime';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { defaultServerConfig, type ServerConfig } from '../config.ts';
 import { createBackupCalls } from './backup-calls.ts';
+import { readFeed } from './feed-calls.ts';
 import { createMachineCalls } from './machine-calls.ts';
 import { ownAnswer, ownResult } from './own-answers.ts';
 import type { LocalStream } from './served-streams.ts';
@@ -74,7 +75,7 @@ export function createStoreCalls(
   const handlers = storeHandlers(store, config, transactions);
   const backups = runtime === undefined ? undefined : createBackupCalls(store, runtime);
   const machines = createMachineCalls(store, config);
-  const { Machines } = flotillapb;
+  const { Feeds, Machines } = flotillapb;
   return {
     storeId: store.storeId,
     call: (path, request) => handlers.get(path)?.(request as never) ?? backups?.call(path, request),
@@ -83,6 +84,8 @@ export function createStoreCalls(
       else store.submit(command, hear);
     },
     stream(path, request) {
+      if (path === Feeds.readFeed.path)
+        return transactions && readFeed(transactions, config, request as kvrpcpb.FeedRequest);
       if (path !== Machines.subscribe.path) return undefined;
       return machines.subscribe(request as flotillapb.MachineSubscribeRequest);
     },

@@ -27,12 +27,22 @@ export function storeHandlers(
     entry(TinyKv.rawScan, (request) => raw.scan(request)),
     entry(flotillapb.RawBatch.rawBatchWrite, (request) => {
       const written = batchWrite(store, config, request);
-      if (request.areRecords !== true) return written;
-      return written.finally(() => transactions?.entries.noteRestored(request.context?.regionId ?? 0));
+      return request.areRecords === true && transactions ? afterRestoring(written, request, transactions) : written;
     }),
     entry(flotillapb.Machines.call, (request) => machines.call(request)),
     ...(transactions === undefined ? [] : transactionHandlers(transactions, config)),
   ]);
+}
+
+/** Has the leader forget what it knew of a region before a restore wrote to it. After a refusal the client sends the batch again. */
+async function afterRestoring(
+  written: Promise<flotillapb.RawBatchWriteResponse>,
+  { cf, context }: flotillapb.RawBatchWriteRequest,
+  transactions: TransactionStore,
+): Promise<flotillapb.RawBatchWriteResponse> {
+  const response = await written.finally(() => transactions.entries.noteRestored(context?.regionId ?? 0));
+  if (response.regionError !== undefined || cf !== 'write' || context === undefined) return response;
+  return flotillapb.RawBatchWriteResponse.create({ regionError: await transactions.dropDeadRanges(context) });
 }
 
 function entry<Request, Response>(

@@ -6,6 +6,7 @@ import { checkBounds } from '../access/field-rules.ts';
 import { withoutForeignKeys } from '../access/foreign-keys.ts';
 import { type Sender, senderOf } from '../access/sender.ts';
 import type { ServerConfig } from '../config.ts';
+import { feedUserOf, steerFeed } from './feed-calls.ts';
 
 type Handler = (request: never) => Promise<unknown>;
 
@@ -77,6 +78,7 @@ export function transactionHandlers(store: TransactionStore, config: ServerConfi
   };
   serveDataCalls(serve, store);
   serveResolutionCalls(serve, store, config);
+  handlers.set(Transactions.kvSteerFeed.path, (request) => steerFeed(store, config, request));
   return handlers;
 }
 
@@ -93,9 +95,13 @@ function serveDataCalls(serve: Serve, store: TransactionStore): void {
   serve(Transactions.kvValidateReads, (request) => store.validateReads(request));
   serve(Transactions.kvGc, (request) => store.gc(request));
   serve(Transactions.kvWriteEntry, (request) => entries.write(request));
+  serve(Transactions.kvFenceEntries, (request) => entries.fence(request));
+  serve(Transactions.kvReadClock, async () => entries.readClock());
   serve(Transactions.kvVisitEntries, (request) => entries.visit(request));
   serve(Transactions.kvReadChanges, (request) => entries.readChanges(request));
-  serve(Transactions.kvAwaitChange, (request) => entries.awaitChange(withShortWait(request)));
+  serve(Transactions.kvAwaitChange, (request, sender) =>
+    entries.awaitChange(withShortWait(request), sender && feedUserOf(sender, request)),
+  );
 }
 
 /**
@@ -125,6 +131,7 @@ function serveResolutionCalls(serve: Serve, store: TransactionStore, config: Ser
   );
   serve(Transactions.kvScanLocks, (request) => store.scanLocks(request));
   serve(Transactions.kvAwaitUnlock, (request) => store.awaitUnlock(withShortWait(request)));
+  serve(Transactions.kvReserveKeys, (request) => store.reserveKeys(withShortWait(request)));
   serve(Transactions.kvTxnWait, (request) => store.txnWait(request));
 }
 

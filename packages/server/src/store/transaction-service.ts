@@ -1,8 +1,22 @@
 import { flotillapb } from '@flotilla/protocol';
-import type { GrpcService } from '@flotilla/rpc/server';
-import { serveStoreCalls, type TinyKvServiceOptions } from './tinykv-service.ts';
+import { type GrpcService, undecoded } from '@flotilla/rpc/server';
+import { readFeed } from './feed-calls.ts';
+import { ServedStreams } from './served-streams.ts';
+import { callContextOf, serveStoreCalls, type TinyKvServiceOptions } from './tinykv-service.ts';
 
-/** The service `flotillapb.Transactions` of one store: what transactions have beyond TinyKV's calls. */
+/** The services `flotillapb.Transactions` and `flotillapb.Feeds` of one store: what transactions have beyond TinyKV's calls. */
 export function createTransactionService(options: TinyKvServiceOptions): GrpcService {
-  return serveStoreCalls(flotillapb.Transactions, options);
+  const { config, transactions } = options;
+  const single = serveStoreCalls(flotillapb.Transactions, options);
+  if (transactions === undefined) return single;
+  const { Feeds } = flotillapb;
+  const streams = new ServedStreams(callContextOf(options));
+  return {
+    definition: { ...single.definition, readFeed: undecoded(Feeds.readFeed) },
+    implementation: {
+      ...single.implementation,
+      readFeed: streams.serve(Feeds.readFeed, (request) => readFeed(transactions, config, request)),
+    },
+    drain: () => streams.drain(),
+  };
 }

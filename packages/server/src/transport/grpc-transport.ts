@@ -22,7 +22,7 @@ export interface GrpcTransportOptions {
 /**
  * Carries raft messages to other stores, over a connection to each, and snapshots, over a gRPC stream for each. The
  * messages of a turn leave together: at its end, or when `flush` says that they should not wait. Commit notices alone
- * wait up to 2 ms for another message.
+ * wait up to 2 ms for another message, and a store's sign of life waits for one where messages flow.
  */
 export class GrpcTransport implements Transport {
   readonly #options: GrpcTransportOptions;

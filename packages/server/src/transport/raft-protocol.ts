@@ -1,5 +1,6 @@
-import { flotillapb } from '@flotilla/protocol';
+import { flotillapb, raft_serverpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
+import { emptyFrame } from '@flotilla/rpc';
 import { createFramedProtocol, decodeRequest, type FramedProtocol } from '@flotilla/rpc/server';
 import type { Runtime } from '@flotilla/runtime';
 import type { ServerConfig } from '../config.ts';
@@ -18,6 +19,11 @@ export interface RaftProtocolOptions {
  */
 export const raftOpening: Uint8Array = Buffer.from('FLOTILLA-RAFT/1\n');
 
+/** Whether a message only says that its store is alive, as stores with hibernating regions do at each heartbeat interval. */
+export function isSignOfLife({ extra }: raft_serverpb.RaftMessage): boolean {
+  return extra?.type === raft_serverpb.ExtraMessageType.StoreAlive;
+}
+
 /**
  * Receives raft messages of other stores of the same cluster. A message that finds its mailbox full is dropped: raft
  * sends again.
@@ -31,13 +37,16 @@ export function createRaftProtocol({ config, runtime, store }: RaftProtocolOptio
     maxMessageBytes: config.maxMessageBytes,
     runtime,
     accept: (socket) => (payload) => {
-      for (const message of decodeRequest(flotillapb.RaftMessageBatch.decode, payload).messages) {
+      const { messages } = decodeRequest(flotillapb.RaftMessageBatch.decode, payload);
+      for (const message of messages) {
         // Whoever expects another store here has to look up where that one is now.
         if (isForAnother(store.storeId, message) || store.deliver(message) === 'closed') {
           socket.destroy();
           return;
         }
       }
+      // Between stores that exchange nothing else, each sign without a reply would make the sender's link ping: two writes instead of this one.
+      if (messages.every(isSignOfLife) && !socket.writableNeedDrain) socket.write(emptyFrame);
     },
   });
 }

@@ -4,6 +4,7 @@ import type { TransportConfig } from '../config.ts';
 import { openGrpcPeerLink } from './grpc-peer-link.ts';
 import type { PeerLink, PeerLinkEvents } from './peer-link.ts';
 import { openRaftPeerLink } from './raft-peer-link.ts';
+import { isSignOfLife } from './raft-protocol.ts';
 
 /** Finds the address of a store, `host:port`; `undefined` when no such store exists. */
 export type StoreResolver = (storeId: number, signal: AbortSignal) => Promise<string | undefined>;
@@ -55,8 +56,10 @@ export class TransportStream {
   #openedAtMs: number | undefined;
   #isUnknownStore = false;
   #isFlushDue = false;
-  /** Whether anything but commit notices waits. */
+  /** Whether anything waits that must not wait for company. */
   #isUrgent = false;
+  /** Whether another message has been queued since the store's last sign of life. */
+  #hasTraffic = false;
   #lateFlush: TimerHandle | undefined;
   #link: PeerLink | undefined;
   #reconnect: TimerHandle | undefined;
@@ -85,9 +88,13 @@ export class TransportStream {
     if (isFull) return 'full';
     this.#queue.push(message);
     this.#queuedBytes += bytes;
+    // The other store takes any message as a sign of life. So where messages flow, a sign leaves with the next one, or with the next sign.
+    const isSign = isSignOfLife(message);
+    const waitsForCompany = isSign && this.#hasTraffic;
+    this.#hasTraffic = !isSign;
     if (this.#state === 'idle') void this.#connect();
     else if (this.#state === 'open' && isCommitNotice(message)) this.#flushLater();
-    else if (this.#state === 'open') this.#flushSoon();
+    else if (this.#state === 'open' && !waitsForCompany) this.#flushSoon();
     return 'accepted';
   }
 
@@ -191,7 +198,7 @@ export class TransportStream {
     this.#queuedBytes -= entryBytes(last);
   }
 
-  /** Sends what waits, unless only commit notices do. */
+  /** Sends what waits, unless all of it waits for company. */
   flush(): void {
     if (this.#state === 'open' && this.#isUrgent) this.#flush();
   }

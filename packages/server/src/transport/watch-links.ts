@@ -18,6 +18,7 @@ export function watchLinks(runtime: Runtime): ServerLinks {
     relays: () => clusterAddresses.all,
     ownAddress: () => clusterAddresses.own,
     runtime,
+    timers: runtime.timers,
   });
   return { runtime: { ...runtime, links }, clusterAddresses, close: async () => links.close() };
 }

@@ -5,6 +5,8 @@ import type { LinkFaults } from './in-process-network.ts';
 export interface ClientLinkOptions {
   /** The client's timers. */
   readonly timers: Timers;
+  /** Timers that go on when the client has died, as its operating system does. */
+  readonly systemTimers?: Timers | undefined;
   /** Virtual time. */
   readonly nowMs: () => number;
   readonly random: Random;
@@ -22,7 +24,16 @@ export class ClientLink {
 
   /** Carries one message, which arrives no earlier than `notBeforeMs`. Returns the time at which `arrive`, or else `lost`, is called. */
   carry(arrive: () => void, lost: () => void, notBeforeMs = 0): number {
-    const { faults, nowMs, random, timers } = this.#options;
+    return this.#carryBy(this.#options.timers, arrive, lost, notBeforeMs);
+  }
+
+  /** Carries the end of a connection, which a store learns of in any case. */
+  carryEnd(arrive: () => void): void {
+    this.#carryBy(this.#options.systemTimers ?? this.#options.timers, arrive, arrive, 0);
+  }
+
+  #carryBy(timers: Timers, arrive: () => void, lost: () => void, notBeforeMs: number): number {
+    const { faults, nowMs, random } = this.#options;
     const { drop, minDelayMs, maxDelayMs } = faults();
     const delayMs = maxDelayMs > minDelayMs ? minDelayMs + random.fraction() * (maxDelayMs - minDelayMs) : minDelayMs;
     const isLost = drop > 0 && random.fraction() < drop;

@@ -14,7 +14,7 @@ export interface InProcessChannelsOptions extends ClientLinkOptions {
   readonly arrive: (storeId: number, arrive: () => void) => void;
   /** The store in the client's own process. Single requests to it are neither encoded, delayed nor lost. */
   readonly hostId?: (() => number) | undefined;
-  /** Sees each single request where it arrives, as a port's guard does. */
+  /** Sees each request where it arrives, as a port's guard does. */
   readonly admit?: Admit | undefined;
 }
 
@@ -61,8 +61,8 @@ export class InProcessChannels implements StoreChannels {
     method: MethodDefinition<Request, Response>,
     request: Request,
   ): StoreStream<Response> {
-    const { arrive, nowMs, storeOf } = this.#options;
-    return new InProcessStream({ storeId, method, request, link: this.#link, nowMs, storeOf, arrive });
+    const { admit, arrive, nowMs, storeOf } = this.#options;
+    return new InProcessStream({ storeId, method, request, link: this.#link, nowMs, storeOf, arrive, admit });
   }
 
   doubt(): void {}

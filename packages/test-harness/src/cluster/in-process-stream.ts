@@ -15,6 +15,8 @@ export interface InProcessStreamOptions<Request, Response> {
   readonly nowMs: () => number;
   readonly storeOf: (storeId: number) => ReachableStore | undefined;
   readonly arrive: (storeId: number, arrive: () => void) => void;
+  /** Gives the request that is to run, or throws the refusal. */
+  readonly admit?: (<Asked>(path: string, request: Asked) => Asked) | undefined;
 }
 
 type End = Exclude<StreamEvent<never>, { type: 'message' }>;
@@ -59,15 +61,13 @@ export class InProcessStream<Request, Response> implements StoreStream<Response>
   close(): void {
     this.#messages.length = 0;
     if (this.#end !== undefined) return;
-    const { link } = this.#options;
     this.#finish(broken('the stream was closed'), false);
-    const leave = (): void => this.#leave();
-    link.carry(leave, leave);
+    this.#options.link.carryEnd(() => this.#leave());
   }
 
   #begin(): void {
     if (this.#end !== undefined) return;
-    const { method, nowMs, request, storeId, storeOf } = this.#options;
+    const { admit, method, nowMs, request, storeId, storeOf } = this.#options;
     const store = storeOf(storeId);
     if (store === undefined) {
       this.#finish(broken(`store ${storeId} has ended`));
@@ -76,7 +76,8 @@ export class InProcessStream<Request, Response> implements StoreStream<Response>
     const isLost = (): void => this.#finish(broken(`store ${storeId} has ended`));
     this.#answered = store.ledger.begin(`${method.path} since ${Math.round(nowMs())} ms`, isLost);
     try {
-      const source = store.calls.stream(method.path, method.requestDeserialize(method.requestSerialize(request)));
+      const arrived = method.requestDeserialize(method.requestSerialize(request));
+      const source = store.calls.stream(method.path, admit?.(method.path, arrived) ?? arrived);
       if (source === undefined) throw new Error(`${method.path} is not offered in process`);
       this.#source = source;
       void this.#forward(source);

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
-import { DamageError, dataRange } from '@flotilla/engine';
+import { columnFamilies, DamageError, dataRange } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { checkRegionTiling } from '../checkers/check-region-tiling.ts';
 import { checkReplicaHashes, type ReplicaHash } from '../checkers/check-replica-hashes.ts';
 import { isPassed, type Verdict } from '../checkers/verdict.ts';
 import type { TestCluster, TestNode } from './test-cluster.ts';
-
-const families = ['default', 'write', 'lock'] as const;
 
 /** A scheduler that lists the regions which it knows. */
 interface RegionSource {
@@ -69,7 +67,7 @@ function unreadable({ name }: TestNode): (error: unknown) => string {
 
 async function dataHash(node: TestNode, region: metapb.Region): Promise<string> {
   const hash = createHash('sha256');
-  for (const family of families) {
+  for (const family of columnFamilies) {
     for (const { key, value } of await node.kvEngine.scan(dataRange(family, region.startKey, region.endKey))) {
       hash.update(`${key.length} ${value.length} `).update(key).update(value);
     }

@@ -24,9 +24,10 @@ import { MockScheduler, type SchedulerClient } from '@flotilla/scheduler-client'
 import { createLocalStore } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
+  type IndexingClient,
+  type QueueCalls,
   type TransactionClientOptions,
   type TransactionConfig,
-  type WholeTransactionClient,
 } from '@flotilla/transaction';
 import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
@@ -67,6 +68,8 @@ export interface TestClusterOptions {
   readonly transactionLimits?: Partial<TransactionLimits> | undefined;
   /** @deprecated Use `transactionLimits.walkedVersions`. */
   readonly maxWalkedVersions?: number | undefined;
+  /** Until this time of the world, stores write transactions' keys in the former layout, as in a cluster that is being upgraded. */
+  readonly formerLayoutUntilMs?: number | undefined;
   /** Where clients take their fast path; `connected` unless given. */
   readonly fastPath?: FastPath | undefined;
   /** Whether leaders remove expired keys of collections in the background, as storage nodes do; false unless given. */
@@ -120,7 +123,10 @@ export class TestCluster implements AsyncDisposable {
   readonly #syncMs: TestClusterOptions['syncMs'];
   readonly #machines: readonly RegionMachineKind[];
   readonly #marksDatabases: boolean;
-  readonly #limits: Pick<TestClusterOptions, 'engineLimits' | 'transactionLimits' | 'maxWalkedVersions'>;
+  readonly #limits: Pick<
+    TestClusterOptions,
+    'engineLimits' | 'transactionLimits' | 'maxWalkedVersions' | 'formerLayoutUntilMs'
+  >;
   /** For each running store, what ends its place in the tallies. */
   readonly #tallied = new Map<TestNode, readonly (() => void)[]>();
   readonly #sweepsExpiredKeys: boolean;
@@ -237,11 +243,13 @@ export class TestCluster implements AsyncDisposable {
     const store = await this.run(this.#openStore(node, run, node.schedulerLink));
     node.store = store;
     const runtime = { ...withClockRate(node.runtime, () => node.clockRate), logger: node.logger };
+    const untilMs = this.#limits.formerLayoutUntilMs;
     const transactions = openTransactionStore({
       store,
       schedulerClient: node.schedulerLink,
       runtime,
       channels: new InProcessChannels(this.#linksOf(node.runtime)),
+      hasHistoryFamily: untilMs === undefined ? undefined : async () => this.world.nowMs >= untilMs,
       limits: this.#limits.transactionLimits,
       maxWalkedVersions: this.#limits.maxWalkedVersions,
       sweeps: this.#sweepsExpiredKeys,
@@ -259,7 +267,10 @@ export class TestCluster implements AsyncDisposable {
       const { soleReplicaReads = 0, valueCacheHits = 0 } = store.metrics();
       return { valueCache: valueCacheHits, soleReplicaReads, ...transactions.figures().shortcutHits };
     };
-    const upkeep = () => ({ splits: store.metrics().splits, 'collected keys': transactions.figures().collectedKeys });
+    const upkeep = () => {
+      const { collectedKeys, convertedKeys = 0 } = transactions.figures();
+      return { splits: store.metrics().splits, 'collected keys': collectedKeys, 'converted keys': convertedKeys };
+    };
     this.#tallied.set(node, [this.shortcuts.follow(hits), this.upkeep.follow(upkeep)]);
   }
 
@@ -302,7 +313,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
-  createTransactionClient(name: string, plan: TransactionClientPlan = {}): WholeTransactionClient<Uint8Array> {
+  createTransactionClient(name: string, plan: TransactionClientPlan = {}): IndexingClient<Uint8Array> & QueueCalls {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 
@@ -338,6 +349,7 @@ export class TestCluster implements AsyncDisposable {
   #linksOf(runtime: SimulatedRuntime): InProcessChannelsOptions {
     return {
       timers: runtime.timers,
+      systemTimers: this.clock.timers,
       nowMs: () => this.world.nowMs,
       random: runtime.random.fork('channels'),
       faults: () => this.network.clientFaults,

@@ -171,6 +171,7 @@ export class ThreadRenewer implements Renewer {
 /** The thread's program: the one of this package, or where a bundler has put everything into one file, the one beside that. */
 function entryUrl(): URL {
   const own = new URL('../../../dist/session/worker/entry.js', import.meta.url);
-  const bundled = new URL('./flotilla-lease-thread.js', import.meta.url);
+  // With a bare `import.meta.url`, the bundler of Next.js would take the path for a file that has to exist.
+  const bundled = new URL('./flotilla-lease-thread.js', String(import.meta.url));
   return !existsSync(own) && existsSync(bundled) ? bundled : own;
 }

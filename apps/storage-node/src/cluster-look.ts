@@ -1,0 +1,103 @@
+import { createRawClient, type RawClient } from '@flotilla/client';
+import { Deadline, type Runtime, untilAborted } from '@flotilla/runtime';
+import {
+  gatherToleranceFacts,
+  judgeTolerance,
+  OperatorClient,
+  type Tolerance,
+  type ToleranceFacts,
+} from '@flotilla/scheduler-client';
+import { Gauge, type Registry } from 'prom-client';
+import { currentEndpoints, type SchedulerLink } from './scheduler-link.ts';
+
+/** A scrape must not hang on the rest of the cluster. */
+const scrapeWaitMs = 1_500;
+/** A look costs some microseconds for each replica. Its result is used again for a while, so that a large cluster hardly notices. */
+const reuseMsPerReplica = 2;
+/** Every node that is scraped asks every store. A second for each store beyond the first few keeps these calls in proportion to the stores. */
+const reuseMsPerStore = 1_000;
+const fewStores = 7;
+const longestReuseMs = 60_000;
+
+/** A node's look at the whole cluster, for its probe, its console and its metric. Nothing is opened or asked until one of them needs it. */
+export class ClusterLook {
+  readonly #link: SchedulerLink;
+  readonly #runtime: Runtime;
+  readonly #answerTimeoutMs: number;
+  readonly #closing = new AbortController();
+  #operators: OperatorClient | undefined;
+  #client: RawClient | undefined;
+  #asking: Promise<ToleranceFacts> | undefined;
+  #latest: { readonly tolerance: Tolerance; readonly untilMs: number } | undefined;
+
+  /** @param answerTimeoutMs A store that takes longer counts as silent. */
+  constructor(link: SchedulerLink, runtime: Runtime, answerTimeoutMs = 1_000) {
+    this.#answerTimeoutMs = answerTimeoutMs;
+    this.#link = link;
+    this.#runtime = runtime;
+  }
+
+  /** Asks the scheduler and all stores, once for all concurrent callers. Rejects when the scheduler does not answer. */
+  facts(): Promise<ToleranceFacts> {
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = undefined;
+    });
+    return this.#asking;
+  }
+
+  /** The losses that the cluster survives. `hasChanged` says that an earlier result is known to be out of date. Rejects as `facts` does. */
+  async tolerance(hasChanged = false): Promise<Tolerance> {
+    const { clock } = this.#runtime;
+    if (!hasChanged && this.#latest !== undefined && clock.monotonicMs() < this.#latest.untilMs) {
+      return this.#latest.tolerance;
+    }
+    this.#latest = undefined;
+    const facts = await this.facts();
+    const tolerance = judgeTolerance(facts);
+    const replicas = facts.stores.reduce((sum, { status }) => sum + (status?.regions.length ?? 0), 0);
+    const reuseMs = Math.max(replicas * reuseMsPerReplica, (facts.stores.length - fewStores) * reuseMsPerStore);
+    this.#latest = { tolerance, untilMs: clock.monotonicMs() + Math.min(longestReuseMs, reuseMs) };
+    return tolerance;
+  }
+
+  /** Adds the figure to a node's metrics. */
+  register(registry: Registry): void {
+    const gauge: Gauge = new Gauge({
+      name: 'flotilla_cluster_tolerated_losses',
+      help: 'How many nodes can be lost now, whichever they are, as this node sees it; 0 if it cannot find out.',
+      registers: [registry],
+      collect: async () => {
+        using deadline = new Deadline(this.#runtime, { timeoutMs: scrapeWaitMs });
+        const tolerance = await untilAborted(this.tolerance(), deadline.signal).catch(() => undefined);
+        gauge.set(tolerance?.tolerates ?? 0);
+      },
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the node is closing'));
+    await this.#asking?.catch(() => {});
+    await Promise.all([this.#client?.close(), this.#operators?.close()]);
+  }
+
+  async #ask(): Promise<ToleranceFacts> {
+    const [runtime, schedulerClient, { signal }] = [this.#runtime, this.#link.client, this.#closing];
+    signal.throwIfAborted();
+    const timeoutMs = this.#answerTimeoutMs;
+    this.#operators ??= await OperatorClient.connect({
+      ...{ endpoints: currentEndpoints(this.#link), runtime, signal, prefersFrames: true },
+      config: {
+        connectTimeoutMs: timeoutMs,
+        requestTimeoutMs: 2 * timeoutMs,
+        electionTimeoutMs: 3_000,
+        maxAttempts: 2,
+      },
+    });
+    const config = { attemptTimeoutMs: timeoutMs, connectTimeoutMs: timeoutMs, keepaliveTimeMs: 90_000 };
+    this.#client ??= createRawClient({ schedulerClient, runtime, config, prefersFrames: true });
+    const client = this.#client;
+    const askStores = () => client.storeReports({ signal });
+    const { clusterId } = schedulerClient;
+    return gatherToleranceFacts({ clusterId, operators: this.#operators, askStores, runtime, signal });
+  }
+}
