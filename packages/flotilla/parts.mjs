@@ -17,7 +17,16 @@ const pinned = { '@types/node': '~20.19.0' };
  * The libraries that users need not install, because the bundles hold all that is used of them. zod is bundled too, but users
  * need its types. The audit finds all of them among the dependencies of the parts.
  */
-const notInstalled = ['fastify', 'light-my-request', 'pino-pretty', 'protobufjs', 'pure-rand', 'snappyjs', 'tinyqueue'];
+const notInstalled = [
+  'cborg',
+  'fastify',
+  'light-my-request',
+  'pino-pretty',
+  'protobufjs',
+  'pure-rand',
+  'snappyjs',
+  'tinyqueue',
+];
 /**
  * The libraries of the adapters, which users bring. The store for Keyv imports nothing of it, and with a narrower range npm would refuse
  * the whole package in a project that has another Keyv.
@@ -42,7 +51,13 @@ export function partsOf() {
 
 /** The fields of the manifest that follow from the parts; `at` is the folder of `dist` from the manifest's own. */
 export function derivedFields(parts, at) {
-  const target = (path) => ({ types: `${at}/${path}.d.ts`, default: `${at}/${path}.js` });
+  // Node itself takes `module-sync`, also for `require`. The CommonJS file is for loaders that cannot load ES modules, such as Jest's.
+  const target = (path) => ({
+    types: `${at}/${path}.d.ts`,
+    'module-sync': `${at}/${path}.js`,
+    require: `${at}/${path}.cjs`,
+    default: `${at}/${path}.js`,
+  });
   const entries = { '.': target('main/index') };
   const commands = {};
   for (const adapter of ['keyv', 'level']) entries[`./${adapter}`] = target(`main/${adapter}`);

@@ -35,6 +35,8 @@ export interface CommandContext {
   readonly interrupt: AbortSignal;
   /** The runtime with the user's certificates, for whatever connects by itself. @throws {CertificateError} */
   secured(): Promise<Runtime>;
+  /** The same for the cluster of `--scheduler`. Its connections share their links with `connect`, so that each way is looked for once. */
+  linked(): Promise<Runtime>;
   connect(): Promise<ClusterConnection>;
   /** Registry, locks and configuration of the cluster, or of etcd where the options name one. */
   coordinate(): Promise<Coordinator>;

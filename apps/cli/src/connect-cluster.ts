@@ -6,7 +6,7 @@ import {
   OperatorClient,
   type RegionWithLeader,
 } from '@flotilla/scheduler-client';
-import type { WholeTransactionClient } from '@flotilla/transaction';
+import type { IndexingClient, QueueCalls } from '@flotilla/transaction';
 import type { ClusterRecords } from './backup/cluster-records.ts';
 import type { ClusterConnection } from './cluster-connection.ts';
 import { CommandError, type GlobalOptions } from './command-context.ts';
@@ -51,7 +51,7 @@ export async function connectCluster(
     administration ??= OperatorClient.connect({ ...target, ...(signal && { signal }) });
     return administration;
   };
-  let transactions: WholeTransactionClient<Uint8Array> | undefined;
+  let transactions: (IndexingClient<Uint8Array> & QueueCalls) | undefined;
   let records: ClusterRecords | undefined;
   return {
     ...rawAccess(schedulerClient.clusterId, client, bulkClient),
@@ -60,7 +60,7 @@ export async function connectCluster(
     operators,
     transactions: async () => {
       const { createTransactionClient } = await import('@flotilla/transaction');
-      transactions ??= createTransactionClient({ schedulerClient, runtime });
+      transactions ??= createTransactionClient({ schedulerClient, runtime, config: { timeoutMs } });
       return transactions;
     },
     regionHash: (storeId, request, signal) => bulkClient().regionHash(storeId, request, { signal }),

@@ -39,6 +39,7 @@ const exitCodeOfCode = new Map<string, ExitCode>([
   ['deadlock', exitCode.notDone],
   ['lockTimeout', exitCode.notDone],
   ['transactionTooLarge', exitCode.badData],
+  ['duplicate', exitCode.notDone],
   ['unsupported', exitCode.notDone],
 ]);
 
@@ -79,7 +80,7 @@ export function classifyPutFailure(error: unknown): FailureKind {
   const code = error instanceof Error ? codeOf(error) : undefined;
   // A collection reports a missing right as `rejected`, with the denial as its cause.
   if (code === 'denied' || (code === 'rejected' && isDenied(error as Error))) return { type: 'denied' };
-  const isFinal = code === 'invalidArgument' || code === 'rejected';
+  const isFinal = code === 'invalidArgument' || code === 'rejected' || code === 'duplicate';
   return isFinal ? { type: 'refused', reason: describeFailure(error).message } : { type: 'retry' };
 }
 

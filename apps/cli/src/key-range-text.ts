@@ -1,5 +1,5 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
-import { type KeyRange, splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
+import { collectionOfIndexRange, type KeyRange, splitEntryKey, transactionalKeyPrefix } from '@flotilla/region';
 import { userKeyOf } from '@flotilla/transaction';
 import { shortened } from './text-width.ts';
 import { escapeTsvField } from './tsv-field.ts';
@@ -33,6 +33,8 @@ function transactionalRangeText(range: KeyRange): string | undefined {
 
 /** A transactional key, or `NAME/key` for one that lies in a collection. */
 function boundText(key: Uint8Array): string {
+  const indexed = collectionOfIndexRange(key, key);
+  if (indexed !== undefined) return keyText(Buffer.from(`${indexed} (indexes)`));
   const entry = splitEntryKey(key);
   return keyText(entry === undefined ? key : Buffer.concat([Buffer.from(`${entry.name}/`), entry.key]));
 }

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { undecodedArgument } from '@flotilla/program';
+import type { LinkWatcher } from '@flotilla/rpc/client';
 import { createSystemRuntime, type Runtime } from '@flotilla/runtime';
 import { CommanderError } from 'commander';
 import { CommandError, type GlobalOptions } from './command-context.ts';
@@ -53,6 +54,15 @@ function secured(options: GlobalOptions): Promise<Runtime> {
   return user;
 }
 
+let linked: Promise<Runtime & { readonly links: LinkWatcher }> | undefined;
+
+function linkedRuntime(options: GlobalOptions): Promise<Runtime> {
+  linked ??= Promise.all([secured(options), import('@flotilla/rpc/client')]).then(([runtime, rpc]) => {
+    return { ...runtime, links: new rpc.LinkWatcher({ relays: () => options.scheduler.split(','), runtime }) };
+  });
+  return linked;
+}
+
 async function runCommandLine(): Promise<number> {
   const undecoded = undecodedArgument(process.argv.slice(2));
   if (undecoded !== undefined) {
@@ -70,9 +80,10 @@ async function runCommandLine(): Promise<number> {
         options,
         interrupt: interrupt.signal,
         secured: () => secured(options),
+        linked: () => linkedRuntime(options),
         connect: async () => {
           const { connectCluster } = await import('./connect-cluster.ts');
-          return connectCluster(options, await secured(options), interrupt.signal);
+          return connectCluster(options, await linkedRuntime(options), interrupt.signal);
         },
         coordinate: async () => connectCoordinator(options, await secured(options), terminal, interrupt.signal),
         takeSignals,
@@ -103,7 +114,8 @@ async function run(): Promise<number> {
   }
 }
 
-void run().then((code) => {
+void run().then(async (code) => {
   process.exitCode = code;
   terminal.closeInput();
+  (await linked?.catch(() => undefined))?.links.close();
 });

@@ -4,6 +4,7 @@ import { addAccountCommands } from './account/account-program.ts';
 import { addCertificateCommands } from './certificate/certificate-program.ts';
 import { inOption } from './collection/collection-option.ts';
 import { addCollectionCommands } from './collection/collection-program.ts';
+import { addIndexCommands } from './collection/index-program.ts';
 import type { CompletionArguments } from './command/completion.ts';
 import { type Run, runs } from './command-action.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
@@ -14,6 +15,7 @@ import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
 import { wholeNumber } from './option-number.ts';
+import { addQueueCommands } from './queue/queue-program.ts';
 import { addRegionCommands, addStoreCommands } from './region/region-program.ts';
 import { addSchedulingCommands } from './scheduling/scheduling-program.ts';
 import type { Terminal } from './terminal.ts';
@@ -45,13 +47,15 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addLoad(program, run);
   addExport(program, run);
   addCollectionCommands(program, run);
+  addIndexCommands(program, run);
+  addQueueCommands(program, run);
   program.commandsGroup('Commands for backups and recovery:');
   addBackups(program, run);
   addCheck(program, run);
   program.commandsGroup('Commands for the cluster:');
   program
     .command('status')
-    .description('show stores, regions, leaders, terms and log indexes')
+    .description('show stores, regions, leaders, terms and log indexes, and how many nodes can be lost')
     .action(runs(run, async () => (await import('./command/status.ts')).status));
   addRegionCommands(program, run);
   addStoreCommands(program, run);
@@ -253,6 +257,7 @@ function addBackups(program: Command, run: Run): void {
     .addOption(
       directoryOption('the directory of a stopped node; repeat it for each node that is left').makeOptionMandatory(),
     )
+    .option('--max-replicas <count>', 'replicas of each region in the new cluster; by default as many as before')
     .option('--yes', 'do it; without this the command only says what it would do')
     .addHelpText('after', recoverHelp)
     .action(runs(run, async () => (await import('./recover/recover.ts')).recover));

@@ -42,6 +42,7 @@ export class CommandBench {
           options,
           interrupt,
           secured: async () => runtime,
+          linked: async () => runtime,
           connect: async () => this.cluster,
           coordinate: async () => create({ backend: await this.backend(), runtime: systemRuntime }),
           takeSignals: (handler) => {

@@ -1,11 +1,12 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { DataValue, PairView } from '../src/api/data.ts';
 import { useAnswer } from './answer.ts';
 import { fromBase64, labelOf, labelOfBeginning } from './byte-text.ts';
 import { Column } from './column.tsx';
 import { type DataPlace, linkTo, placeOf } from './data-place.ts';
+import { IndexBar } from './index-bar.tsx';
 import { type KeyFormat, KeyFormatSelect, keyExamples, nameOfKey } from './key-format.tsx';
-import { useKeyList } from './key-list.ts';
+import { type Lookup, useKeyList } from './key-list.ts';
 import { ElsewhereHint, KeySpaceBar } from './key-space-bar.tsx';
 import { Notice } from './notice.tsx';
 import type { PageProps } from './page.ts';
@@ -16,10 +17,17 @@ import { type EditOutcome, ValueEditor } from './value-editor.tsx';
 export function DataBrowser({ rest }: PageProps) {
   const place = placeOf(rest);
   const [round, setRound] = useState(0);
+  const [isEmpty, setEmpty] = useState(false);
   return (
     <>
-      <KeySpaceBar collection={place.collection} round={round} />
-      <KeyBrowser key={place.collection ?? ''} place={place} round={round} onChange={() => setRound(round + 1)} />
+      <KeySpaceBar collection={place.collection} isEmptyEntrance={rest === '' && isEmpty} round={round} />
+      <KeyBrowser
+        key={place.collection ?? ''}
+        place={place}
+        round={round}
+        onChange={() => setRound(round + 1)}
+        onRawKeys={setEmpty}
+      />
     </>
   );
 }
@@ -29,14 +37,19 @@ interface KeyBrowserProps {
   /** Rises with each change. */
   readonly round: number;
   readonly onChange: () => void;
+  /** Hears whether the raw keys are listed, and there is none. */
+  readonly onRawKeys: (isEmpty: boolean) => void;
 }
 
-function KeyBrowser({ place, round, onChange }: KeyBrowserProps) {
+function KeyBrowser({ place, round, onChange, onRawKeys }: KeyBrowserProps) {
   const { collection, key: chosen } = place;
   const [typed, setTyped] = useState('');
   const [format, setFormat] = useState<KeyFormat>('text');
-  const { page, failure, showMore } = useKeyList(collection, typed, format, round);
+  const [lookup, setLookup] = useState<Lookup | undefined>(undefined);
+  const { page, failure, showMore } = useKeyList(collection, typed, format, round, lookup);
   const isEditable = page?.isEditable ?? false;
+  const hasNoRawKeys = collection === undefined && page?.prefix === '' && page.pairs.length === 0;
+  useEffect(() => onRawKeys(hasNoRawKeys), [hasNoRawKeys]);
   const [isNew, setNew] = useState(false);
   const [news, setNews] = useState('');
   const done = (outcome: EditOutcome): void => {
@@ -49,11 +62,13 @@ function KeyBrowser({ place, round, onChange }: KeyBrowserProps) {
   const isRawKeyMissing = collection === undefined && page?.prefix && page.pairs[0]?.key !== page.prefix;
   return (
     <>
+      {collection !== undefined && <IndexBar collection={collection} lookup={lookup} onChange={setLookup} />}
       <div class="controls">
         <label>
           Keys that begin with
           <input
             type="search"
+            disabled={lookup !== undefined}
             placeholder={keyExamples[format]}
             value={typed}
             onInput={(event) => setTyped(event.currentTarget.value)}
@@ -106,7 +121,7 @@ function PairTable({ pairs, place }: { readonly pairs: readonly PairView[]; read
               <th scope="row">
                 <a href={linkTo({ collection, key: pair.key })}>{nameOfKey(pair)}</a>
               </th>
-              <td>{previewOf(fromBase64(pair.value), pair.valueBytes)}</td>
+              <td>{pair.structured ?? previewOf(fromBase64(pair.value), pair.valueBytes)}</td>
               {collection !== undefined && <EntryCells pair={pair} />}
               <td class="number">{bytes(pair.valueBytes)}</td>
             </tr>

@@ -1,4 +1,4 @@
-import type { Finding, Glance } from '../src/api/glance.ts';
+import type { Finding, Glance, ToleranceGlance } from '../src/api/glance.ts';
 import { counted } from './quantity.ts';
 
 /** Whether the cluster is well in one line; what is wrong, and what to do. */
@@ -25,6 +25,7 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
         )}
         , cluster {glance.clusterId}
       </p>
+      {glance.tolerance !== undefined && <ToleranceLine tolerance={glance.tolerance} />}
       {findings.length > 0 && (
         <ul class="findings">
           {findings.map((finding, position) => (
@@ -33,6 +34,16 @@ export function HealthCard({ glance }: { readonly glance: Glance }) {
         </ul>
       )}
     </section>
+  );
+}
+
+function ToleranceLine({ tolerance: { mustStay, reason, tolerates } }: { readonly tolerance: ToleranceGlance }) {
+  return (
+    <p class="tolerance">
+      <strong>Tolerates {tolerates === 0 ? 'no loss' : `the loss of any ${counted(tolerates, 'node')}`}</strong>
+      {tolerates === 0 && `: ${reason}.`}
+      {mustStay.length > 0 && ` Must stay up: ${mustStay.map(({ name }) => name).join(', ')}.`}
+    </p>
   );
 }
 

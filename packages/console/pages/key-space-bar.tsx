@@ -3,14 +3,21 @@ import type { DataElsewhere, DataSpaces } from '../src/api/data.ts';
 import { useAnswer } from './answer.ts';
 import { type DataPlace, linkTo } from './data-place.ts';
 
+interface KeySpaceBarProps extends DataPlace {
+  readonly round: number;
+  /** Whether the address names no place, and there are no raw keys to show. The first collection then opens. */
+  readonly isEmptyEntrance: boolean;
+}
+
 /** The raw keys and the collections that the user may read. A new `round` lists them again. */
-export function KeySpaceBar({ collection, round }: DataPlace & { readonly round: number }) {
+export function KeySpaceBar({ collection, isEmptyEntrance, round }: KeySpaceBarProps) {
   const answer = useAnswer<DataSpaces>('api/data/spaces', {}, round);
   const { hasRaw = true, collections = [] } = answer instanceof Error ? {} : (answer ?? {});
   const [first] = collections;
+  const leavesRawKeys = collection === undefined && (!hasRaw || isEmptyEntrance);
   useEffect(() => {
-    if (collection === undefined && !hasRaw && first !== undefined) location.replace(linkTo({ collection: first }));
-  }, [collection, hasRaw, first]);
+    if (leavesRawKeys && first !== undefined) location.replace(linkTo({ collection: first }));
+  }, [leavesRawKeys, first]);
   const names =
     collection === undefined || collections.includes(collection) ? collections : [...collections, collection];
   return (

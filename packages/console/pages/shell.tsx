@@ -9,6 +9,7 @@ import { GlancePage } from './glance-page.tsx';
 import type { PageProps } from './page.ts';
 import { PlaygroundPage } from './playground-page.tsx';
 import { zone } from './quantity.ts';
+import { QueuePage } from './queue-page.tsx';
 import { RegionPage } from './region-page.tsx';
 
 interface Page {
@@ -23,6 +24,7 @@ const pages: readonly Page[] = [
   { path: 'why', title: 'Why', Content: DecisionPage },
   { path: 'coordination', title: 'Coordination', Content: CoordinationPage },
   { path: 'data', title: 'Data', Content: DataBrowser },
+  { path: 'queues', title: 'Queues', Content: QueuePage },
   { path: 'playground', title: 'Playground', Content: PlaygroundPage },
 ];
 

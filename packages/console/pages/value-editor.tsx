@@ -91,6 +91,14 @@ export function ValueEditor({ collection, keyFormat = 'text', pair, isEditable, 
       </header>
       {pair === undefined && <KeyField value={newKey} hasTuples={collection !== undefined} onChange={setNewKey} />}
       {pair?.version !== undefined && <EntryFactList facts={pair} />}
+      {pair?.structured !== undefined && (
+        <textarea
+          aria-label="Structured value"
+          rows={Math.min(20, pair.structured.split('\n').length + 1)}
+          readOnly
+          value={pair.structured}
+        />
+      )}
       <div class="controls">
         <FormatSwitch format={format} isBinary={isBinary} onChange={(next) => attempt(() => showAs(next))} />
         <span class="soft">{bytes(stored.length)}</span>

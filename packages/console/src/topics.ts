@@ -1,4 +1,6 @@
+import { surveyQueues } from '@flotilla/transaction';
 import type { Playground } from './api/playground.ts';
+import type { Queues } from './api/queues.ts';
 import type { Decisions } from './api/regions.ts';
 import type { ClusterAccess } from './cluster/cluster-access.ts';
 import { RegionWatch } from './cluster/region-watch.ts';
@@ -32,6 +34,13 @@ export function createTopics(access: ClusterAccess, { nowMs, letOthers, playgrou
     ['regions', matrixTopic(regions, letOthers)],
     ['heat', heatTopic(access, regions, nowMs)],
     ['coordination', { intervalMs: () => 2_000, read: async () => readCoordination(access.coordinator, nowMs()) }],
+    [
+      'queues',
+      {
+        intervalMs: () => 2_000,
+        read: async (signal): Promise<Queues> => ({ queues: await surveyQueues(access.transactions, { signal }) }),
+      },
+    ],
     ['decisions', decisionTopic(access, nowMs)],
     ['playground', { intervalMs: () => 300, read: async () => playground() }],
     ['settings', { intervalMs: () => 10_000, read: async () => readSettings(await access.operators()) }],

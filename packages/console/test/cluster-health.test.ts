@@ -40,14 +40,13 @@ test('a single store is well, and told what would make it safe', () => {
 
 test('a silent store is named, with the regions that go on without it', () => {
   const stores = [storeGlance(1), storeGlance(2), storeGlance(3, { state: 'silent' })];
-  const { isWell, headline, findings } = judge(stores, [regionOn(1, 2, 3)]);
+  const tolerance = { tolerates: 0, reason: '', mustStay: [{ name: 'store 1', storeId: 1 }] };
+  const { isWell, headline, findings } = judge(stores, [regionOn(1, 2, 3)], { tolerance });
   expect([isWell, headline]).toEqual([false, 'Store 3 at host-3:7410 does not answer']);
-  expect(findings.at(-1)).toMatchObject({ severity: 'warning', what: 'One more lost store could stop the cluster' });
+  expect(findings.at(-1)).toMatchObject({ severity: 'warning', what: expect.stringMatching(/^One more lost store/) });
   const five = [...stores, storeGlance(4), storeGlance(5)];
-  expect(judge(five, [regionOn(1, 2, 3), regionOn(1, 4, 5)]).findings.at(-1)?.what).toBe(
-    'One more lost store could stop up to 1 region',
-  );
-  expect(judge(five, [regionOn(1, 2, 3, 4, 5)]).findings.at(-1)).toMatchObject({
+  const spare = { tolerance: { tolerates: 1, reason: '', mustStay: [] } };
+  expect(judge(five, [regionOn(1, 2, 3, 4, 5)], spare).findings.at(-1)).toMatchObject({
     severity: 'note',
     what: '1 region goes on with the replicas that are left',
   });

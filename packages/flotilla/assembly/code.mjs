@@ -37,7 +37,10 @@ export async function writeCode(exported) {
     await writeBundles({ ...into(dirname(shippedPath(bundle))), entries: { 'entry.bundle': moduleOf(bundle) } });
   }
   for (const [place, module] of modulesByPlace) {
-    write(place, `export * from '${specifierFrom(dirname(place), join(folder, `${nameOf(module)}.js`))}';\n`);
+    const from = specifierFrom(dirname(place), join(folder, `${nameOf(module)}.js`));
+    // `export *` leaves a default export out.
+    const hasDefault = /^export default /m.test(readFileSync(module, 'utf8'));
+    write(place, `export * from '${from}';\n${hasDefault ? `export { default } from '${from}';\n` : ''}`);
   }
   for (const name of readdirSync(folder)) resolveUnbundled(join(folder, name));
 }

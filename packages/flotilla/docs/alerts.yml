@@ -9,6 +9,13 @@ groups:
           severity: warning
         annotations:
           summary: A process does not answer. A cluster of three nodes stops if it loses another.
+      - alert: FlotillaToleratesNoLoss
+        expr: max(flotilla_cluster_tolerated_losses{job="flotilla"}) == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The loss of one node could stop the cluster. `flotilla status` says why, and which nodes must stay up.
       - alert: FlotillaSchedulerWithoutLeader
         expr: absent(flotilla_scheduler_leading{job="flotilla"} == 1)
         for: 1m

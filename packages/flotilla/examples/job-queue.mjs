@@ -1,34 +1,27 @@
-// A job queue that only its leader works on: node job-queue.mjs [DIRECTORY]
-// A worker that has lost the leadership may not know so yet. The fence keeps it from finishing a job.
+// A queue with retries: node job-queue.mjs [DIRECTORY]
+// With a directory, any number of these processes can run at once and share the jobs.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { open } from 'flotilla';
 
-const db = await open(process.argv[2]);
-const jobs = db.collection('jobs', { keys: 'tuple' });
-const done = db.collection('done', { keys: 'tuple' });
+const [directory] = process.argv.slice(2);
+const db = await open(directory, { shared: directory !== undefined });
+const jobs = db.queue('jobs');
 const say = (line) => process.stdout.write(`${line}\n`);
 
-async function enqueue(task) {
-  await jobs.put([await db.collection('counters').increment('jobs')], task);
-}
+await jobs.add('load', { id: 'cargo-7' });
+await jobs.add('load', { id: 'cargo-7' }); // The same id adds once.
+await jobs.add('sail', { delayMs: 100 });
 
-/** Takes the first job, if there is one. */
-function workAs(leadership, worker) {
-  return db.transaction(async (tx) => {
-    tx.fence(leadership);
-    for await (const { key, value } of tx.in(jobs).scan({ limit: 1 })) {
-      tx.in(jobs).delete(key);
-      tx.in(done).put(key, { task: value, worker });
-    }
-  });
-}
+const worker = jobs.work(
+  async ({ attempt, value }) => {
+    if (value === 'sail' && attempt === 1) throw new Error('no wind');
+    say(`${value}: done at attempt ${attempt}`);
+  },
+  { attempts: 3, backoffMs: 100, onError: (error) => say(`failed: ${error.message}`) },
+);
 
-for (const task of ['load', 'sail', 'moor']) await enqueue(task);
-const first = await db.election('queue').campaign('first');
-await workAs(first, 'first');
-await first.resign();
-const second = await db.election('queue').campaign('second');
-await workAs(second, 'second');
-await workAs(first, 'first').catch((error) => say(`the former leader is refused: ${error.code}`));
-await workAs(second, 'second');
-for await (const { value } of done.scan()) say(`${value.task} by ${value.worker}`);
+// A service would leave its worker running.
+const hasWork = ({ active, delayed, waiting }) => active + delayed + waiting > 0;
+while (hasWork(await jobs.counts())) await sleep(100);
+await worker.close();
 await db.close();

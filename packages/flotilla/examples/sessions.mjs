@@ -4,12 +4,12 @@ import { open } from 'flotilla';
 
 const idleMs = 2_000;
 const db = await open(process.argv[2]);
-const sessions = db.collection('sessions');
+const sessions = db.collection('sessions', { values: 'structured' });
 const say = (line) => process.stdout.write(`${line}\n`);
 
 async function logIn(user) {
   const id = randomUUID();
-  await sessions.put(id, { user }, { ttlMs: idleMs });
+  await sessions.put(id, { user, since: new Date(), cart: new Set() }, { ttlMs: idleMs });
   return id;
 }
 
@@ -18,9 +18,15 @@ async function userOf(id) {
   return (await sessions.touch(id, idleMs)) ? (await sessions.get(id))?.user : undefined;
 }
 
+/** A change of the cart leaves the expiry as it is. */
+function addToCart(id, item) {
+  return sessions.update(id, (session) => session && { ...session, cart: session.cart.add(item) });
+}
+
 const changes = sessions.watch();
 const id = await logIn('ada');
 say(`logged in: ${await userOf(id)}`);
+say(`in the cart: ${[...(await addToCart(id, 'rope')).cart]}`);
 for await (const change of changes) if (change.type === 'expire') break;
 say(`after ${idleMs} ms without use: ${await userOf(id)}`);
 await db.close();

@@ -1,12 +1,16 @@
-import { TransactionError } from '@flotilla/transaction';
-import type { Database } from './database.ts';
+import { type CollectionFactory, TransactionError } from '@flotilla/transaction';
+
+/** What an adapter needs of a database. */
+export interface AdaptedDatabase {
+  readonly collection: CollectionFactory;
+}
 
 /**
  * Checks the first argument of an adapter. Other stores of Level and Keyv take a path or a URL there.
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
-export function checkDatabase(adapter: string, database: Pick<Database, 'collection'>): void {
+export function checkDatabase(adapter: string, database: AdaptedDatabase): void {
   if (typeof database?.collection === 'function') return;
   throw new TransactionError(
     'invalidArgument',

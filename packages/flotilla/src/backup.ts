@@ -9,7 +9,7 @@ import {
 } from '@flotilla/client';
 import { isStream, optionCheck, writeWholeFile } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
-import type { ClusterAccess } from './cluster-access.ts';
+import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
 
 /** How a backup is followed and stopped. */
 export interface BackupOptions {
@@ -37,7 +37,8 @@ export async function backUp(database: BackedUpDatabase, file: string, options: 
     throw new InvalidArgumentError("the file must be a path, as in backup('monday.backup')");
   }
   const { client, closed, cluster } = database;
-  const { runtime, schedulerClient } = cluster;
+  const { schedulerClient } = cluster;
+  const runtime = linkedRuntime(cluster);
   const { endpoints } = schedulerClient;
   const { onProgress, signal: caller, timeoutMs = 30_000 } = options;
   const signal = AbortSignal.any([closed, ...(caller === undefined ? [] : [caller])]);

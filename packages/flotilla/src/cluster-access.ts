@@ -6,3 +6,8 @@ export interface ClusterAccess {
   readonly schedulerClient: SchedulerClient;
   readonly runtime: Runtime;
 }
+
+/** The runtime for a further client of the cluster. That client takes the ways to the nodes that the database has found. */
+export function linkedRuntime({ runtime, schedulerClient }: ClusterAccess): Runtime {
+  return { ...runtime, links: runtime.links ?? schedulerClient.links };
+}

@@ -32,7 +32,7 @@ export function databaseOver(
       onTransact?.(client);
       return client;
     },
-    coordinate: () => coordinatorOver({ ...shared, schedulers }),
+    coordinate: () => coordinatorOver({ ...shared, schedulers, timeoutMs }),
     cluster: shared,
     close() {
       routes.close();

@@ -12,17 +12,19 @@ import { optionCheck, utf8BytesOf, utf8TextOf } from '@flotilla/runtime';
 import type {
   BeginOptions,
   CollectionCallOptions,
-  CollectionCalls,
-  CollectionFactory,
-  CollectionOptions,
   DataOf,
+  IndexingClient,
+  QueueCalls,
+  QueueFactory,
   Snapshot,
   SnapshotOptions,
   Transaction,
   TransactionBody,
   TransactionEncoding,
   TransactionOptions,
-  WholeTransactionClient,
+  WholeCollectionCalls,
+  WholeCollectionFactory,
+  WholeCollectionOptions,
 } from '@flotilla/transaction';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -76,7 +78,7 @@ const checkRange = optionCheck<ScanRange<TextOrBytes>>('scan', {
 const checkElectionOptions = optionCheck<object>('election', {});
 
 /** Keys and values as they are stored, whatever the keys are given as. */
-export interface ByteView extends Pick<WholeTransactionClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
+export interface ByteView extends Pick<IndexingClient<Uint8Array>, 'transaction' | 'begin' | 'snapshot'> {
   /** The value of a key; `undefined` when there is none. */
   get(key: TextOrBytes, options?: CallOptions): Promise<Uint8Array | undefined>;
   /** Pairs in the order of their keys' bytes. */
@@ -91,7 +93,7 @@ export interface DatabaseParts {
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
-  ) => WholeTransactionClient<DataOf<Encoding>>;
+  ) => IndexingClient<DataOf<Encoding>> & QueueCalls;
   readonly cluster: ClusterAccess;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
@@ -99,8 +101,8 @@ export interface DatabaseParts {
 
 /**
  * Keys and values, and from them locks, elections, configuration and services: in this process, made by `open`, or in a cluster, made by
- * `connect`. Where a key is given as text its value is given as text, and where it is given as bytes as bytes. An open database keeps its
- * process alive.
+ * `connect`. Where a key is given as text its value is given as text, and where it is given as bytes as bytes. A database from `connect` keeps
+ * its process alive until it is closed.
  *
  * Bytes are copied when a call is made, so that the caller may reuse its buffers at once; the bytes that a call returns are the caller's.
  *
@@ -116,14 +118,20 @@ export class Database implements AsyncDisposable {
    *
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 128 characters, or an unknown option.
    */
-  readonly collection = ((name: string, options?: CollectionOptions) => {
+  readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return this.#transact().collection(name, options as undefined);
-  }) as CollectionFactory;
+  }) as WholeCollectionFactory;
+  /**
+   * A named queue of jobs, which transactions reach by `tx.in`. This makes no call.
+   *
+   * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 122 characters, or an unknown option.
+   */
+  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as QueueFactory;
   readonly #parts: DatabaseParts;
   readonly #closing = new AbortController();
   #coordinator: Coordinator | undefined;
-  #textTransactions: WholeTransactionClient<string> | undefined;
-  #byteTransactions: WholeTransactionClient<Uint8Array> | undefined;
+  #textTransactions: (IndexingClient<string> & QueueCalls) | undefined;
+  #byteTransactions: IndexingClient<Uint8Array> | undefined;
   #closed: Promise<void> | undefined;
 
   /** For `open` and `connect`. */
@@ -183,14 +191,14 @@ export class Database implements AsyncDisposable {
    * Transactions have keys of their own, apart from those of `put` and `get`; keys and values come back as text, and from `bytes.transaction` as bytes.
    */
   transaction<Result>(
-    body: (tx: TransactionBody<string> & CollectionCalls) => Promise<Result>,
+    body: (tx: TransactionBody<string> & WholeCollectionCalls) => Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
     return this.#transact().transaction(body, options);
   }
 
   /** Begins a transaction that is committed by hand; with `await using` it is rolled back unless it was. */
-  begin(options?: BeginOptions): Promise<Transaction<string> & CollectionCalls> {
+  begin(options?: BeginOptions): Promise<Transaction<string> & WholeCollectionCalls> {
     return this.#transact().begin(options);
   }
 
@@ -202,6 +210,11 @@ export class Database implements AsyncDisposable {
   /** The names of the collections that hold keys, in ascending order. */
   collections(options?: CollectionCallOptions): Promise<string[]> {
     return this.#transact().collections(options);
+  }
+
+  /** The names of the queues that have ever had a job, in ascending order. */
+  queues(options?: CollectionCallOptions): Promise<string[]> {
+    return this.#transact().queues(options);
   }
 
   /** Locks that exclude each other across processes. */
@@ -238,11 +251,12 @@ export class Database implements AsyncDisposable {
   }
 
   /**
-   * Resolves when every region has a leader and `replicas` voters. For three or more the scheduler must have three voting members too,
-   * so that any one process may then be killed.
+   * Resolves when every region has a leader and `replicas` voters. With three, any one process may then be killed, and with five any two.
+   * A cluster that three or more nodes found together is not ready before it is replicated, whatever `replicas` says.
    */
   ready(options: ReadyOptions = {}): Promise<void> {
-    return untilReady(this.#parts.cluster, options, this.#closing.signal);
+    const { client, cluster } = this.#parts;
+    return untilReady({ client, cluster, closed: this.#closing.signal }, options);
   }
 
   /**
@@ -254,7 +268,7 @@ export class Database implements AsyncDisposable {
     return backUp({ client, cluster, closed: this.#closing.signal }, file, options);
   }
 
-  /** Releases locks, takes registrations out and lets go of the data; idempotent. */
+  /** Closes workers, whose running jobs get five seconds, releases locks, takes registrations out and lets go of the data; idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -264,23 +278,26 @@ export class Database implements AsyncDisposable {
     return this.close();
   }
 
-  #transact(): WholeTransactionClient<string> {
+  #transact(): IndexingClient<string> & QueueCalls {
     this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
     return this.#textTransactions;
   }
 
-  #transactBytes(): WholeTransactionClient<Uint8Array> {
+  #transactBytes(): IndexingClient<Uint8Array> {
     this.#byteTransactions ??= this.#closedIfLate(this.#parts.transact('bytes'));
     return this.#byteTransactions;
   }
 
   /** A part that is first used after `close` refuses its calls as any closed one does. */
   #closedIfLate<Part extends { close(): Promise<void> }>(part: Part): Part {
-    if (this.#closed !== undefined) part.close().catch(() => {});
+    if (this.#closing.signal.aborted) part.close().catch(() => {});
     return part;
   }
 
   async #close(): Promise<void> {
+    // The running jobs may still use every part of the database.
+    const queues = this.#textTransactions?.closeQueues();
+    if (queues !== undefined) await queues;
     this.#closing.abort();
     try {
       await this.#coordinator?.close();

@@ -1,16 +1,36 @@
 export type { BackupProgress, BackupSize } from '@flotilla/client';
+export type { Lock } from '@flotilla/coordination';
 export { FlotillaError } from '@flotilla/runtime';
 export {
   type BatchWrite,
   type Change,
   type CollectionOptions,
   ConditionError,
+  DuplicateError,
   type Entry,
   type EntryRange,
+  type ExpiryOptions,
+  type FailedJob,
+  type Index,
+  type IndexCheck,
+  type IndexedCollection,
+  type IndexInfo,
+  type IndexOptions,
+  type IndexRange,
+  type IndexScan,
+  type Job,
+  type JobOptions,
   type KeyCollection as Collection,
   type KeyRange,
+  type NewJob,
+  type Queue,
+  type QueueCounts,
+  type QueueWorker,
+  TransactionError,
   type TupleKey,
+  type ValueCodec,
   type WatchOptions,
+  type WorkOptions,
 } from '@flotilla/transaction';
 export type { BackupOptions } from './backup.ts';
 export { type ConnectOptions, connect } from './connect.ts';
@@ -18,3 +38,4 @@ export type { ByteView, CallOptions, Database, DeletePrefixOptions, Pair, ScanRa
 export { NotTextError } from './not-text-error.ts';
 export { type OpenOptions, open } from './open.ts';
 export type { ReadyOptions } from './ready.ts';
+export type { ManualTransaction, Snapshot, Transaction } from './transaction-types.ts';

@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { KeyCollection } from '@flotilla/transaction';
-import { checkDatabase } from './adapted-database.ts';
-import type { Database } from './database.ts';
+import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 
 /** A collection takes no expiry beyond a hundred years. */
 const longestTtlMs = 100 * 365 * 86_400_000;
@@ -15,7 +14,7 @@ export class FlotillaKeyv extends EventEmitter {
   readonly #collection: KeyCollection<string>;
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
-  constructor(database: Pick<Database, 'collection'>, name = 'keyv') {
+  constructor(database: AdaptedDatabase, name = 'keyv') {
     super();
     checkDatabase('FlotillaKeyv', database);
     this.#collection = database.collection(name, { values: 'text' });
@@ -35,9 +34,9 @@ export class FlotillaKeyv extends EventEmitter {
     return this.#collection.has(key);
   }
 
-  /** As in Keyv, a lifetime of 0 means no expiry, and a negative one has already ended. */
-  async set(key: string, value: string, ttlMs?: number): Promise<void> {
-    const lifeMs = ttlMs ?? 0;
+  /** As in Keyv, a lifetime of 0 means no expiry, and a negative one has already ended. Keyv passes a numeric string on as it got it. */
+  async set(key: string, value: string, ttlMs?: number | string): Promise<void> {
+    const lifeMs = Number(ttlMs ?? 0);
     if (lifeMs < 0) await this.#collection.delete(key);
     else await this.#collection.put(key, value, lifeMs > 0 && lifeMs <= longestTtlMs ? { ttlMs: lifeMs } : {});
   }

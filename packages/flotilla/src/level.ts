@@ -1,6 +1,6 @@
 import type { BatchWrite, KeyCollection } from '@flotilla/transaction';
 import { type AbstractDatabaseOptions, AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { checkDatabase } from './adapted-database.ts';
+import { type AdaptedDatabase, checkDatabase } from './adapted-database.ts';
 import type { Database } from './database.ts';
 import { LevelIterator, type LevelIteratorOptions, type LevelView } from './level-iterator.ts';
 import { boundsOf, type LevelRange, limitOf } from './level-range.ts';
@@ -48,7 +48,7 @@ export class FlotillaLevel<Key = string, Value = string> extends AbstractLevel<U
 
   /** @throws {TransactionError} with code `invalidArgument` for what is no database, and for a name that has not 1 to 128 characters. */
   constructor(
-    database: Pick<Database, 'collection' | 'snapshot'>,
+    database: AdaptedDatabase & Pick<Database, 'snapshot'>,
     name: string,
     options?: AbstractDatabaseOptions<Key, Value>,
   ) {

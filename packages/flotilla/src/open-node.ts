@@ -1,6 +1,7 @@
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, notLoadedError, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import { databaseOver } from './database-over.ts';
+import { NodeWait, type WaitLimits } from './node-wait.ts';
 
 /** The options with which `open` runs a storage node inside the program. All others need `listen`. */
 export interface NodeOptions {
@@ -8,7 +9,7 @@ export interface NodeOptions {
   readonly listen?: string | undefined;
   /** Where the others reach `listen`, if elsewhere. It is needed when `listen` names all interfaces. */
   readonly advertise?: string | undefined;
-  /** Addresses of nodes of the cluster that an empty directory joins. `open` waits until one of them answers. */
+  /** Addresses of nodes of the cluster that an empty directory joins. `open` waits for that cluster. */
   readonly join?: string | readonly string[] | undefined;
   /** The directory of the node's certificates: `ca.crt`, `node.crt` and `node.key`. */
   readonly certs?: string | undefined;
@@ -22,7 +23,11 @@ export interface NodeOptions {
 const unused = '127.0.0.1:0';
 
 /** Starts a storage node on a directory, and gives the database of its cluster. Closing the database ends the node. */
-export async function openNode(dataDir: string, options: NodeOptions, timeoutMs: number): Promise<Database> {
+export async function openNode(
+  dataDir: string,
+  options: NodeOptions & WaitLimits,
+  timeoutMs: number,
+): Promise<Database> {
   const { advertise, certs, http, insecure = false, join, listen } = options;
   const { resolveStorageNodeConfig, startStorageNode } = await loadUnbundled('@flotilla/storage-node');
   const config = resolveStorageNodeConfig({
@@ -31,10 +36,16 @@ export async function openNode(dataDir: string, options: NodeOptions, timeoutMs:
     http: http ?? unused,
     schedulerListen: unused,
   });
-  const node = await startStorageNode(config, createSystemRuntime({ logger: silentLogger }), {
+  const runtime = createSystemRuntime({ logger: silentLogger });
+  using wait = new NodeWait(dataDir, options, runtime);
+  const node = await startStorageNode(config, runtime, {
     withoutHttp: http === undefined,
     withoutSchedulerPort: true,
+    signal: wait.signal,
+    onWait: (waitsFor) => wait.begin(waitsFor),
   });
+  if (wait.signal.aborted) await node.close();
+  wait.signal.throwIfAborted();
   // A program need not have a logger, and its calls would fail without telling why.
   void node.failed.then(({ message }) => {
     const text = `The node of ${dataDir} has stopped: ${message}`;
@@ -46,5 +57,7 @@ export async function openNode(dataDir: string, options: NodeOptions, timeoutMs:
 
 /** Bundlers do not follow a name that is an argument. The node has threads, pages and native code, which no bundle can hold. */
 function loadUnbundled(name: string): Promise<typeof import('@flotilla/storage-node')> {
-  return import(/* webpackIgnore: true */ /* @vite-ignore */ name);
+  return import(/* webpackIgnore: true */ /* @vite-ignore */ name).catch((cause: unknown) => {
+    throw notLoadedError('the storage node, which listen needs,', cause);
+  });
 }

@@ -1,19 +1,37 @@
+import { CancelledError, resolveRawClientConfig } from '@flotilla/client';
 import { optionCheck } from '@flotilla/runtime';
 import type { Database } from './database.ts';
+import { directoryOf } from './directory-argument.ts';
 import { type NodeOptions, openNode } from './open-node.ts';
 
 /** How a database is opened. */
 export interface OpenOptions extends NodeOptions {
-  /** The default timeout of calls. Defaults to 10,000 ms. */
+  /**
+   * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes.
+   */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Lets several processes of one machine use the directory, each with this option. The first holds it and serves the others over a
+   * private socket, and another takes over when the holder closes or dies.
+   */
+  readonly shared?: boolean | undefined;
+  /** Gives up opening. It has no effect on a database that is open. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const needingListen = { advertise: true, join: true, certs: true, insecure: true, http: true } as const;
-const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true, listen: true, ...needingListen });
+const checkOptions = optionCheck<OpenOptions>('open', {
+  timeoutMs: true,
+  signal: true,
+  shared: true,
+  listen: true,
+  ...needingListen,
+});
 
 /**
  * Opens a database inside this process, without a socket: the same engine as a cluster's, alone. Its directory is made if need be, and is
- * this process's alone until the database is closed. Without one it lives in memory.
+ * this process's alone until the database is closed. Without one, or with `':memory:'`, it lives in memory. An open database keeps
+ * its process alive only while it has a call under way, a watch, a worker or a lock, or listens.
  *
  * With `listen` it runs a whole storage node on the directory, which other nodes can join. The calls of the database then go to the
  * whole cluster, and reach this node's store without a socket.
@@ -21,16 +39,34 @@ const checkOptions = optionCheck<OpenOptions>('open', { timeoutMs: true, listen:
  * @throws {EngineError} when the directory is in use or cannot be written to; with the code `engineCorrupted` when it is so damaged that
  * nothing can be served.
  * @throws {NodeError} or {StorageNodeConfigError} of `flotilla/storage-node` instead, with `listen`.
- * @throws {TypeError} for an option of a node without `listen`, and for `listen` without a directory.
+ * @throws {ClientError} `deadlineExceeded` or `cancelled`, with the nodes that were waited for. Directory and ports are free again then.
+ * @throws {TypeError} for an option of a node without `listen`, and for `listen` or `shared` without a directory.
  */
-export async function open(directory?: string, options: OpenOptions = {}): Promise<Database> {
-  if (directory !== undefined && typeof directory !== 'string') {
-    throw new TypeError(`the directory must be a string, as in open('./data'); got ${typeof directory}`);
-  }
+export async function open(directory?: string | URL, options: OpenOptions = {}): Promise<Database> {
+  const path = directoryOf(directory);
   checkOptions(options);
-  const { timeoutMs = 10_000 } = options;
-  if (options.listen === undefined) {
-    refuseNodeOptions(options);
+  const { signal, timeoutMs = 10_000 } = options;
+  const database = signal?.aborted ? undefined : await openDatabase(path, options, timeoutMs);
+  if (database !== undefined && !signal?.aborted) return database;
+  await database?.close();
+  throw new CancelledError('the caller gave up', { cause: signal?.reason });
+}
+
+async function openDatabase(directory: string | undefined, options: OpenOptions, timeoutMs: number): Promise<Database> {
+  // Opening may convert the directory, so a timeout that the clients would refuse is refused first.
+  resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
+  const { listen, shared = false, signal } = options;
+  if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);
+  if (listen === undefined) refuseNodeOptions(options);
+  if (shared) {
+    if (listen !== undefined)
+      throw new TypeError('shared cannot be combined with listen; other processes connect to a node');
+    if (directory === undefined)
+      throw new TypeError("shared needs a directory, as in open('./data', { shared: true })");
+    const { openShared } = await import('./shared/open-shared.ts');
+    return openShared(directory, timeoutMs, signal);
+  }
+  if (listen === undefined) {
     // A program that only connects does not load the engine.
     const { openAlone } = await import('./open-alone.ts');
     return openAlone(directory, timeoutMs);

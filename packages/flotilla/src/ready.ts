@@ -1,12 +1,26 @@
-import { CancelledError, ClosedError, DeadlineExceededError, InvalidArgumentError } from '@flotilla/client';
+import {
+  CancelledError,
+  ClosedError,
+  DeadlineExceededError,
+  InvalidArgumentError,
+  type RawClient,
+  UnavailableError,
+} from '@flotilla/client';
 import { metapb } from '@flotilla/protocol';
 import { Deadline, optionCheck, untilAborted } from '@flotilla/runtime';
-import { OperatorClient, type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
-import type { ClusterAccess } from './cluster-access.ts';
+import {
+  gatherToleranceFacts,
+  judgeTolerance,
+  lossesSurvivedBy,
+  OperatorClient,
+  type SchedulerClient,
+  SchedulerError,
+} from '@flotilla/scheduler-client';
+import { type ClusterAccess, linkedRuntime } from './cluster-access.ts';
 
 /** What `ready` waits for, and how long. */
 export interface ReadyOptions {
-  /** The voting replicas that every region must have. Defaults to 1. */
+  /** The voting replicas that every region must have. With 3 the cluster must tolerate one loss, with 5 two. Defaults to 1. */
   readonly replicas?: number | undefined;
   /** Gives up waiting. */
   readonly signal?: AbortSignal | undefined;
@@ -14,19 +28,28 @@ export interface ReadyOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The parts of a database that `ready` uses. */
+export interface ReadyParts {
+  readonly client: Pick<RawClient, 'storeReports'>;
+  readonly cluster: ClusterAccess;
+  /** Aborts when the database closes. */
+  readonly closed: AbortSignal;
+}
+
+/** Gives the client that all looks of one wait share. */
+type ReachOperators = (endpoints: readonly string[]) => Promise<OperatorClient>;
+
 const checkOptions = optionCheck<ReadyOptions>('ready', { replicas: true, signal: true, timeoutMs: true });
 const lookEveryMs = 200;
 const regionsPerPage = 256;
-/** With so many voters, a region or the scheduler outlasts the loss of one. */
-const safeVoters = 3;
 
 /**
- * Resolves when every region has a leader and enough voters, and for three or more replicas the scheduler has three voters too.
- * `closed` aborts when the database closes.
+ * Resolves when every region has a leader and enough voters, the cluster tolerates the loss of a minority of that many, and its founding is over.
  *
  * @throws {ClientError} `deadlineExceeded` with what is still lacking, `cancelled`, `closed` or `invalidArgument`; {SchedulerError} `denied`.
  */
-export async function untilReady(cluster: ClusterAccess, options: ReadyOptions, closed: AbortSignal): Promise<void> {
+export async function untilReady(parts: ReadyParts, options: ReadyOptions): Promise<void> {
+  const { closed, cluster } = parts;
   checkOptions(options);
   const { replicas = 1, signal: caller, timeoutMs = 60_000 } = options;
   checkReplicas(replicas, cluster);
@@ -35,20 +58,30 @@ export async function untilReady(cluster: ClusterAccess, options: ReadyOptions, 
   using deadline = new Deadline(cluster.runtime, { signal: caller, timeoutMs, others: [closed] });
   const { signal } = deadline;
   let lastLack = 'the scheduler has not answered';
+  let operators: OperatorClient | undefined;
+  const reach: ReachOperators = async (endpoints) => {
+    operators ??= await OperatorClient.connect({
+      endpoints,
+      runtime: linkedRuntime(cluster),
+      signal,
+      prefersFrames: true,
+    });
+    return operators;
+  };
   try {
-    // A leader reports a change of voters before the others have learned of it, so that one good look is not enough.
-    for (let goodLooks = 0; ; await timers.sleep(lookEveryMs, signal)) {
+    for (; ; await timers.sleep(lookEveryMs, signal)) {
       signal.throwIfAborted();
-      const lack = await untilAborted(findLack(cluster, replicas, signal), signal);
-      goodLooks = lack === undefined ? goodLooks + 1 : 0;
-      if (goodLooks === (replicas === 1 ? 1 : 2)) return;
-      lastLack = lack ?? 'it has only just become ready';
+      const lack = await untilAborted(findLack(parts, reach, replicas, signal), signal);
+      if (lack === undefined) return;
+      lastLack = lack;
     }
   } catch (error) {
     if (closed.aborted) throw new ClosedError('the database is closed');
     if (caller?.aborted === true) throw new CancelledError('the caller gave up', { cause: caller.reason });
     if (!signal.aborted) throw error;
     throw new DeadlineExceededError(`the cluster was not ready within ${timeoutMs} ms: ${lastLack}`);
+  } finally {
+    await operators?.close();
   }
 }
 
@@ -62,14 +95,41 @@ function checkReplicas(replicas: number, { schedulerClient }: ClusterAccess): vo
 }
 
 /** Says what the cluster lacks; `undefined` when it is ready. */
-async function findLack(cluster: ClusterAccess, replicas: number, signal: AbortSignal): Promise<string | undefined> {
+async function findLack(
+  parts: ReadyParts,
+  reach: ReachOperators,
+  replicas: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   try {
-    const lack = await lackOfRegions(cluster.schedulerClient, replicas, signal);
-    return lack ?? (replicas < safeVoters ? undefined : await lackOfMembers(cluster, signal));
+    const lack = await lackOfRegions(parts.cluster.schedulerClient, replicas, signal);
+    return lack ?? (await lackOfSafety(parts, reach, lossesSurvivedBy(replicas), signal));
   } catch (error) {
-    if (!(error instanceof SchedulerError) || error.code === 'denied') throw error;
-    return error.message;
+    const isRefusal = error instanceof SchedulerError ? error.code !== 'denied' : error instanceof UnavailableError;
+    if (!isRefusal) throw error;
+    return (error as Error).message;
   }
+}
+
+/** Asks about `losses` only if there are any, because that takes the permission `monitor`. */
+async function lackOfSafety(
+  { client, cluster }: ReadyParts,
+  reach: ReachOperators,
+  losses: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const runtime = linkedRuntime(cluster);
+  const { clusterId, endpoints } = cluster.schedulerClient;
+  if (endpoints === undefined) return undefined;
+  const operators = await reach(endpoints);
+  const { foundingNodes = 0 } = await operators.getMembers(signal);
+  if (foundingNodes > 0) return `the new cluster of ${foundingNodes} nodes is not replicated yet`;
+  if (losses === 0) return undefined;
+  const askStores = () => client.storeReports({ signal });
+  const { reason, tolerates } = judgeTolerance(
+    await gatherToleranceFacts({ askStores, clusterId, operators, runtime, signal }),
+  );
+  return tolerates < losses ? reason : undefined;
 }
 
 async function lackOfRegions(
@@ -91,13 +151,4 @@ async function lackOfRegions(
       next = region.endKey;
     }
   }
-}
-
-async function lackOfMembers(
-  { runtime, schedulerClient }: ClusterAccess,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  await using operator = await OperatorClient.connect({ endpoints: schedulerClient.endpoints ?? [], runtime, signal });
-  const voters = (await operator.listMembers(signal)).filter(({ isAlive, isVoter }) => isAlive && isVoter).length;
-  return voters < safeVoters ? `the scheduler has ${voters} of ${safeVoters} voting members` : undefined;
 }

@@ -23,7 +23,7 @@ test('a value that JSON would change is refused with its path, and an unknown op
   for (const [value, message] of [
     [{ lines: [{ price: Number.NaN }] }, 'value.lines[0].price: NaN'],
     [{ 'a b': 1n }, 'value["a b"]: a bigint'],
-    [{ note: undefined }, 'value.note: undefined'],
+    [{ notes: [undefined] }, 'value.notes[0]: undefined'],
     [{ at: new Date(0) }, 'value.at: an instance of Date'],
     [cycle, 'value.self[0]: a cycle'],
   ] as const) {

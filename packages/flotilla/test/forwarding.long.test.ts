@@ -15,15 +15,16 @@ const flotilla = (...args: string[]) => promisify(execFile)(process.execPath, [p
 const connectSocket = Socket.prototype.connect as (this: Socket, ...args: unknown[]) => Socket;
 const timeoutMs = 60_000;
 
-async function startCluster(certs?: string): Promise<readonly string[]> {
+/** Plans three nodes, and starts the first `count`. */
+async function startCluster(count: number, certs?: string) {
   const programs = { node: program('flotilla-node'), scheduler: program('flotilla-scheduler') };
   const nodeOptions = certs === undefined ? [] : ['--certs', certs];
   const cluster = closedAfterTest(await ProcessCluster.create({ programs, scheduler: 'inside', nodeOptions }));
-  for (const node of cluster.members) cluster.spawn(node);
+  for (const node of cluster.members.slice(0, count)) cluster.spawn(node);
   const addresses = cluster.plans.map(({ listen }) => listen);
   await using db = await waitUntil('a cluster', () => connect(addresses[0], { certs, timeoutMs }));
-  await db.ready({ replicas: 3 });
-  return addresses;
+  await db.ready({ replicas: count });
+  return { addresses, cluster };
 }
 
 async function listen(serve: (socket: Socket) => void): Promise<number> {
@@ -81,12 +82,18 @@ async function useEveryKindOfCall(db: Database): Promise<void> {
   await (await db.locks.acquire('harbour')).release();
 }
 
-test('a client that reaches one node only, behind a proxy, is served while the other addresses are silent', async () => {
+test('a client that reaches one node only, behind a proxy, is served while all addresses are silent, also after the cluster has grown', async () => {
   const openings: string[] = [];
   const deadEnd = (socket: Socket) => socket.once('data', (chunk) => openings.push(String(chunk))).resume();
-  const db = closedAfterTest(await connect(await behindProxy(await startCluster(), deadEnd), { timeoutMs }));
+  const { addresses, cluster } = await startCluster(1);
+  const db = closedAfterTest(await connect(await behindProxy(addresses.toReversed(), deadEnd), { timeoutMs }));
   await useEveryKindOfCall(db);
+  for (const node of [1, 2]) cluster.spawn(node);
   await db.ready({ replicas: 3 });
+  // The node behind the proxy leaves everything that it leads to the nodes that have joined since the client connected.
+  await cluster.processOf(0)?.stop('SIGTERM');
+  cluster.spawn(0);
+  await useEveryKindOfCall(db);
   // Where packets are dropped, a connection that gRPC has begun would keep the process alive for minutes.
   expect(openings.filter((opening) => opening.startsWith('PRI * HTTP/2'))).toEqual([]);
 });
@@ -95,7 +102,7 @@ test("relayed calls are encrypted to their target, and have their caller's permi
   const certs = join(await temporaryDirectory(), 'certs');
   for (const args of [['init'], ['node', '--host', '127.0.0.1'], ['client', 'ada']])
     await flotilla('cert', ...args, '--certs', certs);
-  const addresses = await startCluster(certs);
+  const { addresses } = await startCluster(3, certs);
   const administer = (command: string) =>
     flotilla('--certs', certs, '--scheduler', addresses.join(), ...command.split(' '));
   for (const command of [
@@ -113,4 +120,21 @@ test("relayed calls are encrypted to their target, and have their caller's permi
     code: 'denied',
     message: expect.stringContaining('ada'),
   });
+
+  const refuseNodes = `import net from 'node:net';
+    const { connect } = net.Socket.prototype;
+    net.Socket.prototype.connect = function (...args) {
+      const normalized = Array.isArray(args[0]) ? args[0] : args;
+      if ([${addresses.map(portOf)}].includes(Number(normalized[0].port))) normalized[0] = { ...normalized[0], port: 1 };
+      return connect.apply(this, args);
+    };`;
+  const throughProxy = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [
+      ...['--import', `data:text/javascript,${encodeURIComponent(refuseNodes)}`, program('flotilla')],
+      ...['--certs', certs, '--scheduler', proxy, '--timeout-ms', String(timeoutMs), ...args],
+    ]);
+  const { stderr, stdout } = await throughProxy('status', '--json');
+  expect(JSON.parse(stdout).stores).toMatchObject(addresses.map(() => ({ answers: true })));
+  expect(stderr.match(/is reached through another node/g)).toHaveLength(addresses.length);
+  expect((await throughProxy('user', 'list')).stdout).toContain('ada');
 });

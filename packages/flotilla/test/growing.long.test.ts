@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { writeCheckedFile } from '@flotilla/runtime';
-import { expect, test } from 'vitest';
+import { portOf, writeCheckedFile } from '@flotilla/runtime';
+import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { connect, type Database, open } from '../src/index.ts';
 import { closedAfterTest, temporaryDirectory } from './databases.ts';
 
@@ -84,9 +85,63 @@ test('a database grows from one process to three nodes, and outlasts the first',
   await expect(open(directory)).rejects.toThrow('one node of a larger cluster');
 });
 
+test('an open() that is given up says for whom it waited, and leaves its directory and its port to the next', async () => {
+  const [directory, listen, absent] = [await temporaryDirectory(), await freeAddress(), await freeAddress()];
+  await expect(open(directory, { listen, join: [listen, absent], timeoutMs: 200 })).rejects.toMatchObject({
+    code: 'deadlineExceeded',
+    message: expect.stringContaining(`found one; ${absent} does not answer`),
+  });
+  const caller = new AbortController();
+  const silent = createServer((socket) => {
+    socket.destroy();
+    caller.abort('enough');
+  }).listen(portOf(absent), '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await expect(open(directory, { listen, join: absent, signal: caller.signal })).rejects.toMatchObject({
+    code: 'cancelled',
+    cause: 'enough',
+    message: expect.stringContaining(`${absent} does not answer`),
+  });
+  await expect(open(directory, { signal: caller.signal })).rejects.toMatchObject({ code: 'cancelled' });
+  await expect(open(directory, { listen, timeoutMs: -1 })).rejects.toThrow();
+  await using db = await open(directory, { listen });
+  await db.ready();
+});
+
+test('three founders are ready once they outlast a loss, and then stay so', { timeout: 180_000 }, async () => {
+  const join = [await freeAddress(), await freeAddress(), await freeAddress()].sort();
+  const pages = [await freeAddress(), await freeAddress(), await freeAddress()];
+  const directories = await Promise.all(join.map(temporaryDirectory));
+  const start = async (at: number) =>
+    closedAfterTest(await open(directories[at]!, { listen: join[at], http: pages[at], join, timeoutMs: 120_000 }));
+  const page = (at: number, path: string) => fetch(`http://${pages[at]}${path}`);
+  const tolerated = async (at: number) =>
+    /^flotilla_cluster_tolerated_losses (\d+)$/m.exec(await (await page(at, '/metrics')).text())?.[1];
+  const others = [start(1), start(2)];
+  const founder = await start(0);
+  expect(await (await page(0, '/readyz')).text()).toContain('the new cluster is not replicated yet');
+  await founder.ready();
+  await founder.put('ship', 'Endurance');
+  await founder.close();
+
+  const [second] = await Promise.all(others);
+  expect(await second!.get('ship')).toBe('Endurance');
+  await until(async () => (await page(1, '/readyz')).ok && (await page(2, '/readyz')).ok);
+  expect(await tolerated(2)).toBe('0');
+  await expect(second!.ready({ replicas: 3, timeoutMs: 500 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
+  await second!.close();
+  await (await start(1)).ready();
+  await until(async () => (await page(1, '/readyz')).ok);
+  await start(0);
+  await until(async () => (await tolerated(2)) === '1');
+});
+
 test('options that cannot be met are refused, and a closed database is never ready', async () => {
   await expect(open(await temporaryDirectory(), { join: anyPort })).rejects.toThrow('join needs listen');
   await expect(open(undefined, { listen: anyPort })).rejects.toThrow('listen needs a directory');
+  const untouched = await temporaryDirectory();
+  await expect(open(untouched, { timeoutMs: -1 })).rejects.toThrow(/timeoutMs/i);
+  expect(await readdir(untouched)).toEqual([]);
   const db = closedAfterTest(await open());
   await expect(db.ready({ replicas: 3 })).rejects.toThrow('open it with listen');
   await expect(db.ready({ replicas: 0 })).rejects.toMatchObject({ code: 'invalidArgument' });

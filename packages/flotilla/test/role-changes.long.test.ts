@@ -23,6 +23,7 @@ async function start() {
     ...{
       runtime,
       secured: async () => runtime,
+      linked: async () => runtime,
       terminal: new MemoryTerminal(),
       interrupt: new AbortController().signal,
     },

@@ -1,4 +1,5 @@
 import type { CodedMethod } from '@flotilla/protocol';
+import { askByAnyWay } from '@flotilla/rpc/client';
 import type { Runtime } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { type CallFailure, callOnce } from '@flotilla/security/grpc';
@@ -54,7 +55,7 @@ export class AccountsClient {
   static async connect(context: CommandContext): Promise<AccountsClient> {
     const { interrupt: signal, options } = context;
     const { scheduler, timeoutMs } = options;
-    const runtime = await context.secured();
+    const runtime = await context.linked();
     const config = { connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs };
     const client = await GrpcSchedulerClient.connect({ endpoints: scheduler.split(','), runtime, config, signal });
     const { certs, user } = options;
@@ -73,16 +74,26 @@ export class AccountsClient {
   async call<Request, Response>(method: CodedMethod<Request, Response>, request: Partial<Request>): Promise<Response> {
     let failure: CallFailure | undefined;
     for (const address of this.#addresses) {
-      const options = { deadline: this.#runtime.clock.wallMs() + this.#timeoutMs, login: this.#login };
-      try {
-        return await callOnce(address, this.#runtime, method, method.request.create(request), options);
-      } catch (error) {
-        failure = error as CallFailure;
-        if (failure.code !== grpcCode.unavailable) break;
-      }
+      const ask = (): Promise<Outcome<Response>> => {
+        const options = { deadline: this.#runtime.clock.wallMs() + this.#timeoutMs, login: this.#login };
+        return callOnce(address, this.#runtime, method, method.request.create(request), options).then(
+          (response) => ({ response }),
+          (failure: CallFailure) => ({ failure }),
+        );
+      };
+      const outcome = await askByAnyWay({ address, ask, isAnswer }, this.#runtime);
+      if ('response' in outcome) return outcome.response;
+      failure = outcome.failure;
+      if (isAnswer(outcome)) break;
     }
     throw errorOf(failure);
   }
+}
+
+type Outcome<Response> = { readonly response: Response } | { readonly failure: CallFailure };
+
+function isAnswer(outcome: Outcome<unknown>): boolean {
+  return 'response' in outcome || outcome.failure.code !== grpcCode.unavailable;
 }
 
 function errorOf(failure: CallFailure | undefined): CommandError {

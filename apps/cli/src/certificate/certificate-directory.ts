@@ -73,9 +73,11 @@ export class CertificateDirectory {
 
   /** Windows and macOS ignore case in file names, so that the key of a user "CA" would replace the key of the authority. */
   async #checkCase(file: string): Promise<void> {
+    // The names are listed second, so that they include a file which another command has just made.
+    if (!existsSync(join(this.path, file))) return;
     const names = await readdir(this.path);
-    if (names.includes(file) || !existsSync(join(this.path, file))) return;
     const other = names.find((name) => name.toLowerCase() === file.toLowerCase());
+    if (other === undefined || names.includes(file)) return;
     throw new Error(`this file system ignores case, so the file would replace ${other}`);
   }
 }

@@ -3,6 +3,7 @@ import { dataRange, rangesOverlap } from '@flotilla/engine';
 import { restartLogs } from '@flotilla/raftstore';
 import { compareKeys } from '@flotilla/region';
 import { endSchedulerHistory } from '@flotilla/scheduler';
+import { dropSavedDeadRanges } from '@flotilla/transaction/store';
 import type { CommandContext } from '../command-context.ts';
 import { beginSuccessor, leapRevisions } from '../recover/successor.ts';
 import type { Examination } from './examine.ts';
@@ -42,6 +43,7 @@ export async function acceptLoss(context: CommandContext, examination: Examinati
   const ident = isNewCluster ? await beginCluster(context, examination, timestampMs) : examination.ident;
   if (!isNewCluster && !hasLog) await restartLogs(kvEngine, raftEngine, replicas);
   const mustEndHistory = !isNewCluster && doubts.length > 0;
+  if (mustEndHistory) await dropSavedDeadRanges(kvEngine);
   const hasChangedScheduler = mustEndHistory && (await endHistory(context, examination, timestampMs));
   const originals = await replaceDirectory(context, examination, { ident, isNewCluster, hasChangedScheduler });
   return { originals, isNewCluster, doubts, keepsHistory: mustEndHistory && !hasChangedScheduler };

@@ -4,6 +4,7 @@ import { type ColumnFamily, columnFamilies, dataRange, type KeyValue, userKey } 
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { RegionTree } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
+import { toBackupLayout } from '@flotilla/transaction/store';
 import { backupTarget } from '../backup/backup-output.ts';
 import { type CommandContext, CommandError } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -73,9 +74,12 @@ export async function exportCopy(
   const target = await backupTarget(context, file);
   return withProgress(context, 'exporting', (onProgress) => {
     const pages = async function* () {
-      for (const cf of [...columnFamilies].sort()) {
-        const stored = readPairs(kv, dataRange(cf, noKey, noKey), context.interrupt, onProgress);
-        for await (const pairs of inPages(stored, cf, isOwned)) yield flotillapb.CutPage.create({ cf, pairs });
+      for (const family of [...columnFamilies].sort()) {
+        const stored = readPairs(kv, dataRange(family, noKey, noKey), context.interrupt, onProgress);
+        for await (const page of inPages(stored, family, isOwned)) {
+          const { family: cf, pairs } = toBackupLayout({ family, pairs: page });
+          if (pairs.length > 0) yield flotillapb.CutPage.create({ cf, pairs });
+        }
       }
     };
     return target.fill((write) => writeBackup(write, { header, pages: pages() }));

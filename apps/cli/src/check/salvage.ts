@@ -2,10 +2,10 @@ import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { dataRange, dataRanges, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { gapsBetween, type ReplayedRegion, type ReplayOptions, replayLogs } from '@flotilla/raftstore';
-import { transactionalKeyLength } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
 import { lineageNumbersPerMs } from '@flotilla/scheduler-client';
-import { physicalOf, versionOf } from '@flotilla/transaction';
+import { physicalOf } from '@flotilla/transaction';
+import { versionIn } from '@flotilla/transaction/store';
 import type { CommandContext } from '../command-context.ts';
 import { withProgress } from './check-progress.ts';
 import type { Examination } from './examine.ts';
@@ -94,19 +94,17 @@ export async function latestCommitMs(
   const { timestampLeadMs } = await readMembersFile(directory);
   const limitMs = Math.max(clockMs + timestampLeadMs, scheduler?.timestampMarkMs ?? 0) + maxUnknownLeadMs;
   const kv = await copy.open('kv');
-  const commits = dataRange('write', new Uint8Array(0), new Uint8Array(0));
   let latestMs = 0;
   await withProgress(context, 'looking for the latest commit', async (onProgress) => {
-    for await (const pairs of readPairs(kv, commits, context.interrupt, onProgress)) {
-      for (const pair of pairs) {
-        const key = userKey('write', pair.key);
-        const length = transactionalKeyLength(key);
-        const atMs = length > 0 && key.length === length + timestampBytes ? physicalOf(versionOf(key)) : 0;
-        if (atMs <= limitMs) latestMs = Math.max(latestMs, atMs);
+    for (const family of ['history', 'write'] as const) {
+      const records = dataRange(family, new Uint8Array(0), new Uint8Array(0));
+      for await (const pairs of readPairs(kv, records, context.interrupt, onProgress)) {
+        for (const { key, value } of pairs) {
+          const atMs = physicalOf(versionIn(family, userKey(family, key), value) ?? 0n);
+          if (atMs <= limitMs) latestMs = Math.max(latestMs, atMs);
+        }
       }
     }
   });
   return latestMs;
 }
-
-const timestampBytes = 8;

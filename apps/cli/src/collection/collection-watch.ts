@@ -1,4 +1,4 @@
-import type { Change } from '@flotilla/transaction';
+import { type Change, structuredText } from '@flotilla/transaction';
 import { jsonPair } from '../command/json-pair.ts';
 import { type Command, CommandError, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
@@ -46,11 +46,13 @@ function jsonLine(change: ByteChange, encoding: TextEncoding): string {
   const { type, version } = change;
   const [key, value] = fieldsOf(change);
   const pair = key === undefined ? {} : (JSON.parse(jsonPair(key, value, encoding)) as object);
-  return `${JSON.stringify({ type, version, ...pair })}\n`;
+  return `${JSON.stringify({ type, version, ...pair, structured: value && structuredText(value) })}\n`;
 }
 
 function tsvLine(change: ByteChange, encoding: TextEncoding): Uint8Array {
-  const fields = fieldsOf(change).flatMap((bytes) => [
+  const structured = change.type === 'put' && encoding === 'utf8' ? structuredText(change.value) : undefined;
+  const shown = structured === undefined ? fieldsOf(change) : fieldsOf(change).with(1, Buffer.from(structured));
+  const fields = shown.flatMap((bytes) => [
     Buffer.from('\t'),
     encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding)),
   ]);

@@ -1,4 +1,5 @@
 import type { InCollection } from '../collection/collection-option.ts';
+import { structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import type { Command } from '../command-context.ts';
 import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
@@ -10,7 +11,7 @@ import { jsonPair } from './json-pair.ts';
 /**
  * `get KEY`: prints the value as it is stored, and nothing else; on a terminal a line end follows. An absent key prints
  * nothing on standard output and exits with 1. If a collection or the transactions have that key,
- * standard error says so.
+ * standard error says so. A collection's structured value is printed as Node prints it.
  */
 export const get: Command<{ readonly key: string } & EncodingOptions & InCollection & InDirectories> = async (
   context,
@@ -32,8 +33,10 @@ export const get: Command<{ readonly key: string } & EncodingOptions & InCollect
     return undefined;
   });
   if (value === undefined) return exitCode.notFound;
-  if (options.json) await terminal.write(`${jsonPair(key, value, encoding)}\n`);
+  const structured = (await structuredDisplay(args))(value, options.json ? undefined : 80);
+  if (options.json) await terminal.write(`${withStructured(jsonPair(key, value, encoding), structured)}\n`);
   else if (encoding !== 'utf8') await terminal.write(`${textFromBytes(value, encoding)}\n`);
+  else if (structured !== undefined) await terminal.write(`${structured}\n`);
   else {
     await terminal.write(value);
     if (terminal.isOutputTty) await terminal.write('\n');

@@ -19,7 +19,7 @@ export async function explainingLostMajority<T>(context: CommandContext, work: (
   const check = async (): Promise<void> => {
     const lost = await findLostMajority(
       context.options.scheduler.split(','),
-      await context.secured(),
+      await context.linked(),
       context.interrupt,
     );
     if (lost !== undefined && !context.interrupt.aborted) throw new LostMajorityError(lost);

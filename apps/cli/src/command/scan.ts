@@ -3,6 +3,7 @@ import { asBuffer } from '@flotilla/protocol';
 import { prefixEnd } from '@flotilla/region';
 import type { KeyRange } from '../cluster-connection.ts';
 import type { InCollection } from '../collection/collection-option.ts';
+import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
 import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
@@ -32,17 +33,38 @@ export const scan: Command<ScanArguments> = async (context, args) => {
   const encoding = encodingOf(args);
   const range = { ...rangeOf(args, encoding), reverse: args.reverse };
   return withKeys(context, args, async (keys) => {
-    let printed = 0;
-    for await (const page of keys.scanPages(range, args.limit, context.interrupt)) {
-      await context.terminal.write(render(page, context, args, encoding));
-      printed += page.length;
-    }
-    if (context.terminal.isOutputTty && context.terminal.isErrorTty) {
-      context.terminal.writeError(`${context.terminal.style('error', 'dim', counted(printed, 'record'))}\n`);
-    }
+    await printPages(context, args, keys.scanPages(range, args.limit, context.interrupt));
     return exitCode.ok;
   });
 };
+
+/** Prints pairs as `scan` does, and resolves with their number. */
+export async function printPages(
+  context: CommandContext,
+  args: Pick<ScanArguments, 'in' | 'keysOnly'> & EncodingOptions,
+  pages: AsyncIterable<readonly Pair[]>,
+): Promise<number> {
+  const encoding = encodingOf(args);
+  const display = await structuredDisplay(args);
+  let hasShownStructured = false;
+  const show: StructuredDisplay = (value) => {
+    const text = args.keysOnly === true || encoding !== 'utf8' ? undefined : display(value);
+    hasShownStructured ||= text !== undefined;
+    return text;
+  };
+  let printed = 0;
+  for await (const page of pages) {
+    await context.terminal.write(render(page, context, args, encoding, show));
+    printed += page.length;
+  }
+  if (hasShownStructured && !context.options.json && !context.terminal.isOutputTty) {
+    context.terminal.writeError('structured values are shown as text; to load them again, scan with --json\n');
+  }
+  if (context.terminal.isOutputTty && context.terminal.isErrorTty) {
+    context.terminal.writeError(`${context.terminal.style('error', 'dim', counted(printed, 'record'))}\n`);
+  }
+  return printed;
+}
 
 function rangeOf(args: ScanArguments, encoding: TextEncoding): KeyRange {
   if (args.prefix !== undefined) {
@@ -63,18 +85,22 @@ function render(
   { terminal, options }: CommandContext,
   { keysOnly }: ScanArguments,
   encoding: TextEncoding,
+  show: StructuredDisplay,
 ): Uint8Array {
   const pieces: Uint8Array[] = [];
   const field = (bytes: Uint8Array): Uint8Array =>
     encoding === 'utf8' ? escapeTsvField(bytes) : Buffer.from(textFromBytes(bytes, encoding));
   for (const { key, value } of page) {
+    const structured = show(value);
     if (options.json) {
-      pieces.push(Buffer.from(jsonPair(key, keysOnly === true ? undefined : value, encoding)));
+      pieces.push(
+        Buffer.from(withStructured(jsonPair(key, keysOnly === true ? undefined : value, encoding), structured)),
+      );
     } else {
       const keyField = field(key);
       const isForPeople = terminal.isOutputTty;
       pieces.push(isForPeople ? Buffer.from(terminal.style('output', 'cyan', asText(keyField))) : keyField);
-      if (keysOnly !== true) pieces.push(tab, field(value));
+      if (keysOnly !== true) pieces.push(tab, field(structured === undefined ? value : Buffer.from(structured)));
     }
     pieces.push(lineEnd);
   }

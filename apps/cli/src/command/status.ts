@@ -1,6 +1,6 @@
 import type { StoreReport } from '@flotilla/client';
-import { type flotillapb, metapb } from '@flotilla/protocol';
-import { type RegionWithLeader, unlessUnimplemented } from '@flotilla/scheduler-client';
+import type { flotillapb, metapb } from '@flotilla/protocol';
+import { judgeTolerance, type RegionWithLeader } from '@flotilla/scheduler-client';
 import { type Command, type CommandContext, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { groupBy } from '../group-by.ts';
@@ -10,29 +10,28 @@ import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
 import { problemsOf } from './status-problems.ts';
 import { renderStatus } from './status-table.ts';
 import { storeMetricsJson } from './store-load.ts';
+import { askCluster, renderTolerance, toleranceJson } from './tolerance-report.ts';
 
-/** `status`: stores, regions, leaders, terms and log indexes, as tables or with `--json` as one object. */
+/** `status`: stores, regions, leaders, terms, log indexes and the losses that the cluster survives, as tables or with `--json` as one object. */
 export const status: Command<Record<string, never>> = async (context) => {
   const { interrupt, options, terminal } = context;
   const read = () =>
     withConnection(context, async (connection) => {
-      const reports = (await connection.storeReports(interrupt)).filter(
-        ({ store }) => store.state !== metapb.StoreState.Tombstone,
-      );
-      const overview = overviewOf(connection.clusterId, reports, await connection.regions(interrupt));
-      const settings = await unlessUnimplemented((await connection.operators(interrupt)).listSettings(interrupt), []);
-      return {
-        overview,
-        problems: problemsOf(overview, Number(settings.find(({ name }) => name === 'maxReplicas')?.value ?? 0)),
-      };
+      const facts = await askCluster(context, connection);
+      const overview = overviewOf(connection.clusterId, facts.stores, await connection.regions(interrupt));
+      return { overview, problems: problemsOf(overview, facts.maxReplicas ?? 0), tolerance: judgeTolerance(facts) };
     });
-  const { overview, problems } = await explainingLostMajority(context, read).catch(async (error: unknown) => {
-    if (error instanceof LostMajorityError) await reportMembers(context, error);
-    throw error;
-  });
-  if (options.json) await terminal.write(`${JSON.stringify({ ...jsonOf(overview), problems })}\n`);
+  const { overview, problems, tolerance } = await explainingLostMajority(context, read).catch(
+    async (error: unknown) => {
+      if (error instanceof LostMajorityError) await reportMembers(context, error);
+      throw error;
+    },
+  );
+  if (options.json)
+    await terminal.write(`${JSON.stringify({ ...jsonOf(overview), ...toleranceJson(tolerance), problems })}\n`);
   else {
     for (const page of renderStatus(overview, terminal)) await terminal.write(page);
+    await terminal.write(renderTolerance(tolerance, terminal));
     for (const problem of problems)
       await terminal.write(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);
   }
@@ -49,7 +48,9 @@ async function reportMembers(
     answers: lost.answering.includes(address),
   }));
   if (options.json)
-    return terminal.write(`${JSON.stringify({ clusterId: lost.clusterId, members, problems: [message] })}\n`);
+    return terminal.write(
+      `${JSON.stringify({ clusterId: lost.clusterId, members, tolerates: 0, problems: [message] })}\n`,
+    );
   const table = new TextTable(terminal, ['member of the scheduler', 'state']);
   for (const { address, answers } of members)
     table.push(address, answers ? { text: 'up', style: 'green' } : { text: 'no answer', style: 'red' });

@@ -1,5 +1,5 @@
 import { BatchIncompleteError, type Pair } from '@flotilla/client';
-import type { Timers } from '@flotilla/runtime';
+import { hasCode, type Timers } from '@flotilla/runtime';
 
 /** How puts are gathered. */
 export interface PutBatcherConfig {
@@ -55,14 +55,24 @@ export class PutBatcher {
   #send(): void {
     const batch = this.#waiting.splice(0, this.#config.maxRecords);
     this.#underWay += 1;
-    void this.#putMany(batch).then(
-      () => this.#end(batch, undefined),
-      (error: unknown) => this.#end(batch, error),
-    );
+    void this.#write(batch).then(() => {
+      this.#underWay -= 1;
+      this.#sendSoon();
+    });
   }
 
-  #end(batch: readonly WaitingPut[], error: unknown): void {
-    this.#underWay -= 1;
+  /** A collection refuses a whole batch for one record that does not fit an index. Halving the batch finds that record. Never rejects. */
+  async #write(batch: readonly WaitingPut[]): Promise<void> {
+    const error = await this.#putMany(batch).then(
+      () => undefined,
+      (cause: unknown) => cause,
+    );
+    if (batch.length === 1 || !hasCode(error, 'duplicate', 'invalidArgument')) return this.#settle(batch, error);
+    await this.#write(batch.slice(0, batch.length >> 1));
+    await this.#write(batch.slice(batch.length >> 1));
+  }
+
+  #settle(batch: readonly WaitingPut[], error: unknown): void {
     const isIncomplete = error instanceof BatchIncompleteError;
     const failures = new Map(isIncomplete ? error.failures.map((failure) => [failure.index, failure.error]) : []);
     const begun = isIncomplete ? error.begun : error === undefined ? batch.length : 0;
@@ -71,6 +81,5 @@ export class PutBatcher {
       if (failure === undefined) put.resolve();
       else put.reject(failure);
     }
-    this.#sendSoon();
   }
 }

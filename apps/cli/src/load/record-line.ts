@@ -65,7 +65,7 @@ export function malformed(reason: string): RecordLine {
   return { type: 'malformed', reason };
 }
 
-const jsonFields = new Set(['key', 'value', 'encoding']);
+const jsonFields = new Set(['key', 'value', 'encoding', 'structured']);
 
 /** Reads one object of JSON as a record. */
 export function parseJsonRecord(json: Uint8Array, shape: RecordShape): RecordLine {

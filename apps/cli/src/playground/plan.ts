@@ -47,7 +47,7 @@ export interface PlaygroundPlan {
 
 /**
  * Lays out ports, directories and options. Everything is bound to loopback. The first node begins the cluster, the others join it, and the
- * first three run its scheduler.
+ * nodes run its scheduler.
  */
 export function planPlayground(options: PlaygroundOptions, hasSchedulerData = false): PlaygroundPlan {
   const { basePort, dataDir } = options;

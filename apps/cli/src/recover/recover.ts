@@ -1,9 +1,10 @@
 import { machineRange } from '@flotilla/coordination/machine';
 import { nodeFormats, writeDirectoryMarker } from '@flotilla/engine';
+import type { flotillapb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion } from '@flotilla/region';
 import { isDialable } from '@flotilla/runtime';
 import { joinAncestries, noAncestry, timestampAfterLoss } from '@flotilla/scheduler';
-import { clusterIdsAt, lineageNumbersPerMs } from '@flotilla/scheduler-client';
+import { findSurvivors, lineageNumbersPerMs, mostReplicas } from '@flotilla/scheduler-client';
 import { explainFailure } from '@flotilla/security';
 import { type DataDirectory, identifyDirectory } from '../check/data-directory.ts';
 import { readMembersFile } from '../check/members-file.ts';
@@ -20,17 +21,23 @@ export interface RecoverArguments {
   /** The directories that are left of the cluster. The first node's becomes the new cluster. */
   readonly dataDir: readonly string[];
   readonly yes?: boolean | undefined;
+  /** The new cluster's `maxReplicas`, instead of the former one's. */
+  readonly maxReplicas?: string | undefined;
 }
 
 /** `recover`: makes a working cluster from the directories of the nodes that are left. Without `--yes` it only says what it would do. */
-export const recover: Command<RecoverArguments> = async (context, { dataDir, yes = false }) => {
+export const recover: Command<RecoverArguments> = async (context, { dataDir, maxReplicas, yes = false }) => {
   const { options, terminal } = context;
+  const changed = maxReplicas === undefined ? [] : [{ key: 'maxReplicas', value: maxReplicas }];
+  if (maxReplicas !== undefined && !(/^[1-9]\d*$/.test(maxReplicas) && Number(maxReplicas) <= mostReplicas)) {
+    throw new CommandError(`--max-replicas must be a whole number from 1 to ${mostReplicas}`, exitCode.usage);
+  }
   const directories = await Promise.all(dataDir.map(identifyDirectory));
   for (const directory of directories) await checkDirectory(directory, yes);
   return withRemains(context, directories, yes, async (remains) => {
     await refuseRunningNodes(context, remains);
     if (!options.json) await terminal.write(planText(context, remains));
-    const done = yes ? await carryOut(context, remains) : undefined;
+    const done = yes ? await carryOut(context, remains, changed) : undefined;
     const { clusterId, ranges, stores } = remains;
     const { path } = stores[0].directory;
     if (options.json) {
@@ -44,7 +51,7 @@ export const recover: Command<RecoverArguments> = async (context, { dataDir, yes
       const lines = [
         `Done: the new cluster ${done.clusterId} is made, scheduler included.`,
         `1. Start the node of ${path}, without --scheduler.`,
-        '2. Start the other nodes with empty directories and --join.',
+        '2. Recover no other node: start those with empty directories and --join.',
         '3. Delete the former files when you no longer need them:',
         `   ${done.originals}`,
       ];
@@ -61,7 +68,8 @@ async function checkDirectory(directory: DataDirectory, willChange: boolean): Pr
       hint: 'flotilla check --data-dir verifies and repairs it',
     });
   }
-  if (marker?.fields['retirement'] !== undefined) {
+  // To recover one of two rivals is to choose it.
+  if ((marker?.fields['retirement'] ?? 'rival') !== 'rival') {
     throw new CommandError(
       `${path} was given up in favour of another cluster, and must not serve beside it`,
       exitCode.notDone,
@@ -77,16 +85,23 @@ async function checkDirectory(directory: DataDirectory, willChange: boolean): Pr
 async function refuseRunningNodes(context: CommandContext, { clusterId, scheduler, stores }: Remains): Promise<void> {
   const files = await Promise.all(stores.map(({ directory }) => readMembersFile(directory)));
   const remembered = files.flatMap(({ addresses }) => addresses);
-  const addresses = [...new Set([...(scheduler?.addresses ?? []), ...remembered])].filter(isDialable);
+  const addresses = [...(scheduler?.addresses ?? []), ...remembered].filter(isDialable);
   const runtime = await context.secured();
-  const clusterIds = await clusterIdsAt(addresses, runtime, context.interrupt);
-  const running = addresses.filter((_, at) => clusterIds[at] === clusterId);
+  const { running, silent, successor } = await findSurvivors(clusterId, addresses, runtime, context.interrupt);
+  if (successor !== undefined) {
+    throw new CommandError(
+      `the cluster was recovered or restored already, and runs at ${successor}`,
+      exitCode.notDone,
+      {
+        hint: 'start this node with an empty directory to join it; flotilla backup --data-dir saves the data of this directory',
+      },
+    );
+  }
   if (running.length > 0) {
     throw new CommandError(`the cluster still runs at ${running.join(' and ')}`, exitCode.notDone, {
       hint: 'if flotilla status finds no majority, stop all nodes, and name each directory that is left with --data-dir',
     });
   }
-  const silent = addresses.filter((_, at) => clusterIds[at] === undefined);
   const obstacle = (await Promise.all(silent.map((address) => explainFailure(address, runtime)))).find(
     (reason) => reason !== undefined,
   );
@@ -110,7 +125,11 @@ function planText({ terminal }: CommandContext, { clusterId, ranges, scheduler, 
   return `${lines.join('\n')}\n`;
 }
 
-async function carryOut(context: CommandContext, { clusterId, gather, ranges, scheduler, stores }: Remains) {
+async function carryOut(
+  context: CommandContext,
+  { clusterId, gather, ranges, scheduler, stores }: Remains,
+  changed: readonly flotillapb.Label[],
+) {
   const { interrupt: signal, runtime } = context;
   const [first, ...others] = stores;
   await gather();
@@ -126,6 +145,10 @@ async function carryOut(context: CommandContext, { clusterId, gather, ranges, sc
   const machine = ranges.find((range) => isKeyInRegion(machineRange.start, range));
   const mayHaveMachine = machine?.source === undefined || compareKeys(machine.startKey, machineRange.start) === 0;
   await leapRevisions(await first.copy.open('kv'), timestampMs, mayHaveMachine);
+  const rivalIds = stores
+    .map(({ directory }) => directory.marker?.fields['rivalClusterId'])
+    .filter((id) => typeof id === 'number');
+  const replacedIds = [clusterId, ...rivalIds];
   await first.copy.discard('log');
   await first.copy.discard('scheduler');
   const ident = await beginSuccessor({
@@ -135,10 +158,10 @@ async function carryOut(context: CommandContext, { clusterId, gather, ranges, sc
     // Watches and transactions of the former cluster may have seen writes that are lost.
     gcSafePointMs: timestampMs,
     ancestry: joinAncestries(scheduler?.ancestry ?? noAncestry, {
-      formerClusterIds: [clusterId],
-      givenUpClusterIds: [clusterId],
+      formerClusterIds: replacedIds,
+      givenUpClusterIds: replacedIds,
     }),
-    settings: scheduler?.settings,
+    settings: [...(scheduler?.settings ?? []), ...changed],
     schedulers: scheduler?.schedulers,
     runtime,
     signal,

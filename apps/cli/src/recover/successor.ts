@@ -11,6 +11,7 @@ import {
   SchedulerCore,
   type SchedulerType,
 } from '@flotilla/scheduler';
+import { dropSavedDeadRanges } from '@flotilla/transaction/store';
 import { isForWholeCluster, type SchedulerSettings } from '../backup/scheduler-settings.ts';
 
 /** The data of a store that is not running, two empty databases, and what the new cluster takes over from the old one. */
@@ -35,6 +36,7 @@ export async function beginSuccessor(options: SuccessorOptions): Promise<raft_se
   const core = await SchedulerCore.open({ engine: options.schedulerEngine, runtime, looksAfterRegions: false });
   const client = new LocalSchedulerClient(core, runtime.timers);
   try {
+    await dropSavedDeadRanges(kvEngine);
     await core.inherit(options.timestampMs, ancestry);
     const ident = await beginClusterWithData({
       kvEngine,

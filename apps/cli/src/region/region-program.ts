@@ -37,6 +37,17 @@ export function addStoreCommands(program: Command, run: Run): void {
     .option('--watch', 'refresh every second until Ctrl-C')
     .action(runs(run, async () => (await import('./store-list.ts')).storeList, 'store'));
   store
+    .command('safe-to-stop')
+    .description('tell whether the nodes of these stores can be stopped now, all at once; exits with 73 if not')
+    .addArgument(
+      new Argument('<stores...>', 'store ids').argParser((text, before: readonly number[] = []) => [
+        ...before,
+        id(text),
+      ]),
+    )
+    .option('--wait', 'wait until they can, and report what is in the way; Ctrl-C ends the waiting')
+    .action(runs(run, async () => (await import('./safe-to-stop.ts')).safeToStop, 'stores'));
+  store
     .command('remove')
     .description('remove a store permanently, running or lost, once its replicas are rebuilt on other stores')
     .addArgument(storeArgument('store', 'store id'))

@@ -47,7 +47,7 @@ export const txn: Command<TxnArguments> = async (context, args) => {
       for (const operation of operations) await applyOne(keys, operation, found, encoding);
       return found;
     };
-    const found = await transactions.transaction(apply, { signal: interrupt, timeoutMs: options.timeoutMs });
+    const found = await transactions.transaction(apply, { signal: interrupt });
     for (const { key, value } of found) await terminal.write(`${resultLine(key, value, options.json, encoding)}\n`);
     const changes = operations.filter(({ type }) => type === 'put' || type === 'delete').length;
     const count = `${changes} change${changes === 1 ? '' : 's'}`;

@@ -6,7 +6,7 @@ import { createMemoryLogger, createSystemRuntime, type Runtime } from '@flotilla
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { CertificateFiles } from '@flotilla/security';
 import { defaultServerConfig, type GrpcServer, serveUnary, startGrpcServer, undecoded } from '@flotilla/server';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { until } from '../../../../packages/test-harness/test/until.ts';
 import { CertificateDirectory } from '../../src/certificate/certificate-directory.ts';
 import { createAuthority, issueCertificate } from '../../src/certificate/issue-certificate.ts';
@@ -214,4 +214,30 @@ test('certificates and authorities are exchanged under load without a lost call'
   await Promise.all([...callers, newcomers]);
   expect(ofServer.certificates.current.authorities.equals(first.authorities)).toBe(false);
   await lasting.close();
+});
+
+test('files are read again only when they have changed', async () => {
+  const home = new CertificateDirectory(join(directory, 'lasting'));
+  await home.write('ca', await createAuthority(day(-9), day(90)));
+  await issue(home, node, loopback, day(60));
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  // By this clock no file has just changed.
+  const clock = { monotonicMs: () => 0, wallMs: vi.fn(() => day(1).getTime()) };
+  const logger = createMemoryLogger();
+  const files = await CertificateFiles.open({ directory: home.path, name: 'node' }, { clock, logger });
+  onTestFinished(() => files.close());
+  const refresh = vi.spyOn(files, 'refresh');
+  const look = async (): Promise<void> => {
+    vi.advanceTimersToNextTimer();
+    // The clock is read again when the files' times are known.
+    clock.wallMs.mockClear();
+    await until(() => clock.wallMs.mock.calls.length > 0);
+    await refresh.mock.results.at(-1)?.value;
+  };
+  for (let round = 0; round < 3; round += 1) await look();
+  expect(refresh).toHaveBeenCalledOnce();
+  await issue(home, node, loopback, day(80));
+  await look();
+  expect(Math.round(files.daysLeft)).toBe(79);
 });

@@ -45,6 +45,21 @@ test('commands and programs see the same keys, apart from the raw ones', async (
   expect(await run('scan')).toBe('a1\traw\n');
 });
 
+test('a structured value is shown as text, and copied byte for byte', async () => {
+  const value = { at: new Date(0), tags: new Set([1n]) };
+  const text = '{ at: 1970-01-01T00:00:00.000Z, tags: Set(1) { 1n } }';
+  const [events, copies] = ['events', 'copies'].map((name) =>
+    transactions.client.collection(name, { values: 'structured' }),
+  );
+  await events?.put('a', value);
+  expect(await run('get a --in events')).toBe(`${text}\n`);
+  expect(await run('scan --in events')).toBe(`a\t${text}\n`);
+  const line = await run('--json scan --in events');
+  expect(JSON.parse(line)).toMatchObject({ encoding: 'base64', structured: text });
+  await run('load - --format ndjson --in copies', { input: line });
+  expect(await copies?.get('a')).toEqual(value);
+});
+
 test('an empty name is refused, and does not mean the raw keys', async () => {
   await run('put a 1');
   expect(await bench.run('delete', '--all', '--in', '')).toBe(64);

@@ -61,6 +61,30 @@ test('lists a collection page by page, with versions and expiry', async () => {
   expect(second).toMatchObject({ pairs: [{ key: base64('day/1100') }], hasMore: false });
 });
 
+test('lists the indexes of a collection and looks up by them, for those who may read all of it', async () => {
+  const crew = db.collection('crew');
+  await crew.batch(
+    Array.from({ length: 102 }, (_, age) => ({ type: 'put', key: `k${age}`, value: { ship: 'Fram', age } })),
+  );
+  await crew.createIndex('age', { on: ['ship', 'age'], unique: true });
+  const lookUp = (fields: string[], more = {}) =>
+    get('', { in: 'crew', index: 'age', fields: JSON.stringify(fields), ...more });
+  expect(await get('/indexes', { in: 'crew' })).toMatchObject({ indexes: [{ name: 'age', on: ['ship', 'age'] }] });
+  expect(await lookUp(['Fram', '7'])).toMatchObject({ pairs: [{ key: base64('k7') }] });
+  const { last, pairs } = await lookUp(['Fr']);
+  await crew.batch(['k0', 'k99'].map((key) => ({ type: 'delete', key })));
+  expect(await lookUp(['Fr'], { last: JSON.stringify(last), after: pairs.at(-1).key })).toMatchObject({
+    pairs: [{ key: base64('k100') }, { key: base64('k101') }],
+    hasMore: false,
+  });
+  const twin = { in: 'crew', key: base64('twin'), value: base64('{"ship":"Fram","age":7}'), ifVersion: null };
+  expect(await post('put', twin)).toMatchObject({ status: 409, error: expect.stringContaining("index 'age'") });
+  rights = new Rights([grant('read', 'crew', 'k1')]);
+  expect(await lookUp([], { prefix: base64('k1') })).toMatchObject({ status: 403 });
+  expect(await get('/indexes', { in: 'crew' })).toEqual({ status: 200, indexes: [] });
+  await crew.clear();
+});
+
 test('of two changes of a raw key from the same value, one is refused', async () => {
   const put = (value: string) => post('put', { key: base64('raced'), value: base64(value), before: null });
   expect((await Promise.all([put('1'), put('2')])).map(({ status }) => status).sort()).toEqual([200, 409]);

@@ -66,6 +66,12 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output)).toEqual({
     clusterId: 7,
+    tolerates: 0,
+    toleranceReason: expect.any(String),
+    mustStay: [
+      { storeId: 2, address: '127.0.0.1:7420' },
+      { storeId: null, address: '' },
+    ],
     problems: [expect.stringMatching(/^1 region has no majority.*flotilla recover/)],
     stores: [
       { id: 1, address: '127.0.0.1:7410', answers: false, reason: 'not here', regions: 1, leaders: 1 },

@@ -8,6 +8,8 @@ export interface EntryFacts {
   readonly expiresAtMs?: number;
   /** The key as a tuple, such as `["user", 7]`, when its bytes are those of one. */
   readonly tuple?: string;
+  /** A structured value as Node prints it; in a list only its beginning. */
+  readonly structured?: string;
 }
 
 /** The answer of `/api/data/spaces`: where the sender may read. */
@@ -38,11 +40,27 @@ export interface PairView extends EntryFacts {
   readonly valueBytes: number;
 }
 
-/** The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. */
+/** The answer of `/api/data/indexes?in=…`. It is empty for a sender who may read only a part of the collection. */
+export interface DataIndexes {
+  readonly indexes: readonly {
+    readonly name: string;
+    readonly on: readonly string[];
+    readonly unique: boolean;
+    /** The entries that the build has read; absent once the index is ready. */
+    readonly done?: number;
+  }[];
+}
+
+/**
+ * The answer of `/api/data?prefix=…&after=…`: keys in order, at most a hundred. With `index=NAME&fields=…&last=…` they come in the order
+ * of an index; `fields` is a JSON array of its first fields as they were typed, and `last` that of the previous page.
+ */
 export interface DataPage {
   readonly pairs: readonly PairView[];
   /** Whether more keys follow. */
   readonly hasMore: boolean;
+  /** If more keys follow in an index: the fields of this page's last entry. */
+  readonly last?: readonly string[];
   /** Whether this console may change keys. */
   readonly isEditable: boolean;
 }

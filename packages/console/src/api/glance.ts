@@ -44,6 +44,16 @@ export interface StoreGlance {
   readonly isHere: boolean;
 }
 
+/** The losses that the cluster survives now. */
+export interface ToleranceGlance {
+  /** Any so many nodes can be lost. */
+  readonly tolerates: number;
+  /** What limits the figure, as a clause. */
+  readonly reason: string;
+  /** The nodes that must not be lost. A scheduler that runs on its own has no store. */
+  readonly mustStay: readonly { readonly name: string; readonly storeId: number | null }[];
+}
+
 /** The answer of `/api/glance`. */
 export interface Glance {
   readonly clusterId: number;
@@ -51,6 +61,8 @@ export interface Glance {
   readonly health: Health;
   readonly stores: readonly StoreGlance[];
   readonly regionCount: number;
+  /** Missing while the scheduler does not answer. */
+  readonly tolerance?: ToleranceGlance | undefined;
 }
 
 /** The answer of `/api/traffic`: the cluster's traffic of the last hour, one column of numbers for each figure. */

@@ -8,8 +8,13 @@ import {
 import { type Coordinator, coordinatorOver } from '@flotilla/coordination';
 import type { flotillapb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import type { LostMajority, OperatorClient, SchedulerClient } from '@flotilla/scheduler-client';
-import { createTransactionClient, type KeyCollection, type WholeTransactionClient } from '@flotilla/transaction';
+import type { LostMajority, OperatorClient, SchedulerClient, Tolerance } from '@flotilla/scheduler-client';
+import {
+  createTransactionClient,
+  type IndexedCollection,
+  type IndexingClient,
+  type QueueCalls,
+} from '@flotilla/transaction';
 import type { StoreHistory } from '../history/store-history.ts';
 
 /** The cluster as the node that serves the console reaches it. */
@@ -23,12 +28,14 @@ export interface ConsoleCluster {
   readonly connectOperators: (signal: AbortSignal) => Promise<OperatorClient>;
   /** Asks the members of the scheduler one by one whether they are there. */
   readonly findLostMajority?: ((signal: AbortSignal) => Promise<LostMajority | undefined>) | undefined;
+  /** The losses that the cluster survives. `hasChanged` says that stores have come or gone since the last call. */
+  readonly tolerance?: ((hasChanged: boolean) => Promise<Tolerance>) | undefined;
   readonly localStore: LocalStore;
   readonly history: StoreHistory;
 }
 
 /** A collection whose keys and values are taken as they are stored. */
-export type ByteCollection = KeyCollection<Uint8Array, Uint8Array>;
+export type ByteCollection = IndexedCollection<Uint8Array, Uint8Array>;
 
 /** The console's clients of the cluster, each opened when it is first needed. */
 export class ClusterAccess {
@@ -39,7 +46,7 @@ export class ClusterAccess {
   #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #channels: StoreChannels | undefined;
   #client: RawClient | undefined;
-  #transactions: WholeTransactionClient<Uint8Array> | undefined;
+  #transactions: (IndexingClient<Uint8Array> & QueueCalls) | undefined;
   #coordinator: Coordinator | undefined;
 
   constructor(cluster: ConsoleCluster, runtime: Runtime) {
@@ -97,7 +104,7 @@ export class ClusterAccess {
   }
 
   /** The client for transactions and collections. */
-  get transactions(): WholeTransactionClient<Uint8Array> {
+  get transactions(): IndexingClient<Uint8Array> & QueueCalls {
     const { schedulerClient, localStore } = this.cluster;
     const config = { timeoutMs: 10_000 };
     this.#transactions ??= createTransactionClient({ schedulerClient, localStore, runtime: this.#runtime, config });

@@ -1,5 +1,6 @@
 import { KeySpace, rawKeyPrefix } from '@flotilla/client';
 import {
+  collectionOfIndexRange,
   compareKeys,
   isReservedKey,
   type KeyRange,
@@ -28,7 +29,7 @@ export function labelOfRange(range: KeyRange): string {
     const endKey = userKeyOf(range.endKey) ?? noKey;
     if (users === undefined || startKey.length + endKey.length > 0) parts.push(...transactionalParts(startKey, endKey));
   }
-  return parts.join('; ') || 'internal records';
+  return parts.join('; ') || '(unused)';
 }
 
 /** A label of a range without the names and keys of collections, which always come last. */
@@ -63,6 +64,8 @@ function labelOfReservedKey(stored: Uint8Array): string {
     const tuple = tupleTextOf(entry.key);
     return `${labelOfKey(Buffer.from(entry.name))}/${labelOfKey(tuple === undefined ? entry.key : Buffer.from(tuple))}`;
   }
+  const indexed = collectionOfIndexRange(stored, stored);
+  if (indexed !== undefined) return `the indexes of ${labelOfKey(Buffer.from(indexed))}`;
   const lockName = lockNameOfFence(stored);
   return lockName === undefined ? labelOfKey(stored) : `the fence of ${labelOfKey(lockName)}`;
 }

@@ -1,7 +1,14 @@
 import { KeySpace, type Pair, type RawClient, rawKeyPrefix } from '@flotilla/client';
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
-import { clusterKeyOf, type Entry } from '@flotilla/transaction';
+import {
+  clusterKeyOf,
+  type Entry,
+  fieldOfText,
+  indexFieldsOf,
+  structuredText,
+  textOfField,
+} from '@flotilla/transaction';
 import type { DataPage, DataRegion, DataValue, EntryFacts, PairView } from '../api/data.ts';
 import type { ByteCollection } from '../cluster/cluster-access.ts';
 import { tupleTextOf } from './tuple-text.ts';
@@ -27,13 +34,45 @@ export function readEntries(
   prefix: Uint8Array,
   after: Uint8Array | undefined,
 ): Promise<Omit<DataPage, 'isEditable'>> {
-  return pageOf(collection.scan({ prefix, after, limit: pairsOfPage + 1 }), factsOf);
+  return pageOf(collection.scan({ prefix, after, limit: pairsOfPage + 1 }), listedFactsOf);
+}
+
+/** A search in an index. Fields are texts, as people type them. */
+export interface IndexLookup {
+  readonly index: string;
+  readonly fields: readonly string[];
+  /** The fields and the key of the previous page's last entry. */
+  readonly last: readonly string[];
+  readonly after: Uint8Array;
+}
+
+/** One page of the entries whose first fields in an index were typed. A single text is the field's beginning. */
+export async function readByIndex(
+  collection: ByteCollection,
+  { after, fields, index, last }: IndexLookup,
+): Promise<Omit<DataPage, 'isEditable'>> {
+  const parts = fields.map(fieldOfText);
+  const scan = collection.by(index).scan({
+    prefix: parts.length === 1 ? parts[0] : parts,
+    after: last.length === 0 ? undefined : [...last.map(fieldOfText), after],
+    limit: pairsOfPage + 1,
+  });
+  let [listed, lastValue] = [0, new Uint8Array(0) as Uint8Array];
+  const page = await pageOf(scan, (entry) => {
+    if (++listed === pairsOfPage) lastValue = entry.value;
+    return listedFactsOf(entry);
+  });
+  if (!page.hasMore) return page;
+  const { on = [] } = (await collection.indexes()).find(({ name }) => name === index) ?? {};
+  return { ...page, last: indexFieldsOf(on, lastValue)?.map(textOfField) ?? [] };
 }
 
 /** The whole value of a collection's key, with its version and expiry. */
 export async function readEntry(collection: ByteCollection, key: Uint8Array): Promise<DataValue> {
   const entry = await collection.getEntry(key);
-  return entry === undefined ? { value: null } : { value: base64(entry.value), ...factsOf(entry) };
+  return entry === undefined
+    ? { value: null }
+    : { value: base64(entry.value), ...factsOf(entry, structuredText(entry.value, 80)) };
 }
 
 /** The whole value of a key. */
@@ -68,12 +107,21 @@ async function pageOf<Found extends Pair>(
   return { pairs: pairs.slice(0, pairsOfPage), hasMore: pairs.length > pairsOfPage };
 }
 
-function factsOf({ expiresAt, key, version }: Entry<Uint8Array, Uint8Array>): EntryFacts {
+function listedFactsOf(entry: Entry<Uint8Array, Uint8Array>): EntryFacts {
+  const text = structuredText(entry.value);
+  return factsOf(entry, text !== undefined && text.length > shownBytes ? `${text.slice(0, shownBytes)}…` : text);
+}
+
+function factsOf(
+  { expiresAt, key, version }: Entry<Uint8Array, Uint8Array>,
+  structured: string | undefined,
+): EntryFacts {
   const tuple = tupleTextOf(key);
   return {
     version,
     ...(expiresAt === undefined ? {} : { expiresAtMs: expiresAt.getTime() }),
     ...(tuple === undefined ? {} : { tuple }),
+    ...(structured === undefined ? {} : { structured }),
   };
 }
 

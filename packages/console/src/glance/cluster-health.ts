@@ -1,6 +1,6 @@
 import type { flotillapb } from '@flotilla/protocol';
 import { describeDownLinks, describeLostMajority, type LostMajority } from '@flotilla/scheduler-client';
-import type { Finding, Health, StoreGlance } from '../api/glance.ts';
+import type { Finding, Health, StoreGlance, ToleranceGlance } from '../api/glance.ts';
 import { counted } from '../counted.ts';
 import { damageFindings } from './damage-findings.ts';
 import type { RegionTally } from './region-tally.ts';
@@ -14,6 +14,7 @@ export interface ClusterCondition {
   readonly schedulerAddress: string;
   readonly stores: readonly StoreGlance[];
   readonly tally: RegionTally | undefined;
+  readonly tolerance?: ToleranceGlance | undefined;
   readonly wantedReplicas: number;
   /** Stores with replicas whose data are not those of their leaders. */
   readonly inconsistentStores: readonly number[];
@@ -155,16 +156,17 @@ function replicaFindings({ tally, wantedReplicas, stores }: ClusterCondition): F
 }
 
 /** What the silent stores mean for the regions that still work. */
-function weakeningOf({ tally }: ClusterCondition): Finding | undefined {
+function weakeningOf({ tally, tolerance }: ClusterCondition): Finding | undefined {
   if (tally === undefined || tally.weakened === 0) return undefined;
-  const { atBrink, regions, weakened } = tally;
-  if (atBrink === 0) {
+  const { weakened } = tally;
+  if (tolerance?.mustStay.every(({ storeId }) => storeId === null) === true) {
     const what = `${counted(weakened, 'region')} ${weakened === 1 ? 'goes' : 'go'} on with the replicas that are left`;
     return { severity: 'note', what, todo: '' };
   }
   return {
     severity: 'warning',
-    what: `One more lost store could stop ${atBrink === regions ? 'the cluster' : `up to ${counted(atBrink, 'region')}`}`,
-    todo: 'Reads and writes go on with a bare majority of the replicas. Stop or upgrade no other node until the missing replicas are back.',
+    what: 'One more lost store could stop reads and writes',
+    todo: 'They go on with a bare majority. Before you stop or upgrade another node, ask:',
+    command: 'flotilla store safe-to-stop ID',
   };
 }

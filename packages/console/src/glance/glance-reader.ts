@@ -1,5 +1,6 @@
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import type { Glance, StoreGlance, Traffic } from '../api/glance.ts';
+import { nameOfNode } from '@flotilla/scheduler-client';
+import type { Glance, StoreGlance, ToleranceGlance, Traffic } from '../api/glance.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import type { RegionSnapshot, RegionWatch } from '../cluster/region-watch.ts';
 import { type RememberedStore, StoreMemory } from '../cluster/store-memory.ts';
@@ -21,6 +22,8 @@ export class GlanceReader {
   readonly #sums = new RegionSums();
   #stores: readonly flotillapb.WholeStoreInfo[] = [];
   #lastRegions: RegionSnapshot | undefined;
+  /** The states of the stores when the tolerance was last asked for. */
+  #judgedStates = '';
   #asking: Promise<string | undefined> | undefined;
 
   constructor(access: ClusterAccess, regions: RegionWatch, nowMs: () => number) {
@@ -45,7 +48,9 @@ export class GlanceReader {
     const stores = present.map((info) => this.#storeGlance(info, regionBytes));
     const lost = new Set(stores.filter(({ state }) => state === 'silent').map(({ id }) => id));
     const wantedReplicas = this.#lastRegions?.maxReplicas ?? 0;
+    const tolerance = schedulerRefusal === undefined ? await this.#tolerance(stores) : undefined;
     const health = judgeHealth({
+      tolerance,
       schedulerRefusal,
       lostMajority:
         schedulerRefusal === undefined
@@ -64,13 +69,23 @@ export class GlanceReader {
       downLinks: new Map([...this.#memory.stores].map(([storeId, { downLinks = [] }]) => [storeId, downLinks])),
       nowMs: atMs,
     });
-    return { clusterId: this.#access.cluster.clusterId, atMs, health, stores, regionCount: regions?.length ?? 0 };
+    const { clusterId } = this.#access.cluster;
+    return { clusterId, atMs, health, stores, regionCount: regions?.length ?? 0, tolerance };
   }
 
   /** The traffic of the last hour. Sends no requests while `glance` keeps the samples fresh. */
   async traffic(): Promise<Traffic> {
     if (this.#nowMs() - this.#memory.askedAtMs > this.intervalMs + trafficIntervalMs) await this.#askAll();
     return this.#traffic.until(this.#memory.askedAtMs, this.#unknownTimes());
+  }
+
+  async #tolerance(stores: readonly StoreGlance[]): Promise<ToleranceGlance | undefined> {
+    const before = this.#judgedStates;
+    this.#judgedStates = stores.map(({ id, state }) => `${id} ${state}`).join();
+    const found = await this.#access.cluster.tolerance?.(before !== this.#judgedStates).catch(() => undefined);
+    if (found === undefined) return undefined;
+    const mustStay = found.mustStay.map((node) => ({ name: nameOfNode(node), storeId: node.storeId ?? null }));
+    return { tolerates: found.tolerates, reason: found.reason, mustStay };
   }
 
   /** For each silent store, the time from its last known sample to its last heartbeat. It has served nothing since. */

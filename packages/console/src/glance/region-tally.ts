@@ -2,13 +2,10 @@ import { type flotillapb, metapb } from '@flotilla/protocol';
 
 /** Regions with something unusual about them. */
 export interface RegionTally {
-  readonly regions: number;
   /** Regions of which too few replicas answer: their keys can be neither read nor written. */
   readonly withoutMajority: number;
   /** Regions that have a majority, and a replica on a store that does not answer. */
   readonly weakened: number;
-  /** Weakened regions that would lose their majority with one more replica. */
-  readonly atBrink: number;
   /** Regions with fewer replicas than configured. */
   readonly short: number;
   /** Replicas that are behind their leader. */
@@ -21,14 +18,12 @@ export function tallyRegions(
   lostStores: ReadonlySet<number>,
   wantedReplicas: number,
 ): RegionTally {
-  const tally = { regions: regions.length, withoutMajority: 0, weakened: 0, atBrink: 0, short: 0, laggingReplicas: 0 };
+  const tally = { withoutMajority: 0, weakened: 0, short: 0, laggingReplicas: 0 };
   for (const { region, pendingPeers } of regions) {
     const voters = (region?.peers ?? []).filter(({ role }) => role !== metapb.PeerRole.Learner);
     const lost = voters.filter(({ storeId }) => lostStores.has(storeId)).length;
-    const spare = voters.length - lost - (Math.floor(voters.length / 2) + 1);
-    if (lost > 0 && spare < 0) tally.withoutMajority += 1;
+    if (lost > 0 && 2 * lost >= voters.length) tally.withoutMajority += 1;
     else if (lost > 0) tally.weakened += 1;
-    if (lost > 0 && spare === 0) tally.atBrink += 1;
     if (voters.length < wantedReplicas) tally.short += 1;
     tally.laggingReplicas += pendingPeers.filter(({ storeId }) => !lostStores.has(storeId)).length;
   }

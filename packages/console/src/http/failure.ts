@@ -14,6 +14,7 @@ const statusOfCode: Readonly<Record<string, number>> = {
   regionNotFound: 404,
   impossible: 409,
   conflict: 409,
+  duplicate: 409,
   deadlineExceeded: 504,
   timeout: 504,
 };

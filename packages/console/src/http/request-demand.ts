@@ -17,7 +17,12 @@ const seesAll = (area: KeyArea): Demand => ({ type: 'keys', area, access: 'read'
 /** The topics that show the bounds of regions, which are users' keys. Bounds in collections are hidden from those who may not read them. */
 export const regionTopics = /^(regions|heat|decisions|region:\d+)$/;
 /** The routes whose answers hold only what the sender may read. */
-const narrowedPaths: readonly string[] = ['/api/data/spaces', '/api/data/elsewhere', '/api/data/tuple'];
+const narrowedPaths: readonly string[] = [
+  '/api/data/spaces',
+  '/api/data/elsewhere',
+  '/api/data/indexes',
+  '/api/data/tuple',
+];
 
 /** The permissions that a request needs where senders are authenticated. */
 export function demandsOf({ body, method, path, query }: AskedRequest): readonly Demand[] {
@@ -25,7 +30,10 @@ export function demandsOf({ body, method, path, query }: AskedRequest): readonly
   const asked = query as Readonly<Record<string, unknown>>;
   if (method !== 'GET' && method !== 'HEAD') return demandsOfChange(path, body);
   if (path.startsWith('/api/config/')) return [seesAll('coordination')];
-  if (path === '/api/data') return [readsPrefix(collectionOf(asked), bytesOf(asked['prefix']))];
+  if (path === '/api/data') {
+    // An index leads to any key of its collection.
+    return [readsPrefix(collectionOf(asked), asked['index'] === undefined ? bytesOf(asked['prefix']) : noKey)];
+  }
   if (narrowedPaths.includes(path)) return [{ type: 'membership' }];
   if (path === '/api/data/value' || path === '/api/data/region') {
     return [usesKey('read', collectionOf(asked), bytesOf(asked['key']))];

@@ -2,12 +2,12 @@ import { Deadline, type Runtime } from '@flotilla/runtime';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import type { ConfigHistory } from '../api/coordination.ts';
-import type { DataElsewhere, DataPage, DataTuple } from '../api/data.ts';
+import type { DataElsewhere, DataIndexes, DataPage, DataTuple } from '../api/data.ts';
 import type { ClusterAccess } from '../cluster/cluster-access.ts';
 import { readConfigHistory } from '../coordination/coordination-reader.ts';
 import { bytes, changeData, changeEntry, dataDelete, dataPut, entryDelete, entryPut } from '../data/data-change.ts';
-import { readData, readEntries, readEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
-import type { Allows } from '../data/key-permission.ts';
+import { readByIndex, readData, readEntries, readEntry, readRegionOfKey, readValue } from '../data/data-reader.ts';
+import { type Allows, readsPrefix } from '../data/key-permission.ts';
 import { readElsewhere, readSpaces } from '../data/key-spaces.ts';
 import { keyOfTupleText } from '../data/tuple-text.ts';
 import { previewSetting, settingChange } from '../decision/decision-reader.ts';
@@ -29,6 +29,14 @@ const searchMs = 5_000;
 const keyQuery = z.object({ key: z.string().min(1) });
 const space = z.object({ in: z.string().optional() });
 const dataQuery = space.extend({ prefix: bytes.prefault(''), after: bytes.prefault('') });
+const inQuery = z.object({ in: z.string() });
+const fieldTexts = z.preprocess(parsedJson, z.array(z.string())).default([]);
+const lookupQuery = inQuery.extend({
+  index: z.string(),
+  fields: fieldTexts,
+  last: fieldTexts,
+  after: bytes.prefault(''),
+});
 const valueQuery = space.extend({ key: bytes });
 const tupleQuery = z.object({ text: z.string() });
 const rollback = z.object({ key: z.string().min(1), version: z.string().regex(/^\d{1,19}$/) });
@@ -43,11 +51,20 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
     return { ...(await readConfigHistory(access().coordinator, keyQuery.parse(query).key)), isEditable };
   });
   api.get('/api/data', async ({ query }): Promise<DataPage> => {
+    if ((query as { readonly index?: unknown }).index !== undefined) {
+      const lookup = lookupQuery.parse(query);
+      return { ...(await readByIndex(access().collection(lookup.in), lookup)), isEditable };
+    }
     const { in: name, prefix, after } = dataQuery.parse(query);
     const page = await (name === undefined
       ? readData(access().client, prefix, after)
       : readEntries(access().collection(name), prefix, after.length === 0 ? undefined : after));
     return { ...page, isEditable };
+  });
+  api.get('/api/data/indexes', async (request): Promise<DataIndexes> => {
+    const { in: name } = inQuery.parse(request.query);
+    const mayRead = allowsOf(request)(readsPrefix(name, new Uint8Array(0)));
+    return { indexes: mayRead ? await access().collection(name).indexes() : [] };
   });
   api.get('/api/data/value', ({ query }) => {
     const { in: name, key } = valueQuery.parse(query);
@@ -91,4 +108,13 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
       return {};
     });
   });
+}
+
+/** A text that is no JSON stays as it is, for the schema to refuse. */
+function parsedJson(text: unknown): unknown {
+  try {
+    return JSON.parse(String(text));
+  } catch {
+    return text;
+  }
 }

@@ -61,15 +61,15 @@ export class InstalledProject {
   }
 
   /**
-   * Installs what `specifier` names, from npm's cache where that has everything. Returns why it cannot be had here, where no registry
+   * Installs what `specifiers` name, from npm's cache where that has everything. Returns why it cannot be had here, where no registry
    * answers.
    *
    * @throws when npm fails otherwise.
    */
-  async install(specifier: string): Promise<string | undefined> {
+  async install(...specifiers: readonly string[]): Promise<string | undefined> {
     const flags = ['--prefer-offline', '--engine-strict', '--no-audit', '--no-fund', '--loglevel=error'];
     try {
-      await npm(this.directory, ['install', ...flags, specifier]);
+      await npm(this.directory, ['install', ...flags, ...specifiers]);
       return undefined;
     } catch (error) {
       const said = String((error as { stderr?: string }).stderr ?? error);
@@ -79,13 +79,13 @@ export class InstalledProject {
     }
   }
 
-  /** Bundles a program into `out`, as the manual's recipe says. */
-  async bundle(program: string): Promise<void> {
+  /** Bundles a program into `out`, as the manual's recipe says unless `change` alters it. */
+  async bundle(program: string, change = (recipe: string) => recipe): Promise<void> {
     const page = await readFile(new URL('../../docs/database.md', import.meta.url), 'utf8');
     const recipe = /npx esbuild program\.mjs ((?:.*\\\n)*.*)\n/.exec(page)?.[1];
     if (recipe === undefined) throw new Error('the manual has no recipe for esbuild');
     const esbuild = fileURLToPath(new URL('../../../../node_modules/.bin/esbuild', import.meta.url));
-    await run('sh', ['-c', `"${esbuild}" ${program} ${recipe}`], { cwd: this.directory, env: environment() });
+    await run('sh', ['-c', `"${esbuild}" ${program} ${change(recipe)}`], { cwd: this.directory, env: environment() });
   }
 
   async write(path: string, text: string): Promise<void> {
@@ -113,6 +113,14 @@ export class InstalledProject {
       const { code, stdout, stderr } = error as { code: number; stdout: string; stderr: string };
       return { code, output: `${stdout}${stderr}` };
     }
+  }
+
+  /** Starts a file with Node. */
+  startFile(path: string, ...args: readonly string[]): ChildProcess {
+    const options = { cwd: this.directory, env: environment() };
+    const child = spawn(process.execPath, [path, ...args], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
+    this.#children.push(child);
+    return child;
   }
 
   /** Starts a command through npm, as `npm start` and a user's own scripts do. */
@@ -148,9 +156,10 @@ async function npm(cwd: string, args: readonly string[]): Promise<string> {
 /** What the test itself was started with must not reach a user's project, except for the settings by which npm finds packages. */
 function environment(): NodeJS.ProcessEnv {
   const kept = /^(npm_config_(cache|registry|offline|userconfig)|NODE_EXTRA_CA_CERTS)$/;
-  return Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => kept.test(name) || !/^(npm_|FLOTILLA_|NODE_|VITEST)/.test(name)),
+  const own = Object.entries(process.env).filter(
+    ([name]) => kept.test(name) || !/^(npm_|FLOTILLA_|NODE_|VITEST)/.test(name),
   );
+  return { ...Object.fromEntries(own), NEXT_TELEMETRY_DISABLED: '1' };
 }
 
 /** Loopback ports that nobody uses now. */

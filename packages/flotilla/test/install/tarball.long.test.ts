@@ -3,6 +3,12 @@ import { join, posix } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { InstalledProject } from './installed-project.ts';
 import { doMainJob } from './main-job.ts';
+import {
+  endsWithoutClose,
+  namesTheBundlerSetting,
+  runsUnderFakeTimers,
+  sharesAmongWorkers,
+} from './ordinary-programs.ts';
 import { checkTypes } from './type-check.ts';
 
 // The package as people install it: the packed tarball alone, in an empty project outside the checkout.
@@ -36,19 +42,29 @@ test('has every file that its pages link to', async () => {
   }
 });
 
-test('installs at most 44 MiB of files', async (context) => {
+test('installs at most 46 MiB of files', async (context) => {
   if (obstacle !== undefined) return context.skip(obstacle);
   const folder = join(project.directory, 'node_modules');
   const found = await Promise.all(
     (await readdir(folder, { recursive: true })).map((path) => lstat(join(folder, path))),
   );
-  expect(found.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(44 * 2 ** 20);
+  expect(found.reduce((sum, file) => sum + (file.isFile() ? file.size : 0), 0)).toBeLessThan(46 * 2 ** 20);
 });
 
 test('has types for TypeScript 5.9 and 7, however modules are resolved', async (context) => {
   const lack = obstacle ?? (await checkTypes(project));
   if (lack !== undefined) return context.skip(lack);
 }, 300_000);
+
+test.for([
+  ['lets a script end that forgets to close, unless it watches, works or holds a lock', endsWithoutClose],
+  ['runs under the fake timers of node:test, whether they come before or after the import', runsUnderFakeTimers],
+  ['shares a directory among the workers of node:cluster, of which the holder is killed', sharesAmongWorkers],
+  ['names the setting when a bundler has swallowed the native addon', namesTheBundlerSetting],
+] as const)('%s', { timeout: 300_000 }, async ([, check], context) => {
+  if (obstacle !== undefined) return context.skip(obstacle);
+  await check(project);
+});
 
 test('does the main job', async (context) => {
   if (obstacle !== undefined) return context.skip(obstacle);

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import type { ClientErrorCode } from '@flotilla/client';
-import type { CoordinationErrorCode } from '@flotilla/coordination';
+import type { BackendErrorCode, CoordinationErrorCode } from '@flotilla/coordination';
 import type { SchedulerErrorCode } from '@flotilla/scheduler-client';
 import { NodeError, type NodeErrorCode } from '@flotilla/storage-node';
 import type { TransactionErrorCode } from '@flotilla/transaction';
@@ -29,6 +29,10 @@ export function errorParts(): Record<string, string> {
       open: ['outcomeUnknown'],
       passing: ['connection', 'timeout'],
     }),
+    backend: callErrors<BackendErrorCode>('packages/coordination/src/backend/backend-error.ts', {
+      open: ['outcomeUnknown'],
+      passing: ['unavailable', 'timeout', 'restoring'],
+    }),
     scheduler: callErrors<SchedulerErrorCode>('packages/scheduler-client/src/scheduler-error.ts', {
       open: ['unavailable', 'cancelled', 'closed', 'unknown'],
       passing: ['notBootstrapped'],
@@ -36,6 +40,12 @@ export function errorParts(): Record<string, string> {
     engine: table(
       ['code', 'meaning'],
       meaningsIn('packages/engine/src/engine-error.ts').map(([name, meaning]) => [code(name), meaning]),
+    ),
+    store: table(
+      ['code', 'meaning'],
+      [...read('packages/raftstore/src/store-error.ts').matchAll(/\/\*\* (.+) \*\/\n {2}\| '(\w+)'/g)].map(
+        ([, meaning = '', name]) => [code(name), plain(meaning)],
+      ),
     ),
     node: table(
       ['exit code', 'code', 'meaning'],
@@ -47,6 +57,29 @@ export function errorParts(): Record<string, string> {
   };
 }
 
+/** The errors that a node handles itself, or turns into a `NodeError` or a status of gRPC. */
+const internal = [
+  'etcd-server/src/snapshot/snapshot-error.ts',
+  'raftstore/src/region-snapshot.ts',
+  'raftstore/src/snapshot/snapshot-error.ts',
+  'rpc/src/port/server-error.ts',
+  'rpc/src/request-error.ts',
+  'server/src/transport/snapshot-sender.ts',
+];
+
+/** The codes of all other subclasses of `FlotillaError` in the packages. */
+export function codesThatReachUsers(): string[] {
+  const list = (path: string, recursive: boolean) => readdirSync(urlOf(path), { encoding: 'utf8', recursive });
+  const folders = list('packages', false).filter((name) => !name.includes('.'));
+  return folders
+    .flatMap((name) => list(`packages/${name}/src`, true).map((file) => `${name}/src/${file.replaceAll('\\', '/')}`))
+    .filter((path) => path.endsWith('.ts') && !internal.includes(path))
+    .map((path) => read(`packages/${path}`).replace(/\/\*\*.*?\*\//gs, ''))
+    .filter((text) => /extends (Flotilla|Coded)Error\b/.test(text))
+    .flatMap((text) => text.match(/(readonly code\b[^=;]*=|ErrorCode =|CodedError<)[\s|]*('\w+'[\s|]*)+/g) ?? [])
+    .flatMap((declaration) => declaration.match(/(?<=')\w+(?=')/g) ?? []);
+}
+
 function callErrors<Code extends string>(path: string, { open, passing }: Outcomes<Code>): string {
   const rows = meaningsIn<Code>(path).map(([name, meaning]) => {
     if (open.includes(name)) return [code(name), meaning, '**maybe**', 'read first'];
@@ -55,8 +88,12 @@ function callErrors<Code extends string>(path: string, { open, passing }: Outcom
   return table(['code', 'meaning', 'applied?', 'retry?'], rows);
 }
 
+function urlOf(path: string): URL {
+  return new URL(`../../../../${path}`, import.meta.url);
+}
+
 function read(path: string): string {
-  return readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8').replaceAll('\r\n', '\n');
+  return readFileSync(urlOf(path), 'utf8').replaceAll('\r\n', '\n');
 }
 
 /** The codes of a file's union `…ErrorCode`, each with the line of the doc comment that explains it, in the comment's order. */

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { commandParts } from './commands.ts';
 import { configurationParts } from './configuration.ts';
-import { errorParts } from './errors.ts';
+import { codesThatReachUsers, errorParts } from './errors.ts';
 import { withParts } from './markdown.ts';
 import { collectMetrics, metricParts, type ProgramMetrics } from './metrics.ts';
 
@@ -24,6 +24,12 @@ test.each([
   ['metrics.md', () => metricParts(metrics, read('alerts.yml'))],
 ])('%s says what the code says; `npm run manual` renews it', async (page, parts) => {
   await expect(withParts(read(page), parts())).toMatchFileSnapshot(pathOf(page));
+});
+
+test('errors.md has every code that reaches a user', () => {
+  const codes = codesThatReachUsers();
+  expect(codes).toEqual(expect.arrayContaining(['sessionLost', 'lockTimeout', 'notEmpty', 'schedulerDataCorrupted']));
+  expect(codes.filter((code) => !read('errors.md').includes(`\`${code}\``))).toEqual([]);
 });
 
 test('the alert rules ask only for metrics that a node has', () => {

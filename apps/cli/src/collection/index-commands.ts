@@ -1,0 +1,178 @@
+import {
+  fieldOfText,
+  type IndexCheck,
+  type IndexInfo,
+  type IndexingClient,
+  type IndexProgress,
+} from '@flotilla/transaction';
+import { printPages } from '../command/scan.ts';
+import {
+  type Command,
+  type CommandContext,
+  CommandError,
+  printOk,
+  printResult,
+  withConnection,
+} from '../command-context.ts';
+import { exitCode } from '../exit-code.ts';
+import { counted, grouped } from '../load/progress.ts';
+import { ProgressDisplay } from '../load/progress-display.ts';
+import type { EncodingOptions } from '../text-argument.ts';
+import { TextTable } from '../text-table.ts';
+import { escapeTsvField } from '../tsv-field.ts';
+import { byteCollection } from './byte-collection.ts';
+import type { InCollection } from './collection-option.ts';
+import { pairPages } from './pair-pages.ts';
+
+interface OneIndex {
+  /** The name of the collection. */
+  readonly in: string;
+  readonly name: string;
+}
+
+interface LookupArguments extends OneIndex, EncodingOptions {
+  readonly fields: readonly string[];
+  readonly start?: readonly string[] | undefined;
+  readonly end?: readonly string[] | undefined;
+  readonly limit?: number | undefined;
+  readonly reverse?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+}
+
+type Client = IndexingClient<Uint8Array>;
+type Limits = { readonly signal: AbortSignal; readonly timeoutMs: number };
+type Listed = IndexInfo & { readonly collection: string };
+
+/** `index list`. */
+export const listIndexes: Command<InCollection> = async (context, args) => {
+  const indexes = await withClient(context, (client, limits) => indexesIn(client, args, limits));
+  const table = new TextTable(context.terminal, ['collection', 'index', 'on', 'unique', 'state'], {
+    freeText: ['collection', 'index', 'on'],
+  });
+  for (const { collection, done, name, on, state, unique } of indexes) {
+    const progress = done === undefined ? '' : `, ${grouped(done)} read`;
+    table.push(collection, name, on.join(', '), unique ? 'yes' : 'no', `${state}${progress}`);
+  }
+  return printResult(context, { indexes }, indexes.length === 0 ? 'no indexes\n' : table.toString());
+};
+
+/** `index create NAME`. */
+export const createIndex: Command<OneIndex & { readonly on: string; readonly unique?: boolean }> = async (
+  context,
+  args,
+) => {
+  const definition = { on: args.on.split(',').map((path) => path.trim()), unique: args.unique };
+  const index = await withClient(context, (client, limits) =>
+    withProgress(context, (onProgress) =>
+      client.collection(args.in).createIndex(args.name, { ...definition, ...limits, onProgress }),
+    ),
+  ).catch((cause: unknown) => {
+    if (!context.interrupt.aborted) throw cause;
+    const text = 'stopped waiting; a build that has begun goes on in the cluster';
+    throw new CommandError(text, exitCode.interrupted, {
+      cause,
+      hint: '`flotilla index list` shows how far it has come',
+    });
+  });
+  return printResult(context, index, `index ${args.name} of ${args.in} is ready\n`);
+};
+
+/** `index drop NAME`. */
+export const dropIndex: Command<OneIndex> = async (context, args) => {
+  if (await withClient(context, (client, limits) => client.collection(args.in).dropIndex(args.name, limits))) {
+    return printOk(context);
+  }
+  throw new CommandError(`collection ${args.in} has no index ${args.name}`, exitCode.notFound);
+};
+
+/** `index scan NAME [FIELDS]`. */
+export const scanByIndex: Command<LookupArguments> = async (context, args) => {
+  await printEntries(context, args);
+  return exitCode.ok;
+};
+
+/** `index get NAME FIELDS`. */
+export const getByIndex: Command<LookupArguments> = async (context, args) => {
+  if ((await printEntries(context, args)) > 0) return exitCode.ok;
+  const other = args.fields.find((text) => typeof fieldOfText(text) !== 'string');
+  if (other !== undefined)
+    context.terminal.writeError(`not found; to look for the text ${other}, write '"${other}"'\n`);
+  return exitCode.notFound;
+};
+
+/** `index check [NAME]`. An index that is still being built is left out. */
+export const checkIndexes: Command<InCollection & { readonly name?: string | undefined }> = (context, args) =>
+  withClient(context, async (client, limits) => {
+    const { options, terminal } = context;
+    const listed = (await indexesIn(client, args, limits)).filter(({ name }) => name === (args.name ?? name));
+    if (listed.length === 0 && args.name !== undefined) {
+      throw new CommandError(`there is no index ${args.name}`, exitCode.notFound, {
+        hint: '`flotilla index list` names them',
+      });
+    }
+    if (listed.length === 0) terminal.writeError('no indexes\n');
+    let isWhole = true;
+    for (const { collection, name, state } of listed) {
+      if (state === 'building') {
+        terminal.writeError(`index ${name} of ${collection} is still being built\n`);
+        continue;
+      }
+      const found = await withProgress(context, (onProgress) =>
+        byteCollection(client, collection).checkIndex(name, { ...limits, onProgress }),
+      );
+      const faults = found.faults.map(({ key, type }) => ({ type, key: Buffer.from(escapeTsvField(key)).toString() }));
+      const check = { collection, index: name, ...found, faults };
+      await terminal.write(options.json ? `${JSON.stringify(check)}\n` : checkText(check));
+      isWhole &&= faults.length === 0;
+    }
+    if (isWhole) return exitCode.ok;
+    throw new CommandError('an index differs from its collection', exitCode.badData, {
+      hint: 'drop it, and create it again',
+    });
+  });
+
+function checkText(check: IndexCheck & { readonly collection: string; readonly index: string }): string {
+  const { collection, entries, faults, index, indexed, missing, stray } = check;
+  const place = `index ${index} of ${collection}`;
+  if (faults.length === 0) return `${place} is whole: ${grouped(indexed)} of ${counted(entries, 'key')} indexed\n`;
+  const lines = faults.map(({ key, type }) => `  ${type}\t${key}\n`);
+  return `${place} misses ${counted(missing, 'key')}, and has ${counted(stray, 'stray row')}\n${lines.join('')}`;
+}
+
+function printEntries(context: CommandContext, args: LookupArguments): Promise<number> {
+  const { limit, reverse } = args;
+  const [prefix, start, end] = [args.fields, args.start, args.end].map((texts) => texts?.map(fieldOfText));
+  return withClient(context, (client, limits) => {
+    const entries = byteCollection(client, args.in).by(args.name).scan({ prefix, start, end, limit, reverse }, limits);
+    return printPages(context, args, pairPages(entries));
+  });
+}
+
+async function indexesIn(client: Client, args: InCollection, limits: Limits): Promise<Listed[]> {
+  const listed: Listed[] = [];
+  for (const collection of args.in === undefined ? await client.collections(limits) : [args.in]) {
+    for (const index of await client.collection(collection).indexes(limits)) listed.push({ collection, ...index });
+  }
+  return listed;
+}
+
+function withClient<T>(context: CommandContext, work: (client: Client, limits: Limits) => Promise<T>): Promise<T> {
+  const limits = { signal: context.interrupt, timeoutMs: context.options.timeoutMs };
+  return withConnection(context, async (connection) => work(await connection.transactions(), limits));
+}
+
+async function withProgress<T>(
+  context: CommandContext,
+  work: (onProgress: (progress: IndexProgress) => void) => Promise<T>,
+): Promise<T> {
+  let last: IndexProgress | undefined;
+  // The bar measures its fraction in bytes, for which entries stand here.
+  using _display = new ProgressDisplay(context, () => ({
+    records: last?.done ?? 0,
+    bytes: last?.done ?? 0,
+    totalBytes: last?.total,
+  }));
+  return await work((progress) => {
+    last = progress;
+  });
+}

@@ -1,0 +1,49 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { CommandBench } from '../run-command.ts';
+import { openMemoryTransactions } from '../transaction/memory-transactions.ts';
+
+test('the commands create, keep, read, check and drop an index', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  const run = async (line: string, code = 0): Promise<string> => {
+    bench.clear();
+    expect(await bench.run(...line.split(' '), '--in', 'users'), bench.terminal.errors).toBe(code);
+    return bench.terminal.output + bench.terminal.errors;
+  };
+  await run('put ada {"zip":"7","age":36}');
+  await run('put bob {"zip":"7","age":9}');
+  expect(await run('index create zip --on zip --unique', 73)).toContain("the keys 'ada' and 'bob' would both have '7'");
+  expect(await run('index create place --on zip,age --unique')).toBe('index place of users is ready\n');
+  expect(await run('put cy {"zip":"7","age":9}', 73)).toContain("index 'place'");
+  expect(await run('index list')).toMatch(/users.+place.+zip, age.+yes.+ready/);
+  expect(await run('index get place "7" 36')).toBe('ada\t{"zip":"7","age":36}\n');
+  expect(await run('index get place 7', 1)).toContain(`write '"7"'`);
+  expect(await run('index scan place --keys-only')).toBe('bob\nada\n');
+  expect(await run('index scan place --start "7" --start 10 --keys-only')).toBe('ada\n');
+  expect(await run('index check')).toBe('index place of users is whole: 2 of 2 keys indexed\n');
+  await run('index drop place');
+  await run('index drop place', 1);
+  await run('index check place', 1);
+});
+
+test('load names the one line that a unique index refuses, and skips no other', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  const directory = await mkdtemp(join(tmpdir(), 'flotilla-load-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, 'users.tsv');
+  const lines = Array.from({ length: 40 }, (_, at) => `u${at + 1}\t{"email":"e${at === 29 ? 1 : at + 1}"}\n`);
+  await writeFile(file, lines.join(''));
+  await bench.run('index', 'create', 'email', '--on', 'email', '--unique', '--in', 'users');
+  expect(await bench.run('load', file, '--in', 'users')).toBe(65);
+  expect(bench.terminal.errors).toContain("line 30: index 'email'");
+  expect(await bench.run('load', file, '--in', 'users', '--skip-bad', '--restart')).toBe(0);
+  expect(await transactions.client.collection('users').count()).toBe(39);
+});

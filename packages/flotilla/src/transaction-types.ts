@@ -1,0 +1,11 @@
+// The types of what a database's `transaction`, `begin` and `snapshot` give, for programs that pass them to functions of their own.
+import type * as transactions from '@flotilla/transaction';
+
+/** What the function of `db.transaction` gets. A transaction from `db.begin` is one too. */
+export type Transaction<Data = string> = transactions.TransactionBody<Data> & transactions.WholeCollectionCalls;
+
+/** What `db.begin` gives: a transaction with `commit` and `rollback`. */
+export type ManualTransaction<Data = string> = transactions.Transaction<Data> & transactions.WholeCollectionCalls;
+
+/** What `db.snapshot` gives. */
+export type Snapshot<Data = string> = transactions.Snapshot<Data>;

@@ -1,0 +1,79 @@
+import { existsSync } from 'node:fs';
+import { readdir, rm, stat } from 'node:fs/promises';
+import { join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { expect, test } from 'vitest';
+import { open } from '../src/index.ts';
+import { closedAfterTest, temporaryDirectory } from './databases.ts';
+
+// Handles in one process reach each other over the socket as processes do. The installed package's test kills a holder.
+
+const share = async (directory: string) => closedAfterTest(await open(directory, { shared: true, timeoutMs: 60_000 }));
+
+test('calls, watches and locks go on when the holder of a directory with a long path closes', async () => {
+  const directory = join(await temporaryDirectory(), 'long'.repeat(40));
+  const holder = await share(directory);
+  const [one, other] = await Promise.all([share(directory), share(directory)]);
+  if (process.platform !== 'win32') expect((await stat(join(directory, 'shared.sock'))).mode & 0o777).toBe(0o600);
+  const lock = await one.locks.acquire('job', { ttlMs: 60_000 });
+  const waiting = other.locks.acquire('job', { timeoutMs: 60_000 });
+  const watch = other.collection('hits').watch();
+  await watch.next();
+  await holder.collection('hits').increment('n');
+  let closing: Promise<void> | undefined;
+  // A raw put cannot be repeated, so each of these would fail if the holder left it unanswered.
+  const writers = [one, one, other, other].map(async (db, writer) => {
+    for (let at = 0; at < 20; at += 1) {
+      if (at === 5) closing ??= holder.close();
+      await Promise.all([db.put(`${writer}/${at}`, 'x'), db.collection('hits').increment('n')]);
+    }
+  });
+  await Promise.all(writers);
+  await closing;
+  for (let count = 1; count <= 81; count += 1) expect((await watch.next()).value).toMatchObject({ value: count });
+  expect(lock.isHeld).toBe(true);
+  await lock.release();
+  expect((await waiting).fencingToken).toBeGreaterThan(lock.fencingToken);
+  for (const [at, db] of [one, other].entries()) {
+    expect((await db.backup(join(directory, `../${at}.backup`))).pairs).toBeGreaterThan(80);
+  }
+  await Promise.all([one.close(), other.close()]);
+  expect((await readdir(directory)).filter((name) => name.startsWith('shared'))).toEqual([]);
+});
+
+test('of two that start at once one holds the directory, and an opener without the option is told of it', async () => {
+  const directory = join(await temporaryDirectory(), 'new');
+  const [one, other] = await Promise.all([share(directory), share(directory)]);
+  await one.transaction(async (tx) => tx.in(other.collection('keys')).put('a', 1));
+  expect(await other.collection('keys').get('a')).toBe(1);
+  const locked = { code: 'engineLocked', message: expect.stringContaining('{ shared: true }') };
+  await expect(open(directory)).rejects.toMatchObject(locked);
+  await Promise.all([one.close(), other.close()]);
+  closedAfterTest(await open(directory));
+  await expect(open(directory, { shared: true, timeoutMs: 50 })).rejects.toMatchObject(locked);
+  await expect(open(undefined, { shared: true })).rejects.toThrow('shared needs a directory');
+});
+
+test.skipIf(process.platform === 'win32')(
+  'a guest does not go on with an empty database where the directory was',
+  async () => {
+    const directory = await temporaryDirectory();
+    const [holder, guest] = [await share(directory), await share(directory)];
+    await rm(directory, { recursive: true });
+    await holder.close().catch(() => {});
+    await expect(guest.get('a', { timeoutMs: 100 })).rejects.toThrow();
+    expect(existsSync(directory)).toBe(false);
+  },
+);
+
+test("a directory may be a file: URL, and ':memory:' is none", async () => {
+  const directory = join(await temporaryDirectory(), 'a b');
+  const url = pathToFileURL(directory);
+  for (const [at, name] of [url, url.href, `file:${relative('.', directory)}`].entries()) {
+    await using db = await open(name);
+    expect(await db.collection('runs').increment('n')).toBe(at + 1);
+  }
+  await (await open(':memory:')).close();
+  expect(existsSync(':memory:')).toBe(false);
+  await expect(open('')).rejects.toThrow('the directory is empty');
+});
