@@ -99,7 +99,7 @@ function tableOfHelp(help: string): CommandTable {
     help.matchAll(/^ +(--[\w-]+)(?:( <)|=(\S+))?/gm),
     ([, flag = '', placeholder, onlyValue]): OptionEntry => ({
       flags: [flag],
-      value: placeholder === undefined ? 'optional' : 'required',
+      value: placeholder === undefined && /^(true|false|)$/.test(onlyValue ?? '') ? 'optional' : 'required',
       isMandatory: false,
       choices: onlyValue === undefined ? undefined : [onlyValue],
       variable: undefined,

@@ -10,7 +10,7 @@ import { type CertificateFiles, hashOfKey, withCertificates } from '@flotilla/se
 import { openClient } from '@flotilla/security/grpc';
 import { findFreePorts, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { programs } from '../src/programs.ts';
 
 // One node with certificates, which has the scheduler inside and serves everything, and users of whom some may do something.
@@ -328,3 +328,20 @@ test.skipIf(spawnSync('etcdctl', ['version']).status !== 0)(
     expect(await output('role', 'list')).toMatch(/kv.*read.*coordination.*k\/…/);
   },
 );
+
+test('root restores a backup into a new cluster that has certificates', async () => {
+  const file = join(directory, 'whole.backup');
+  await output('put', 'ada', '1', '--in', 'users');
+  expect((await flotilla('backup', file)).code).toBe(0);
+  const [listen, http] = (await findFreePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+  const successor = new ProcessUnderTest('successor', [
+    ...[programs.node, '--certs', certs(), '--data-dir', join(directory, 'successor')],
+    ...['--listen', listen, '--http', http],
+  ]);
+  onTestFinished(async () => void (await successor.stop('SIGKILL')));
+  const there = (...args: readonly string[]) => flotilla('--scheduler', listen, ...args);
+  await waitUntil('the new node serves', async () => (await there('scan')).code === 0);
+  const { code, errors } = await there('restore', file);
+  expect(code, errors).toBe(0);
+  expect((await there('get', 'ada', '--in', 'users')).output.toString()).toBe('1');
+});

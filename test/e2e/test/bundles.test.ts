@@ -52,7 +52,7 @@ test('open, a put and close load few modules, and only the libraries of storage'
     'sorted-btree',
   ]);
   expect(modules).toBeLessThanOrEqual(88);
-  expect(bytes).toBeLessThanOrEqual(3_800_000);
+  expect(bytes).toBeLessThanOrEqual(4_000_000);
 });
 
 test('connect, a get and close load neither gRPC nor the engine', async () => {
@@ -68,7 +68,7 @@ test('connect, a get and close load neither gRPC nor the engine', async () => {
   const { bytes, modules, packages } = await run(`performance.now = () => 0;${program}`);
   expect(packages).toEqual(['flotilla', 'rxjs']);
   expect(modules).toBeLessThanOrEqual(50);
-  expect(bytes).toBeLessThanOrEqual(2_100_000);
+  expect(bytes).toBeLessThanOrEqual(2_250_000);
 });
 
 test('the package loads its server and prints logs without fastify and pino-pretty being installed', async () => {
@@ -130,4 +130,11 @@ test('a library without a licence file has the terms that its README names', asy
   const notices = await readFile(join(project, 'node_modules/flotilla/dist/libraries/LICENSES.txt'), 'utf8');
   const notice = notices.split(/^===== /m).find((each) => each.startsWith('abstract-logging '));
   expect(notice).toMatch(/James Sumners.*MIT License/s);
+});
+
+test('an entry keeps its default export', async () => {
+  const { output } = await run(`
+    import Store, { FlotillaKeyv } from 'flotilla/keyv';
+    console.log(Store === FlotillaKeyv);`);
+  expect(output).toBe('true\n');
 });

@@ -3,8 +3,9 @@ import { expect, test } from 'vitest';
 import { installedExample } from '../src/installed-example.ts';
 
 test.each([
-  ['sessions', 'logged in: ada\nafter 2000 ms without use: undefined\n'],
-  ['job-queue', 'the former leader is refused: fenced\nload by first\nsail by second\nmoor by second\n'],
+  ['shop', 'eve is refused: duplicate\nrope is sold out\norder 1: rope\nmails waiting: 1\n'],
+  ['sessions', 'logged in: ada\nin the cart: rope\nafter 2000 ms without use: undefined\n'],
+  ['job-queue', 'load: done at attempt 1\nfailed: no wind\nsail: done at attempt 2\n'],
 ])('the example %s does what it says', async (name, said) => {
   const { code, errors, output } = await new ProcessUnderTest(name, [installedExample(name)]).ended;
   expect({ code, errors, output: output.toString() }).toEqual({ code: 0, errors: '', output: said });

@@ -264,7 +264,7 @@ test.each(['alice', 'bob'])(
   async (name) => {
     const user = name === 'alice' ? alice : bob;
     const now = await root.now();
-    const { kvAwaitUnlock: _waits, ...transactional } = flotillapb.Transactions;
+    const { kvAwaitUnlock: _waits, kvReserveKeys: _waitsAlso, ...transactional } = flotillapb.Transactions;
     const { campaign: _waitsToo, ...election } = v3electionpb.Election;
     const services = [
       TinyKv,
@@ -482,6 +482,25 @@ test('a collection is granted apart from other collections and from the other tr
   ];
   expect(await Promise.allSettled(refused)).toMatchObject(refused.map(() => ({ reason: { code: 'rejected' } })));
   for await (const { key } of (await alice.transactions.snapshot()).scan()) expect(key).not.toContain('salaries');
+});
+
+test('a watch of a collection ends when its permission is withdrawn, and the other watches of its client go on', async () => {
+  await flotilla('role grant shop read collection prices');
+  const [orders, prices] = [alice.transactions.collection('orders'), alice.transactions.collection('prices')];
+  await waitUntil('the grant is known', () =>
+    prices.count().then(
+      () => true,
+      () => false,
+    ),
+  );
+  const [kept, withdrawn] = [orders.watch(), prices.watch()];
+  await Promise.all([kept.next(), withdrawn.next()]);
+  const ended = expect(withdrawn.next()).rejects.toMatchObject({ code: 'rejected' });
+  await flotilla('role revoke shop read collection prices');
+  await ended;
+  await orders.put('2', 'hers');
+  expect((await kept.next()).value).toMatchObject({ key: '2' });
+  await kept.return?.();
 });
 
 test("a user's watch ends when the user is removed", async () => {

@@ -26,9 +26,10 @@ const compilerOptions = {
 
 /** What programs print, by the page and the example's place in it. */
 const outputs: Readonly<Record<string, string>> = {
-  'README.md 1': "1042 { ship: 'Endurance' }\n",
+  'README.md 1': 'ada\nwelcome, ada@example.org\n',
   'packages/flotilla/docs/collections.md 1': '1042 Endurance\n',
   'packages/flotilla/docs/collections.md 2': 'rope 2\n',
+  'packages/flotilla/docs/queues.md 1': 'mail to ada@example.org\n',
   'packages/flotilla/docs/getting-started.md 1': '1\n',
   'packages/flotilla/docs/adapters.md 1': 'Endurance { masts: 3 }\n',
   'packages/flotilla/docs/adapters.md 2': '{ wind: 7 }\n',

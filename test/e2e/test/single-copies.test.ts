@@ -94,8 +94,12 @@ test('no thread of any program has two copies of a library whose identity matter
   for (const args of [[program], ...lines.map((line) => [...flotilla, ...line.split(' ')])]) {
     expect(await start(...args).ended).toMatchObject({ code: 0 });
   }
-  for (const entry of [/scheduler-thread/, /region-worker/, /split-check-worker/]) {
-    await awaitThread(cluster.processOf(0)!, entry);
+  await awaitThread(cluster.processOf(0)!, /scheduler-thread/);
+  // A node starts these threads only when it has work for them. Without a database they load their code, and fail.
+  for (const worker of ['region-worker', 'split-check-worker']) {
+    const entry = join(project, 'node_modules/flotilla/dist/raftstore/dist', worker, 'entry.bundle.js');
+    const text = `new (require('node:worker_threads').Worker)(${JSON.stringify(entry)}, { execArgv: [] }).on('error', () => {})`;
+    await awaitThread(start('--eval', text), new RegExp(worker));
   }
 
   const all = threads();

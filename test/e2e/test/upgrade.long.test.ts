@@ -130,6 +130,20 @@ test.for(releases)(
     const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
     await expect.poll(putInCollection, { timeout: minute }).toBe(0);
 
+    if (hasCollections) {
+      const createIndex = async () =>
+        (await flotilla(cluster, 'index', 'create', 'n', '--on', 'n', '--in', 'orders')).code;
+      await expect.poll(createIndex, { timeout: minute }).toBe(0);
+      // A put is a single write, and the deletion of a prefix is a transaction.
+      for (const args of [
+        ['put', 'old/0', '3'],
+        ['delete', '--prefix', 'old/'],
+      ]) {
+        const { errors } = await releasedFlotilla(...args, '--in', 'orders');
+        expect(errors).toContain('collection "orders" has indexes');
+      }
+    }
+
     const { output } = await flotilla(cluster, 'scan');
     expect(output.toString().trim().split('\n')).toEqual(load.lines.sort());
     const limits = await coordinator.configCenter().get('app/limits');

@@ -6,10 +6,12 @@ import { electionMutants } from './mutants/election-mutants.ts';
 import { fileMutants } from './mutants/file-mutants.ts';
 import { healingMutants } from './mutants/healing-mutants.ts';
 import { hostileMutants } from './mutants/hostile-mutants.ts';
+import { indexMutants } from './mutants/index-mutants.ts';
 import { levelMutants } from './mutants/level-mutants.ts';
 import { livenessMutants } from './mutants/liveness-mutants.ts';
 import { logMutants } from './mutants/log-mutants.ts';
 import { memberMutants } from './mutants/member-mutants.ts';
+import { queueMutants } from './mutants/queue-mutants.ts';
 import { readMutants } from './mutants/read-mutants.ts';
 import { recoveryMutants } from './mutants/recovery-mutants.ts';
 import { regionMutants } from './mutants/region-mutants.ts';
@@ -33,6 +35,8 @@ export const mutants: readonly Mutant[] = [
   ...transactionMutants,
   ...collectionMutants,
   ...hostileMutants,
+  ...indexMutants,
+  ...queueMutants,
   ...shortcutMutants,
   ...memberMutants,
   ...clientMutants,

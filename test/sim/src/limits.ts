@@ -13,6 +13,8 @@ interface Choices {
   readonly tiny: readonly number[];
   /** Whether a tiny value multiplies reads or syncs. Slow disks get the default, or no request would end in time. */
   readonly loadsDisk?: true;
+  /** Whether most seeds keep the default, because other values keep the code behind the limit from running. */
+  readonly isRare?: true;
 }
 
 const engine: Record<keyof EngineLimits, Choices> = {
@@ -31,11 +33,12 @@ const raftstore: { readonly [Name in keyof RaftStoreConfig]?: Choices } = {
 const transaction: Record<keyof TransactionLimits, Choices> = {
   knownKeys: { off: 0, tiny: [1, 2, 6] },
   knownLocks: { tiny: [1, 2] },
+  knownKeysPerCommit: { tiny: [1, 2], isRare: true },
   knownWriteBytes: { off: 0, tiny: [128, 256, 512] },
-  listedKeys: { off: 0, tiny: [24, 48] },
-  minKeysPerList: { tiny: [1] },
-  maxKeysPerList: { tiny: [6, 12] },
-  keysPerListedScan: { tiny: [1, 3] },
+  lockedKeys: { off: 0, tiny: [4, 16] },
+  requestsBeforeLockedKeys: { tiny: [1, 3] },
+  savedDeadRanges: { off: 0, tiny: [1, 2] },
+  minKeysPerSavedRange: { tiny: [1] },
   deadRanges: { off: 0, tiny: [2, 4] },
   minKeysPerDeadRange: { tiny: [1] },
   writesBesideScan: { tiny: [0, 2] },
@@ -54,6 +57,12 @@ const transaction: Record<keyof TransactionLimits, Choices> = {
   changesPerRead: { tiny: [1, 2, 4], loadsDisk: true },
   changeBytesPerRead: { tiny: [1, 300], loadsDisk: true },
   locksPerRead: { tiny: [1] },
+  subscriptionBytes: { off: 0, tiny: [1_200, 3_000], isRare: true },
+  feedBytes: { tiny: [100, 600] },
+  allFeedBytes: { tiny: [1_000] },
+  backlogRecords: { tiny: [2, 12] },
+  backlogLogBytes: { off: 0, tiny: [2_000], isRare: true },
+  reservedBytes: { off: 0, tiny: [300] },
   writesPerGroup: { tiny: [1, 2], loadsDisk: true },
   scheduledExpiries: { tiny: [2, 4] },
   expiryMarksPerPage: { tiny: [1, 2], loadsDisk: true },
@@ -88,28 +97,42 @@ export interface DrawnClusterOptions extends TestClusterOptions {
   readonly seed: number;
   /** Whether the cluster runs the machine of coordination. */
   readonly coordinates?: boolean;
+  /** How long the clients work. With it, half of the seeds begin in the former layout of transactions' keys, and convert on the way. */
+  readonly upgradesWithinMs?: number;
 }
 
-/** A cluster with the limits that its seed draws: each is off, tiny or at its default, with equal chances. */
+/** A cluster with the limits that its seed draws: each is off, tiny or at its default, mostly with equal chances. */
 export class DrawnCluster extends TestCluster {
   readonly #limits: string;
 
-  constructor({ coordinates = false, ...options }: DrawnClusterOptions) {
+  constructor({ coordinates = false, upgradesWithinMs = 0, ...options }: DrawnClusterOptions) {
     const isDiskSlow = (options.syncMs?.max ?? 0) > quickSyncMs;
     const draw = (table: Readonly<Record<string, Choices>>) => drawLimits(options.seed, table, isDiskSlow);
     const [engineLimits, transactionLimits, config] = [draw(engine), draw(transaction), draw(raftstore)];
     const machineConfig = coordinates ? draw(coordination) : {};
     const machines = coordinates ? [createCoordinationMachine(machineConfig)] : [];
     const fastPath = fastPaths[createSeededRandom(options.seed).fork('fast path').integer(0, fastPaths.length)];
+    const upgradeMs = Math.floor(
+      upgradesWithinMs * (1.6 * createSeededRandom(options.seed).fork('upgrade').fraction() - 0.8),
+    );
+    const layout = upgradeMs > 0 ? { formerLayoutUntilMs: upgradeMs } : {};
     super({
       ...options,
+      ...layout,
       fastPath,
       engineLimits,
       transactionLimits,
       machines,
       config: { ...options.config, ...config },
     });
-    const drawn = Object.entries({ ...engineLimits, ...config, ...transactionLimits, ...machineConfig, fastPath });
+    const drawn = Object.entries({
+      ...engineLimits,
+      ...config,
+      ...transactionLimits,
+      ...machineConfig,
+      ...layout,
+      fastPath,
+    });
     this.#limits = drawn.map(([name, value]) => `${name} ${value}`).join(', ');
   }
 
@@ -125,10 +148,10 @@ function drawLimits(
   isDiskSlow: boolean,
 ): Record<string, number> {
   const drawn: Record<string, number> = {};
-  for (const [name, { loadsDisk, off, tiny }] of Object.entries(table)) {
+  for (const [name, { isRare, loadsDisk, off, tiny }] of Object.entries(table)) {
     const random = createSeededRandom(seed).fork(`limit ${name}`);
     const kinds = [undefined, tiny[random.integer(0, tiny.length)], ...(off === undefined ? [] : [off])];
-    const value = kinds[random.integer(0, kinds.length)];
+    const value = kinds[random.integer(0, isRare ? 3 * kinds.length : kinds.length)];
     if (value !== undefined && !(loadsDisk && isDiskSlow)) drawn[name] = value;
   }
   return drawn;

@@ -54,6 +54,10 @@ export const profiles: Readonly<Record<string, readonly Disturbance[]>> = {
   collections: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** The same beside a user of another collection, who sends arbitrary values. */
   hostile: ['transfers'],
+  /** A collection whose indexes are built and dropped beside its writers. */
+  indexes: ['transfers'],
+  /** A queue whose workers die, stand still and have wrong clocks, while its regions split, merge and move. */
+  queues: ['transfers', 'crashes', 'partitions', 'clientLoss'],
   /** Faults of links and processors that freeze as they are, beside which a majority has to serve. */
   liveness: [],
   /** The scheduler with its balancing, over stores that are only as real as it sees them. It has faults of its own. */
@@ -140,7 +144,6 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
   return {
     ...defaultRaftStoreConfig,
     tickIntervalMs: scaled(100),
-    maxLeaderlessWaitMs: scaled(700),
     regionHeartbeatIntervalMs: scaled(1_000),
     storeHeartbeatIntervalMs: scaled(5_000),
     logGcIntervalMs: scaled(random.integer(500, 3_000)),
@@ -168,6 +171,7 @@ function drawConfig(random: Random, active: ReadonlySet<Disturbance>, timeScale:
     ...(active.has('splits')
       ? {
           splitCheckIntervalMs: scaled(1_000),
+          measuresLazily: random.fork('measuring').fraction() < 0.25,
           regionMaxBytes: splitBytes,
           regionSplitBytes: Math.ceil(splitBytes * 0.7),
         }

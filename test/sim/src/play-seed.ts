@@ -3,10 +3,12 @@ import { simulateBalancing } from './balancing/balancing-simulation.ts';
 import { drawCollectionsPlan, simulateCollections } from './collections/collection-simulation.ts';
 import { drawHealingPlan, simulateHealing } from './healing/healing-simulation.ts';
 import { drawHostilePlan, simulateHostile } from './hostile/hostile-simulation.ts';
+import { drawIndexesPlan, simulateIndexes } from './indexes/index-simulation.ts';
 import { firstActionOf, simulateLife } from './life/life-simulation.ts';
 import { simulateLiveness } from './liveness/liveness-simulation.ts';
 import { simulateMembers } from './members-simulation.ts';
 import { describePlan, drawPlan } from './plan.ts';
+import { drawQueuesPlan, simulateQueues } from './queues/queue-simulation.ts';
 import { setbackOf, simulateRecovery } from './recovery/recovery-simulation.ts';
 import { simulateScheduling } from './scheduling-simulation.ts';
 import { type SimulationOutcome, simulate } from './simulation.ts';
@@ -33,8 +35,14 @@ const healingProfile = 'healing';
 /** The profile whose seeds play the clients of a collection. */
 const collectionsProfile = 'collections';
 
+/** The profile whose seeds build and drop indexes. */
+const indexesProfile = 'indexes';
+
 /** The profile whose seeds play a user who sends arbitrary values. */
 const hostileProfile = 'hostile';
+
+/** The profile whose seeds play the producers and workers of a queue. */
+const queuesProfile = 'queues';
 
 /** The profile whose seeds play an operator's actions. */
 const lifeProfile = 'life';
@@ -57,7 +65,9 @@ export function describeSeed(seed: number, profile: string): string {
   if (profile === recoveryProfile) return setbackOf(seed).description;
   if (profile === healingProfile) return describePlan(drawHealingPlan(seed));
   if (profile === collectionsProfile) return describePlan(drawCollectionsPlan(seed));
+  if (profile === indexesProfile) return describePlan(drawIndexesPlan(seed));
   if (profile === hostileProfile) return describePlan(drawHostilePlan(seed));
+  if (profile === queuesProfile) return describePlan(drawQueuesPlan(seed));
   const plan = describePlan(profile === balancingProfile ? drawBalancingPlan(seed) : drawPlan(seed, profile));
   return addsTurnover(seed, profile) ? `${plan}; then in another cluster ${describeTurnover(seed)}` : plan;
 }
@@ -71,7 +81,9 @@ export async function playSeed(seed: number, profile: string, keepsHistory = fal
   if (profile === recoveryProfile) return simulateRecovery(seed);
   if (profile === healingProfile) return simulateHealing(seed, keepsHistory);
   if (profile === collectionsProfile) return simulateCollections(seed, keepsHistory);
+  if (profile === indexesProfile) return simulateIndexes(seed);
   if (profile === hostileProfile) return simulateHostile(seed, keepsHistory);
+  if (profile === queuesProfile) return simulateQueues(seed);
   if (profile === membersProfile) return simulateMembers(seed);
   if (profile === schedulingProfile) return simulateScheduling(seed);
   const outcome = await simulate(drawPlan(seed, profile), { keepsHistory });

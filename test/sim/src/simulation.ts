@@ -1,4 +1,4 @@
-import { isForTransactions, splitEntryKey } from '@flotilla/region';
+import { isEntryKey, isForTransactions, splitEntryKey } from '@flotilla/region';
 import {
   awaitEqualReplicas,
   ClusterObserver,
@@ -17,7 +17,7 @@ import {
   type TestNode,
   type Verdict,
 } from '@flotilla/test-harness';
-import { TransactionError, userKeyOf, type WholeTransactionClient } from '@flotilla/transaction';
+import { queueCollectionPrefix, TransactionError, userKeyOf, type WholeTransactionClient } from '@flotilla/transaction';
 import type { Ambushes } from './ambushes.ts';
 import { bank } from './bank.ts';
 import { createFaultContext } from './create-fault-context.ts';
@@ -129,7 +129,7 @@ class Simulation {
   static async create(plan: SimulationPlan): Promise<Simulation> {
     const { seed, config, sweepsExpiredKeys, syncMs } = plan;
     const options = { seed, config, sweepsExpiredKeys, syncMs, marksDatabases: true, slowReads: true };
-    return new Simulation(plan, new DrawnCluster(options));
+    return new Simulation(plan, new DrawnCluster({ ...options, upgradesWithinMs: plan.busyMs }));
   }
 
   outcome(message: string | undefined, keepsHistory: boolean, added: HistoryRecorder | undefined): SimulationOutcome {
@@ -250,12 +250,16 @@ class Simulation {
     while (!this.#isOver) {
       await this.#cluster.clock.timers.sleep(100 * this.#plan.timeScale);
       this.#require(this.#messages.verdict());
-      for (const node of this.#cluster.nodes) {
-        if (node.fatal === undefined || this.#excused.has(node)) continue;
-        const { message, cause } = node.fatal;
-        const reason = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-        throw new ViolationError(`${node.name} stopped: ${message}: ${reason}`);
-      }
+      this.#requireNoStop();
+    }
+  }
+
+  #requireNoStop(): void {
+    for (const node of this.#cluster.nodes) {
+      if (node.fatal === undefined || this.#excused.has(node)) continue;
+      const { message, cause } = node.fatal;
+      const reason = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+      throw new ViolationError(`${node.name} stopped: ${message}: ${reason}`);
     }
   }
 
@@ -276,10 +280,13 @@ class Simulation {
     const probes = starts.map(async (start) => {
       // Raw calls do not reach the keys of transactions. A region may also begin at the record of a safe point.
       const userKey = userKeyOf(start) ?? (isForTransactions(start) ? start.subarray(1) : undefined);
+      // No client chooses the keys of an index. The profile that has indexes reads them to their end.
+      if (userKey !== undefined && isEntryKey(userKey) && splitEntryKey(userKey) === undefined) return;
       const key = Buffer.concat([userKey ?? start, Buffer.from(probeSuffix)]);
       const value = Buffer.from('here');
       const put = userKey === undefined ? client.raw.put(key, value) : putForCertain(transactions, key, value);
       await put.catch((error: Error) => {
+        this.#requireNoStop();
         throw new ViolationError(
           `no progress within ${electionsToProgress} election timeouts: region at ${start}: ${error.message}`,
         );
@@ -343,6 +350,11 @@ async function putForCertain(
     try {
       const entry = splitEntryKey(key);
       if (entry === undefined) await transactions.transaction(async (transaction) => transaction.put(key, value));
+      // A queue would take a foreign key for a job. A batch writes even the deletion of an absent key.
+      else if (entry.name.startsWith(queueCollectionPrefix))
+        await transactions
+          .collection(entry.name, { keys: 'bytes' })
+          .batch([{ type: 'delete', key: entry.key }], { timeoutMs: 600_000 });
       else
         await transactions
           .collection(entry.name, { keys: 'bytes', values: 'bytes' })

@@ -2,7 +2,7 @@ import type { AttemptOutcome, StoreChannels } from '@flotilla/client';
 import { type kvrpcpb, type MethodDefinition, tinykvpb } from '@flotilla/protocol';
 import type { Random, SimulatedRuntime } from '@flotilla/runtime';
 import type { TestCluster } from '@flotilla/test-harness';
-import type { WholeTransactionClient } from '@flotilla/transaction';
+import type { IndexingClient, QueueCalls } from '@flotilla/transaction';
 import type { TxnAnswers } from './txn-answers.ts';
 
 /** The surroundings of a client's process. */
@@ -17,9 +17,11 @@ export interface LifeOptions {
  * for longer than its locks live; and some of its requests to lock keys come late, or once more.
  */
 export class Life {
-  readonly client: WholeTransactionClient<Uint8Array>;
+  readonly client: IndexingClient<Uint8Array> & QueueCalls;
   readonly died: Promise<void>;
-  readonly #runtime: SimulatedRuntime;
+  readonly runtime: SimulatedRuntime;
+  /** Whether the process stands still now and then. */
+  mayStandStill = true;
   readonly #cluster: TestCluster;
   readonly #random: Random;
   readonly #answers: TxnAnswers;
@@ -31,13 +33,13 @@ export class Life {
     this.#answers = answers;
     this.#cluster = cluster;
     this.#random = cluster.world.random.fork(name);
-    this.#runtime = cluster.world.createRuntime(name);
+    this.runtime = cluster.world.createRuntime(name);
     this.#lockTtlMs = 3_000 * timeScale;
     this.died = new Promise((resolve) => {
       this.#die = resolve;
     });
     this.client = cluster.createTransactionClient(name, {
-      runtime: this.#runtime,
+      runtime: this.runtime,
       through: (channels) => this.#mortal(channels),
       routing: { attemptTimeoutMs: 1_000 * timeScale, retryMaxMs: 100 * timeScale },
       config: {
@@ -48,16 +50,25 @@ export class Life {
         holdAfterMs: 30_000 * timeScale,
         lockAheadAfter: this.#random.integer(1, 4),
         scanPagePairs: this.#random.fraction() < 0.5 ? this.#random.integer(1, 4) : 1_024,
+        scanAheadAfterPairs: 1,
         // Each way to commit has its turn.
         onePhaseCommit: this.#random.fraction() < 0.5,
         maxAsyncCommitKeys: this.#random.fraction() < 0.5 ? 0 : 256,
+        // The few transactions of a life would never count as contended.
+        reserveAtConflictPercent: this.#random.fraction() < 0.5 ? 0 : undefined,
       },
     });
   }
 
   /** Dies with one of the next messages: before it leaves, or when its answer comes. */
   dieAfter(messages: number): void {
-    this.#messagesLeft = messages;
+    if (this.#messagesLeft > 0) this.#messagesLeft = messages;
+  }
+
+  die(): void {
+    this.#messagesLeft = 0;
+    this.runtime.halt();
+    this.#die();
   }
 
   #mortal(inner: StoreChannels): StoreChannels {
@@ -95,7 +106,13 @@ export class Life {
         // Connections duplicate nothing: a refused request can take effect later only if its sender has not heard the refusal.
         return hasCopy && !isAccepted(outcome) ? { type: 'broken', cause: new Error('the answer is lost') } : outcome;
       },
-      stream: (storeId, method, request) => inner.stream(storeId, method, request),
+      stream: (storeId, method, request) => {
+        const stream = inner.stream(storeId, method, request);
+        // The system ends the connections of a dead process.
+        void this.died.then(() => stream.close());
+        const next = () => stream.next().then((event) => (this.#messagesLeft > 0 ? event : never));
+        return { next, close: () => stream.close() };
+      },
       doubt: (storeId) => inner.doubt(storeId),
       close: () => inner.close(),
     };
@@ -105,13 +122,12 @@ export class Life {
   #step(): boolean {
     this.#messagesLeft -= 1;
     if (this.#messagesLeft <= 0) {
-      this.#runtime.halt();
-      this.#die();
+      this.die();
       return false;
     }
-    if (this.#random.fraction() < 0.002) {
-      this.#runtime.pause();
-      this.#cluster.clock.timers.after(this.#lockTtlMs * (1 + this.#random.fraction()), () => this.#runtime.resume());
+    if (this.#random.fraction() < 0.002 && this.mayStandStill) {
+      this.runtime.pause();
+      this.#cluster.clock.timers.after(this.#lockTtlMs * (1 + this.#random.fraction()), () => this.runtime.resume());
     }
     return true;
   }

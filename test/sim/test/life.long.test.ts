@@ -21,5 +21,21 @@ test('one seed gives one life', async () => {
 });
 
 test('timestamps rise over repeated losses, although the last survivor has no member of the scheduler', async () => {
-  expect((await simulateLife(174)).failure).toBeUndefined();
+  const driver = new SimulatedDriver(1);
+  const timestampMs = async () => (await driver.scheduler.call(({ timestamps }) => timestamps.allocate(1))).physical;
+  const loseAllBut = async (survivor: number): Promise<void> => {
+    await driver.stop([0, 1, 2, 3], 'kill');
+    await driver.recover([survivor]);
+    await driver.start([survivor], [survivor]);
+  };
+  const live = async (): Promise<void> => {
+    await driver.start([0], [0]);
+    await loseAllBut(0);
+    await loseAllBut(0);
+    for (const place of [1, 2, 3]) await driver.start([place], [0]);
+    const before = await timestampMs();
+    await loseAllBut(3);
+    expect(await timestampMs()).toBeGreaterThan(before);
+  };
+  await driver.cluster.run(live(), 600_000);
 });

@@ -6,10 +6,12 @@ import { runDiscoverySuite } from './discovery/suite.ts';
 import { runEmbeddedSuite } from './embedded/suite.ts';
 import { runEtcdSuite } from './etcd/suite.ts';
 import { runFreshSuite } from './fresh/suite.ts';
+import { runIdleSuite } from './idle/suite.ts';
 import { runIdleRegionsSuite } from './idle-regions/suite.ts';
 import { runLargeSuite } from './large/suite.ts';
 import { runOverviewSuite } from './overview/suite.ts';
 import { runPausesSuite } from './pauses/suite.ts';
+import { runQueueSuite } from './queue/suite.ts';
 import { runRaftSuite } from './raft/suite.ts';
 import { runSchedulerSuite } from './scheduler/suite.ts';
 import { runTransactionsSuite } from './transactions/suite.ts';
@@ -27,10 +29,12 @@ export const suites: ReadonlyMap<string, Suite> = new Map<string, Suite>([
   ['etcd', runEtcdSuite],
   ['discovery', runDiscoverySuite],
   ['fresh', runFreshSuite],
+  ['idle', runIdleSuite],
   ['idle-regions', runIdleRegionsSuite],
   ['large', runLargeSuite],
   ['overview', runOverviewSuite],
   ['pauses', runPausesSuite],
+  ['queue', runQueueSuite],
   ['raft', runRaftSuite],
   ['transactions', runTransactionsSuite],
   ['scheduler', runSchedulerSuite],

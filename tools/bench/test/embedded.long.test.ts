@@ -5,9 +5,10 @@ it('measures every row, and judges those that have a peer', async () => {
   const lines: string[] = [];
   await runEmbeddedSuite(
     (line) => lines.push(line),
-    ['--rounds', '1', '--ms', '10', '--keys', '500', '--peers', 'none'],
+    ['--rounds', '1', '--ms', '10', '--keys', '500', '--sizes', '60,30', '--peers', 'none'],
   );
   expect(lines.filter((line) => /: Flotilla \d+\/s, collection \d+\/s/.test(line))).toHaveLength(6);
+  expect(lines.filter((line) => /× the CPU at the smallest size; the goal/.test(line))).toHaveLength(7);
   expect(lines.filter((line) => /\d × classic-level; the goal of [\d.]+ is (met|missed)$/.test(line))).toHaveLength(8);
 });
 

@@ -94,11 +94,11 @@ function houseRules() {
 }
 
 /** Runs a program of `test/chaos` and returns the numbers of its last line. Its exit code 69 says that this machine lacks what it needs. */
-function harm(name, program, ...args) {
+async function harm(name, program, ...args) {
   const summary = join(root, '.reports', `${name}.json`);
   rmSync(summary, { force: true });
   const main = join(root, 'test', 'chaos', 'dist', program);
-  const { status } = runToEnd(process.execPath, [main, ...args, '--summary-file', summary]);
+  const status = await runBeside(process.execPath, [main, ...args, '--summary-file', summary]);
   if (status === 69) return { passed: 0, failed: 0, skipped: 1 };
   return existsSync(summary) ? JSON.parse(readFileSync(summary, 'utf8')) : { passed: 0, failed: 1 };
 }
@@ -114,6 +114,14 @@ function partitions() {
   return harm('partitions', 'main.js', 'partitions', '--tls', '--without-etcd', ...faults);
 }
 
+async function mainJobOnOtherNodes() {
+  for (const node of otherNodes) {
+    const { stdout, error } = runToEnd(node, ['--version'], { quiet: true });
+    if (error === undefined) await step(`main job on Node ${stdout.trim()}`, () => mainJob(node));
+    else await step('main job on another Node', () => ({ ...single(false), failures: [error.message] }));
+  }
+}
+
 async function quickTests() {
   const projects = projectsWith('test').filter(hasQuickTests);
   const isSimulation = ({ name }) => name === '@flotilla/sim';
@@ -121,15 +129,18 @@ async function quickTests() {
   const longest = async () => {
     await step('simulation', () => unitTests(projects.filter(isSimulation)));
     await step('main job', () => mainJob(process.execPath));
+    await mainJobOnOtherNodes();
   };
   await Promise.all([step('unit tests', () => unitTests(projects.filter((each) => !isSimulation(each)))), longest()]);
 }
 
 async function thoroughTests() {
-  // Side by side: end-to-end tests mostly wait, and the others mostly compute.
+  // Side by side: tests of whole programs often wait, and the others mostly compute.
   const endToEnd = async () => {
     await step('end-to-end tests', () => tests('e2e'));
     await step('examples in the docs', () => tests('e2e-docs'));
+    await mainJobOnOtherNodes();
+    await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
   };
   await Promise.all([step('unit and simulation tests', unitTests), endToEnd()]);
   // One after the other, since `npm start` replaces the built files.
@@ -142,7 +153,6 @@ async function thoroughTests() {
     await step('partitions', partitions);
     await step('a busy machine', () => harm('busy', 'main.js', 'busy', '--loops', '20', '--seconds', '8'));
   }
-  await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
 }
 
 setUp();
@@ -152,13 +162,6 @@ const isSound =
   (await step('build', async () => single((await nx('build')) === 0))) &&
   (await step('types', () => single(checkTypes()))) &&
   (await step('house rules', houseRules));
-if (isSound) {
-  await (isThorough ? thoroughTests() : quickTests());
-  for (const node of otherNodes) {
-    const { stdout, error } = runToEnd(node, ['--version'], { quiet: true });
-    if (error === undefined) await step(`main job on Node ${stdout.trim()}`, () => mainJob(node));
-    else await step('main job on another Node', () => ({ ...single(false), failures: [error.message] }));
-  }
-}
+if (isSound) await (isThorough ? thoroughTests() : quickTests());
 process.stdout.write(summaryOf(steps));
 process.exitCode = steps.every(({ failed }) => failed === 0) ? 0 : 1;

@@ -9,15 +9,18 @@ const forbidden: readonly (readonly [RegExp, string])[] = [
 
 /**
  * The files that may use real time, randomness and the process directly. Among them, the simulated world lets real promises settle between
- * its events, and threads that share a database have to notice each other's end.
+ * its events, and threads that share a database have to notice each other's end. The holder of a shared directory hands it over when
+ * its process has nothing left to do.
  */
 const edges = [
   'packages/runtime/src/system-timers.ts',
+  'packages/runtime/src/real-timers.ts',
   'packages/runtime/src/clock.ts',
   'packages/runtime/src/durable-files.ts',
   'packages/runtime/src/system-runtime.ts',
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',
+  'packages/flotilla/src/shared/shared-directory.ts',
 ];
 
 /** Seams: packages reach time, randomness and the process only through injected dependencies. */

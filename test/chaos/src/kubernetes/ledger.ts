@@ -11,6 +11,14 @@ interface List {
   readonly items: readonly Entry[];
 }
 
+/** What the writer has felt. */
+export interface Disturbance {
+  /** The errors of its calls. */
+  readonly failures: string[];
+  /** The longest time for a write and the list after it. */
+  slowestMs: number;
+}
+
 const path = '/api/v1/namespaces/default/configmaps';
 const pauseMs = 50;
 
@@ -21,6 +29,7 @@ export class Ledger {
   readonly #watched: string[] = [];
   readonly #faults: string[] = [];
   readonly #writing: Promise<void>;
+  #disturbance: Disturbance = { failures: [], slowestMs: 0 };
   #isWriting = true;
   #isWatching = true;
 
@@ -37,6 +46,13 @@ export class Ledger {
   /** Writes that were acknowledged so far. */
   get length(): number {
     return this.#acknowledged.length;
+  }
+
+  /** What the writer has felt since this was last called. */
+  takeDisturbance(): Disturbance {
+    const taken = this.#disturbance;
+    this.#disturbance = { failures: [], slowestMs: 0 };
+    return taken;
   }
 
   /** Stops, and returns everything that was wrong. */
@@ -57,6 +73,7 @@ export class Ledger {
   async #write(): Promise<void> {
     for (let count = 0; this.#isWriting; count += 1) {
       const name = `entry-${count}`;
+      const startMs = performance.now();
       try {
         await this.#plane.call('POST', path, {
           metadata: { name, labels: { name } },
@@ -66,9 +83,11 @@ export class Ledger {
         // The API server answers this from its cache, once the store's progress shows that the cache is current.
         const { items } = await this.#plane.call<List>('GET', `${path}?labelSelector=name%3D${name}`);
         if (items.length !== 1) this.#faults.push(`a list after the creation of ${name} lacks it`);
-      } catch {
+      } catch (error) {
         // A call may fail while there is no leader, and may have taken effect all the same.
+        this.#disturbance.failures.push((error as Error).message);
       }
+      this.#disturbance.slowestMs = Math.max(this.#disturbance.slowestMs, performance.now() - startMs);
       await sleep(pauseMs);
     }
   }

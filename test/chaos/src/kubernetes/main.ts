@@ -15,10 +15,10 @@ import { awaitRollout, beginRollout, prepareRollouts } from './rollout.ts';
 
 const usage = `usage: npm run soak:kubernetes -- [option ...]
 
-Runs Kubernetes' control plane on three nodes, rolls a deployment out again and again, and kills the leader during each rollout. The last
-line is "N passed, M failed".
+Runs Kubernetes' control plane on three nodes, rolls a deployment out again and again, and kills the leader during each rollout. During a last
+rollout it restarts the nodes one after another. The last line is "N passed, M failed".
 
-  --rounds N   the number of rollouts (5)
+  --rounds N   the number of rollouts with a kill (5)
   --seed S     decides the moments of the kills (a new one, which is printed)
   --bin PATH   the directory of ${components.join(', ')} (found on the PATH)
   --lease S    seconds of the components' leases; a busy machine needs more than Kubernetes' default (15)
@@ -42,7 +42,7 @@ function readOptions() {
     if (binDirectory === undefined) throw new Error(`needs ${components.join(', ')} in one directory`);
     const seed = wholeNumber('--seed', values.seed, 0) ?? randomInt(2 ** 31);
     const leaseSeconds = wholeNumber('--lease', values.lease, 5) ?? 15;
-    return { binDirectory, leaseSeconds, seed, rounds: wholeNumber('--rounds', values.rounds, 1) ?? 5 };
+    return { binDirectory, leaseSeconds, seed, rounds: wholeNumber('--rounds', values.rounds, 0) ?? 5 };
   } catch (error) {
     process.stderr.write(`soak:kubernetes: ${(error as Error).message} (--help lists the options)\n`);
     return process.exit(64);
@@ -76,6 +76,7 @@ async function soak(
     );
     await members.run(killed);
   }
+  await restartAll({ ledger, members, plane }, rounds + 1, pass);
   const faults = await ledger.close();
   if (faults.length > 0) throw new Error(faults.slice(0, 20).join('\n'));
   pass(`each of ${ledger.length} acknowledged writes is stored, was listed at once, and was watched once and in order`);
@@ -84,6 +85,27 @@ async function soak(
   if (!(await members.areAlike())) throw new Error('the members have different histories');
   pass('no component has lost its lease, and the members have the same history');
   await members.close();
+}
+
+/** A rolling restart during a rollout. */
+async function restartAll(
+  { ledger, members, plane }: { readonly ledger: Ledger; readonly members: Members; readonly plane: ControlPlane },
+  round: number,
+  pass: (what: string) => void,
+): Promise<void> {
+  await beginRollout(plane, round);
+  ledger.takeDisturbance();
+  for (const position of members.clientUrls.keys()) {
+    const before = ledger.length;
+    await members.restart(position);
+    const after = ledger.length;
+    await waitUntil('writes to go on', () => ledger.length > after);
+    const { failures, slowestMs } = ledger.takeDisturbance();
+    const felt = `${ledger.length - before} writes, ${failures.length} failed, the slowest took ${Math.round(slowestMs)} ms`;
+    pass([`member ${position} was restarted when that was safe: ${felt}`, ...new Set(failures)].join('\n     '));
+  }
+  await awaitRollout(plane, round);
+  pass(`rollout ${round} is complete after the rolling restart`);
 }
 
 const options = readOptions();

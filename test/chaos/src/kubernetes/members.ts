@@ -10,6 +10,12 @@ interface Answer {
   readonly hash?: number;
 }
 
+/** The fields of `flotilla store list --json` that are read here. */
+interface Store {
+  readonly id: number;
+  readonly address: string;
+}
+
 const count = 3;
 
 /** Three nodes that are started with etcd's command line. */
@@ -60,6 +66,16 @@ export class Members {
     return leader;
   }
 
+  /** Restarts a member as the manual's rolling restart does: once the cluster can do without it, and with time to hand its leadership over. */
+  async restart(position: number): Promise<void> {
+    const { stores } = JSON.parse(await this.#command('store', 'list', '--json')) as { stores: readonly Store[] };
+    const store = stores.find(({ address }) => address === this.#peerAddresses[position]);
+    await this.#command('store', 'safe-to-stop', String(store?.id), '--wait');
+    const end = await this.#processes[position]?.stop('SIGTERM');
+    if (end?.code !== 0) throw new Error(`member ${position} has ended with ${end?.code ?? end?.signal}`);
+    await this.run(position);
+  }
+
   /** Whether all members have the same history up to the present revision. */
   async areAlike(): Promise<boolean> {
     const revision = (await this.#ask(0, 'maintenance/status')).header?.revision;
@@ -68,6 +84,24 @@ export class Members {
 
   async close(): Promise<void> {
     await Promise.all(this.#processes.map((each) => each.stop('SIGKILL')));
+  }
+
+  get #peerAddresses(): string[] {
+    return this.#peerUrls.map((url) => new URL(url).host);
+  }
+
+  /** The output of the `flotilla` command. @throws when the command fails, or does not end. */
+  async #command(...args: string[]): Promise<string> {
+    const name = `flotilla ${args.join(' ')}`;
+    const command = new ProcessUnderTest(name, [
+      programs.flotilla,
+      '--scheduler',
+      this.#peerAddresses.join(','),
+      ...args,
+    ]);
+    await waitUntil(`${name} to end`, () => command.hasEnded, 180_000);
+    if ((await command.ended).code !== 0) throw new Error(`${name}: ${command.errors}`);
+    return command.output;
   }
 
   #askAll(route: string, body = {}): Promise<Answer[]> {

@@ -21,7 +21,9 @@ export interface LifeOptions {
 export const lifeUsage = `usage: npm run chaos -- life [option ...]
 
 Founds a cluster of processes, and does to it with the real commands what operators do, under a client that stays connected. After each
-action the cluster has to serve all that was acknowledged, but for what "flotilla recover" has reported. The last line is "N passed, M failed".
+action the cluster has to serve all that was acknowledged, but for what "flotilla recover" has reported. Then as many nodes are
+killed as "flotilla status" says that the cluster tolerates, and it has to serve within ten seconds. Every run grows to five nodes with five
+replicas at its start, and shrinks to three at half time. The last line is "N passed, M failed".
 
   --minutes M        how long actions begin (20)
   --seed S           draws the actions (a new one, which is printed)
@@ -52,6 +54,14 @@ function actionNamed(name: string): LifeAction {
   return action;
 }
 
+/** The actions of a run, by the share of its time that has passed. `undefined` lets the model draw one. */
+function* drawnActions(timeSpent: () => number): Generator<LifeAction | undefined> {
+  yield 'grow to five';
+  while (timeSpent() < 0.5) yield undefined;
+  yield 'shrink to three';
+  while (timeSpent() < 1) yield undefined;
+}
+
 /** Resolves with whether the cluster has kept its promises. */
 export async function runLife(options: LifeOptions, runtime: Runtime, say: (line: string) => void): Promise<boolean> {
   const { actions, minutes, seed } = options;
@@ -64,8 +74,10 @@ export async function runLife(options: LifeOptions, runtime: Runtime, say: (line
   say(`seed ${seed}: the same actions again with --seed ${seed}`);
   try {
     const model = await LifeModel.found(driver, createSeededRandom(seed), tell);
-    for (; actions ? passed < actions.length : driver.nowMs() < startMs + minutes * 60_000; passed += 1)
-      await model.act(actions?.[passed]);
+    for (const action of actions ?? drawnActions(() => (driver.nowMs() - startMs) / (minutes * 60_000))) {
+      await model.act(action);
+      passed += 1;
+    }
     await model.settle();
     tell(`${model.operations} writes were acknowledged`);
   } catch (error) {

@@ -15,6 +15,7 @@ const refused = 73;
 const givenUp = 77;
 
 interface Status {
+  readonly tolerates: number;
   readonly stores: readonly { readonly id: number; readonly address: string; readonly answers: boolean }[];
   readonly regions: readonly {
     readonly peers: readonly { readonly storeId: number; readonly term: number | null }[];
@@ -94,7 +95,7 @@ export class ProcessDriver implements LifeDriver {
   }
 
   async look(): Promise<ClusterLook> {
-    const { regions, stores }: Status = JSON.parse(await this.#demand('status', '--json'));
+    const { regions, stores, tolerates } = await this.#status();
     const listed: { readonly members: readonly { readonly isAlive: boolean; readonly role: string }[] } = JSON.parse(
       await this.#demand('scheduler', 'members', '--json'),
     );
@@ -105,7 +106,12 @@ export class ProcessDriver implements LifeDriver {
       })),
       regions: regions.map(({ peers }) => peers.map(({ storeId, term }) => (term === null ? undefined : storeId))),
       members: listed.members.map(({ isAlive, role }) => ({ isAlive, isVoter: role !== 'learner' })),
+      tolerates,
     };
+  }
+
+  async tolerates(): Promise<number> {
+    return (await this.#status()).tolerates;
   }
 
   removeStore(storeId: number): Promise<string | undefined> {
@@ -157,6 +163,10 @@ export class ProcessDriver implements LifeDriver {
     const node = new ProcessUnderTest(`node ${place}`, [programs.node, ...args], { logPath });
     this.#nodes.set(place, node);
     return node;
+  }
+
+  async #status(): Promise<Status> {
+    return JSON.parse(await this.#demand('status', '--json'));
   }
 
   async #order(...args: readonly string[]): Promise<string | undefined> {

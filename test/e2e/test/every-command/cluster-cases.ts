@@ -20,6 +20,10 @@ export const clusterCases: CommandCases<StillCluster> = {
       expect(text).toMatch(row(...cells));
     }
   },
+  async 'store safe-to-stop'(command, { spare }) {
+    await command.run(`${spare} --wait`, new RegExp(`^store ${spare} can be stopped now; `, 'm'));
+    await command.run('999', /^error: there is no store 999; /, 73);
+  },
   async 'region split'(command) {
     const keys = 'z-a-key-that-is-too-long-for-a-column zä';
     const split = /^✓ (split at z-a-key-\S+, 0x7ac3a4)\noperator \d+: done: ✓ \1\n$/;

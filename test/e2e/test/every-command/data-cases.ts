@@ -61,6 +61,44 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
   async 'collection list'(command) {
     await command.run('', /^dogs\n$/);
   },
+  async 'index create'(command) {
+    await command.other(['put', 'ada', '{"team":"red"}', '--in', 'users']);
+    await command.run('team --on team --in users', /index team of users is ready\n$/);
+  },
+  async 'index list'(command) {
+    await command.run('', /users.+team.+team.+no.+ready/);
+  },
+  async 'index get'(command) {
+    await command.run('team red --in users', /^ada\t{"team":"red"}\n1 record\n$/);
+  },
+  async 'index scan'(command) {
+    await command.run('team --keys-only --in users', /^ada\n1 record\n$/);
+  },
+  async 'index check'(command) {
+    await command.run('', /index team of users is whole: 1 of 1 key indexed\n$/);
+  },
+  async 'index drop'(command) {
+    await command.run('team --in users', /^ok\n$/);
+  },
+  async 'queue add'(command) {
+    await command.run('mails {} --id welcome', /^welcome\n$/);
+  },
+  async 'queue list'(command) {
+    await command.other('queue add reports 1 --delay-ms 600000');
+    await command.run('', /reports\W+0\W+1\W+0\W+0\W/);
+  },
+  async 'queue failed'(command) {
+    await command.other('queue add invoices 1');
+    await command.run('invoices', /^no job has failed\n$/);
+  },
+  async 'queue retry'(command) {
+    await command.other('queue add mails 1 --id greeting');
+    await command.run('mails farewell', /^error: the queue has no failed job "farewell"\n/, 1);
+  },
+  async 'queue remove'(command) {
+    await command.other('queue add mails 1 --id reminder');
+    await command.run('mails reminder', /^ok\n$/);
+  },
   async watch(command) {
     await command.interrupt('--in dogs --initial', /^put\t\w{32}\tdog\/shakespeare\tleader\ncurrent\t\w{32}\n/);
   },

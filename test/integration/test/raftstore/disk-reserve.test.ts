@@ -95,6 +95,28 @@ test.each([{}, { onePhaseCommit: false, maxAsyncCommitKeys: 0 }])(
   },
 );
 
+test('deletes that copy values to the history leave the end of the reserve to garbage collection', async () => {
+  await using cluster = await TestCluster.start(1, { config });
+  const db = clientOf(cluster, 'client');
+  const items = db.collection('items');
+  for (const key of ['a', 'b']) await cluster.run(items.put(key, 'v'.repeat(900)));
+  await cluster.run(items.put('short', 'v'));
+  await fill(cluster, cluster.nodes, atReserve);
+  await cluster.run(items.delete('a'));
+  await fill(cluster, cluster.nodes, deepInReserve);
+  await expect(cluster.run(items.delete('b'), 600_000)).rejects.toThrow(/disk full/);
+  await expect(
+    cluster.run(
+      db.transaction(async (tx) => tx.in(items).delete('b')),
+      600_000,
+    ),
+  ).rejects.toThrow(/disk full/);
+  await cluster.run(items.delete('short'));
+  await cluster.run(db.collect(0));
+  await cluster.sleep(500);
+  expect([...cluster.nodes[0]!.kvDisk.pairs.values()].filter(({ length }) => length >= 900)).toHaveLength(1);
+});
+
 test('full nodes delete keys of coordination and drop their history', async () => {
   await using cluster = await startCoordinationCluster(3, { config });
   const { backend } = connectProcess(cluster, 'operator');

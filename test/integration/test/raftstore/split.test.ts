@@ -144,6 +144,25 @@ describe('a region that grows', () => {
     await cluster.close();
   });
 
+  it('is read by a lazy store only when it may be too large, also after a restart', async () => {
+    const config = { regionMaxBytes: 8_000, regionSplitBytes: 2_000, measuresLazily: true };
+    await using cluster = await TestCluster.start(1, { config });
+    const node = cluster.nodes[0]!;
+    const grow = async (from: number, to: number) => {
+      for (let number = from; number < to; number += 1) await putKey(cluster, `k${number}`, 'x'.repeat(200));
+      await cluster.world.advance(2_000);
+    };
+    // Any measurement of these 25 pairs of 212 bytes would split them.
+    await grow(100, 125);
+    await cluster.stop(node);
+    await cluster.restart(node);
+    await cluster.awaitLeader();
+    await grow(125, 130);
+    expect(regionsOn(node)).toHaveLength(1);
+    await grow(130, 140);
+    expect(regionsOn(node)).toHaveLength(4);
+  });
+
   it('is measured and split by its leader alone, whatever its end', async () => {
     const cluster = await TestCluster.start(3, { config: { regionMaxBytes: 3_000, regionSplitBytes: 2_000 } });
     await splitAt(cluster, 'a');

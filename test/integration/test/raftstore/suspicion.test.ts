@@ -31,6 +31,16 @@ describe('followers that suspect the store of their leader', () => {
     expect(followers.some((node) => cluster.statusOf(node)!.term > term)).toBe(!leaseReads);
   });
 
+  it('do not put off an election that is about to begin', async () => {
+    const { cluster, followers, leader, term } = await start(false);
+    cluster.network.partition([followers.map(({ storeId }) => storeId)]);
+    for (let tick = 0; tick < 2 * timing.electionTicks; tick += 1) {
+      await cluster.world.advance(timing.tickIntervalMs);
+      for (const { store } of followers) store!.suspect(leader.storeId);
+    }
+    expect(followers.some((node) => cluster.statusOf(node)!.term > term)).toBe(true);
+  });
+
   it('do not depose a leader that the other follower still hears', async () => {
     const { cluster, followers, leader, term } = await start(false);
     cluster.network.cut(leader.storeId, followers[0]!.storeId);

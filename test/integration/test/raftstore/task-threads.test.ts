@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Worker } from 'node:worker_threads';
 import { type ClassicLevelEngine, openClassicLevelEngine } from '@flotilla/engine';
 import { openRaftStore, type RaftStore } from '@flotilla/raftstore';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
@@ -12,9 +11,6 @@ import { until } from '../../../../packages/test-harness/test/until.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 const cleanUps: (() => Promise<void>)[] = [];
-
-const threads: Worker[] = [];
-process.on('worker', (thread) => threads.push(thread));
 
 afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
@@ -70,15 +66,14 @@ describe('stores on LevelDB with their workers on threads', () => {
     for (let number = 0; number < 200; number += 1) await put(`key ${number}`);
     await until(() => (first.store.status()[0]?.firstIndex ?? 0) > 150);
 
-    // The threads of the region worker and of the split-check worker end; the store finds others, and its work is done on them.
-    const ended = threads.splice(0);
-    expect(ended.length).toBeGreaterThanOrEqual(2);
-    await Promise.all(ended.map((thread) => thread.terminate()));
+    // A thread starts when it has work.
+    expect(first.store.metrics().workers['region']).toMatchObject({ runsOn: 'thread', threadId: undefined });
     const second = await openOnDisk(scheduler, network);
     const peer = { id: scheduler.allocId(), storeId: second.store.storeId, role: 0 } as const;
     scheduler.addLearner(region().id, peer);
     scheduler.promoteLearner(region().id, peer);
     await until(() => second.store.metrics().snapshotsApplied === 1);
+    expect(second.store.metrics().workers['region']?.threadId).toBeGreaterThan(0);
     await until(() => scheduler.isSettled(region().id));
     for (let number = 0; number < 200; number += 1) {
       const value = second.kvEngine.getSync(Buffer.from(`default_key ${number}`));

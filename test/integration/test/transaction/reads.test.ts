@@ -152,3 +152,36 @@ test.each([
     Object.fromEntries(keys.map((key) => [key, key === locked ? 'new' : 'old'])),
   );
 });
+
+test.each([false, true])(
+  'a long scan reads one page ahead, and asks again if that fails; reverse %s',
+  async (reverse) => {
+    await using cluster = await TestCluster.start(1);
+    let requests = 0;
+    let isCut = false;
+    const through = intercepting('KvScan', async (send) => {
+      requests += 1;
+      return isCut ? lostAnswer : send();
+    });
+    const config = { scanPagePairs: 2, scanAheadAfterPairs: 2, timeoutMs: 1_000 };
+    const db = clientOf(cluster, 'client', { config, through });
+    const keys = [...'abcdefghi'];
+    await cluster.run(db.transaction(async (tx) => keys.map((key) => tx.put(key, 'x'))));
+    const scan = (await cluster.run(db.snapshot())).scan({ reverse })[Symbol.asyncIterator]();
+    const seen: string[] = [];
+    const take = async (count: number) => {
+      for (let left = count; left > 0; left -= 1) seen.push((await cluster.run(scan.next())).value?.key);
+      await cluster.sleep(5_000);
+    };
+    await take(2);
+    expect(requests).toBe(1);
+    await take(2);
+    expect(requests).toBe(3);
+    isCut = true;
+    await take(2);
+    isCut = false;
+    await take(3);
+    expect(seen).toEqual(reverse ? keys.toReversed() : keys);
+    expect((await cluster.run(scan.next())).done).toBe(true);
+  },
+);

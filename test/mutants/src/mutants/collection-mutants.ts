@@ -14,7 +14,7 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'change-lost-at-split',
     description: 'after a split or an election a leader takes its own memory for the whole history',
     profile,
-    edits: [{ module: 'transaction/store/watch/change-reads', find: 'after >= began', replace: 'true' }],
+    edits: [{ module: 'transaction/store/watch/watched-region', find: 'after >= began', replace: 'true' }],
   },
   {
     id: 'change-repeated-after-election',
@@ -38,6 +38,62 @@ export const collectionMutants: readonly Mutant[] = [
         module: 'transaction/collection/collection-watch',
         find: 'change.startTs <= start',
         replace: 'change.startTs < start',
+      },
+    ],
+  },
+  {
+    id: 'pushed-watermark-passes-lock',
+    description: 'a leader pushes a watermark beyond an open lock',
+    profile,
+    edits: [{ module: 'transaction/store/watch/region-feed', find: 'held.set(subscription, start);', replace: ';' }],
+  },
+  {
+    id: 'pushed-watermark-not-protected',
+    description: 'a leader pushes a watermark without raising its read horizon, and commits below it afterwards',
+    profile,
+    edits: [{ module: 'transaction/store/watch/region-feed', find: 'steps.horizon.raise(upTo);', replace: ';' }],
+  },
+  {
+    id: 'pushed-watermark-passes-write',
+    description: 'a leader pushes a watermark while a write below it is under way',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/watch/region-feed',
+        find: 'await steps.horizon.beforeRange(',
+        replace: 'void steps.horizon.beforeRange(',
+      },
+    ],
+  },
+  {
+    id: 'full-feed-drops-silently',
+    description: 'a feed without room leaves a change out and does not say so',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/watch/region-feed',
+        find: 'client.addNotice(id, this.source, commit);',
+        replace: ';',
+      },
+    ],
+  },
+  {
+    id: 'log-read-from-its-end',
+    description: 'a new leader looks for missed changes in the last entries of its log alone',
+    profile,
+    edits: [
+      { module: 'raftstore/written-keys', find: '[since] :', replace: '[{ regionId, index: since.index + 3 }] :' },
+    ],
+  },
+  {
+    id: 'batch-cut-at-highest-watermark',
+    description: 'a watch of several regions goes on as soon as one of them has',
+    profile,
+    edits: [
+      {
+        module: 'transaction/collection/pushed-range',
+        find: 'reduce(earlierOf',
+        replace: 'reduce(laterOf',
       },
     ],
   },

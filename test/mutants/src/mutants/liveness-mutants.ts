@@ -1,6 +1,7 @@
 import type { Mutant } from '../mutant.ts';
 
 const profile = 'liveness';
+const contact = 'raftstore/peer/leader-contact';
 const link = 'rpc/link/watched-link';
 
 /** Bugs by which a majority that is alive does not serve. */
@@ -34,6 +35,18 @@ export const livenessMutants: readonly Mutant[] = [
     id: 'former-leader-keeps-callers',
     description: 'a leader that has lost its quorum leaves its pending commands without an answer',
     profile,
-    edits: [{ module: 'raftstore/peer/periodic-duties', find: 'maxLeaderlessWaitMs === 0', replace: 'true' }],
+    edits: [{ module: contact, find: 'this.#node.ticksWithoutLeader >= this.#leaderlessLimitTicks', replace: 'false' }],
+  },
+  {
+    id: 'unheard-follower-keeps-watches',
+    description: 'a follower whose answers do not reach the leader goes on serving watches, which get no more changes',
+    profile,
+    edits: [{ module: contact, find: "type === 'MsgHeartbeat'", replace: 'false' }],
+  },
+  {
+    id: 'lost-quorum-counted-late',
+    description: 'a former leader counts its time without a quorum only from when it stepped down',
+    profile,
+    edits: [{ module: 'raft/node/transition', find: 'quorumHeardTick(raft);', replace: 'raft.ticks;' }],
   },
 ];

@@ -43,15 +43,17 @@ export const shortcutMutants: readonly Mutant[] = [
     ],
   },
   {
-    id: 'new-key-missing-from-list',
-    description: 'a key that is written after a scan does not join the list of its range',
+    id: 'earlier-locks-not-loaded',
+    description: 'a leader takes the keys that were locked before it read its locks for free',
+    profile: 'transactions',
+    edits: [{ module: 'transaction/store/memory/locked-keys', find: '!unlocked.has(keyText(key))', replace: 'false' }],
+  },
+  {
+    id: 'saved-dead-range-not-cut',
+    description: 'a key that gets a value stays in the dead ranges that the next leader takes over',
     profile: 'collections',
     edits: [
-      {
-        module: 'transaction/store/memory/leader-caches',
-        find: 'this.lists.noteWritten(memory, names);',
-        replace: ';',
-      },
+      { module: 'transaction/store/memory/leader-caches', find: 'memory.savedDead.cut(names, changes);', replace: ';' },
     ],
   },
   {
@@ -84,9 +86,9 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'transaction/store/watch/history-index',
-        find: 'commit !== undefined && commit <= this.after ?',
-        replace: 'commit !== undefined ?',
+        module: 'transaction/store/records/commit-walk',
+        find: 'return versionKeyOf(clusterKey, at);',
+        replace: 'return keyAfterVersions(clusterKey);',
       },
     ],
   },

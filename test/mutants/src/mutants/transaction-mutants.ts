@@ -75,7 +75,67 @@ export const transactionMutants: readonly Mutant[] = [
     description: 'a scan misses the lock of a key that was never written',
     profile,
     edits: [
-      { module: 'transaction/store/records/key-records', find: 'this.#putNewest(changes, this.newest);', replace: ';' },
+      { module: 'transaction/store/records/key-records', find: 'this.#versions.putHead(changes);', replace: ';' },
+    ],
+  },
+  {
+    id: 'replaced-version-lost',
+    description: "a commit overwrites the version in its key's head without moving it to the history",
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/records/key-versions',
+        find: "changes.put('history', versionKeyOf(this.clusterKey, this.newest.commit), record);",
+        replace: ';',
+      },
+    ],
+  },
+  {
+    id: 'conversion-drops-version',
+    description: "a conversion takes a key's newest version out of the write family, and leaves it out of the head",
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/records/key-versions',
+        find: "this.#form = 'full';\n        this.putHead(changes);",
+        replace: "this.#form = 'bare';\n        this.putHead(changes);",
+      },
+    ],
+  },
+  {
+    id: 'history-left-out-of-snapshot',
+    description: 'a raft snapshot has no file of the history family',
+    profile,
+    edits: [
+      {
+        module: 'raftstore/region-worker/handler',
+        find: "family !== 'history' || history.length > 0",
+        replace: "family !== 'history'",
+      },
+    ],
+  },
+  {
+    id: 'seek-misses-history',
+    description: 'a read that seeks an old version looks only in the write family',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/records/version-search',
+        find: "form === 'pointer' ? undefined : await findIn(snapshot, 'history', range, isWanted)",
+        replace: 'undefined',
+      },
+    ],
+  },
+  {
+    id: 'former-versions-unread',
+    description: 'the versions that a converted key still has in the write family are not looked for',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/records/head-record',
+        find: "(form === 'pointer' ? undefined : reader.get('history', key)) ?? reader.get('write', key)",
+        replace: "reader.get(form === 'pointer' ? 'write' : 'history', key)",
+      },
     ],
   },
   {

@@ -100,6 +100,7 @@ class Neighbours implements SimulationExtension {
     const { cluster } = context;
     await this.#honest.settle(context);
     await this.#checkRecordTimes(cluster);
+    await cluster.run(this.#hostile?.lockFirstKey() ?? Promise.resolve(), limitMs);
     const names = await this.#demand(cluster, 'listing', this.#root.collections());
     if (!names.includes(itemsName)) throw new ViolationError(`listing: ${itemsName} is not among ${names}`);
     await this.#demand(cluster, 'transfers', this.#transfers.judge(this.#root));

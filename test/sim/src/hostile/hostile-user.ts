@@ -1,4 +1,4 @@
-import { type CodedMethod, flotillapb, schedulerpb, tinykvpb } from '@flotilla/protocol';
+import { type CodedMethod, flotillapb, kvrpcpb, schedulerpb, tinykvpb } from '@flotilla/protocol';
 import { collectionPrefix, splitEntryKey } from '@flotilla/region';
 import type { Random } from '@flotilla/runtime';
 import type { TimestampOracle } from '@flotilla/scheduler';
@@ -60,6 +60,15 @@ export class HostileUser {
       }
       await this.#cluster.clock.timers.sleep(random.fraction() * 150);
     }
+  }
+
+  /** Locks the collection's first key for hours, where a listing of all collections meets the lock. */
+  async lockFirstKey(): Promise<void> {
+    const { logical, physical } = await this.#oracle.allocate();
+    const key = collectionPrefix(this.#collection);
+    const mutations = [kvrpcpb.Mutation.create({ key, value: Uint8Array.of(0) })];
+    const fields = { mutations, primaryLock: key, startVersion: timestampOf(physical, logical), lockTtl: 10_000_000 };
+    await this.#client.send(clusterKeyOf(key), TinyKv.kvPrewrite, fields, 500);
   }
 
   #askForManyTimestamps(): void {

@@ -1,7 +1,7 @@
 import { dataRange, userKey } from '@flotilla/engine';
-import { isSnapshotHold, transactionalKeyLength } from '@flotilla/region';
+import { isSnapshotHold, keyText, withoutVersion } from '@flotilla/region';
 import type { TestCluster } from '@flotilla/test-harness';
-import { versionOf } from '@flotilla/transaction';
+import { versionIn } from '@flotilla/transaction/store';
 
 /** What the regions hold, read from one replica of each. */
 export interface StoredRecords {
@@ -10,8 +10,6 @@ export interface StoredRecords {
   readonly holds: number;
 }
 
-const timestampBytes = 8;
-
 /** Reads the records from the engines of the regions' leaders. */
 export async function readStoredRecords(cluster: TestCluster): Promise<StoredRecords> {
   const versions = new Map<string, bigint[]>();
@@ -19,16 +17,16 @@ export async function readStoredRecords(cluster: TestCluster): Promise<StoredRec
   for (const { region } of cluster.scheduler.regions()) {
     await cluster.until(`region ${region.id} has a leader`, () => cluster.leader(region.id) !== undefined);
     const engine = cluster.leader(region.id)?.kvEngine;
-    const read = async (family: 'default' | 'write') => {
+    const read = async (family: 'default' | 'write' | 'history') => {
       const pairs = engine && (await cluster.run(engine.scan(dataRange(family, region.startKey, region.endKey))));
       return (pairs ?? []).map(({ key, value }) => ({ key: userKey(family, key), value }));
     };
     holds += (await read('default')).filter(isSnapshotHold).length;
-    for (const { key } of await read('write')) {
-      const length = transactionalKeyLength(key);
-      if (length <= 0 || key.length !== length + timestampBytes) continue;
-      const name = Buffer.from(key.subarray(0, length)).toString('latin1');
-      versions.set(name, [...(versions.get(name) ?? []), versionOf(key)]);
+    for (const family of ['write', 'history'] as const) {
+      for (const { key, value } of await read(family)) {
+        const [name, at] = [keyText(withoutVersion(key)), versionIn(family, key, value)];
+        if (at !== undefined) versions.set(name, [...(versions.get(name) ?? []), at]);
+      }
     }
   }
   return { versions, holds };

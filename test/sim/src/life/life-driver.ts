@@ -23,6 +23,7 @@ export interface ClusterLook {
   /** For each region, the stores whose replicas are in order; `undefined` stands for a replica that is not. */
   readonly regions: readonly (readonly (number | undefined)[])[];
   readonly members: readonly { readonly isAlive: boolean; readonly isVoter: boolean }[];
+  readonly tolerates: number;
 }
 
 /** What an operator can do to a cluster, simulated or real. A call that the cluster may refuse resolves with the reason, or `undefined`. */
@@ -38,6 +39,8 @@ export interface LifeDriver {
   /** Gives a stopped node the other address of its place. */
   move(place: number): void;
   look(): Promise<ClusterLook>;
+  /** How many nodes the cluster says that it can lose now. */
+  tolerates(): Promise<number>;
   /** Begins the removal of a store. */
   removeStore(storeId: number): Promise<string | undefined>;
   setMaxReplicas(count: number): Promise<string | undefined>;

@@ -1,5 +1,6 @@
 // The life of a cluster as a seed draws it: an operator's actions, one after another, under a client that never reconnects. After each action
 // the cluster has either refused with a reason, or serves everything that was acknowledged; after a recovery, everything but what was reported.
+// Then the cluster is taken at its word: as many nodes are killed as it says that it tolerates, and it has to serve within ten seconds.
 import type { Random } from '@flotilla/runtime';
 import { ViolationError } from '../violation-error.ts';
 import { type ClusterLook, type LifeDriver, places, spaces } from './life-driver.ts';
@@ -15,6 +16,8 @@ export const lifeActions = [
   'recover',
   'restore',
   'maxReplicas',
+  'grow to five',
+  'shrink to three',
 ] as const;
 
 /** One of the actions. */
@@ -22,7 +25,11 @@ export type LifeAction = (typeof lifeActions)[number];
 
 /** The time in which a cluster has to get over any action. */
 const patienceMs = 240_000;
+/** The time in which a cluster has to serve again after a loss that it tolerates. */
+const servesWithinMs = 10_000;
 const lookEveryMs = 500;
+/** The figure of losses is watched closely, since it is most likely wrong in the moment when it rises. */
+const watchEveryMs = 50;
 const writeEveryMs = 250;
 
 /** Plays the life of one cluster. Every method rejects with a `ViolationError` when the cluster breaks a promise. */
@@ -83,23 +90,54 @@ export class LifeModel {
     });
     await Promise.all([acting, writing]);
     await this.#check(`after "${action}"`, 1);
+    await this.#loseTolerated(action === 'grow to five' ? 2 : this.#random.integer(0, this.#promisedLosses + 1));
   }
 
-  /** Waits until every region has all the replicas that it can have, and the scheduler all its members. */
+  /** Waits until every region has all the replicas that it can have, the scheduler all its members, and the cluster says so. */
   async settle(): Promise<void> {
     await this.#until('the cluster does not come to rest', async () => this.#flawOf(await this.#driver.look()));
+  }
+
+  get #promisedLosses(): number {
+    return Math.floor((Math.min(this.#nodes.length, this.#maxReplicas) - 1) / 2);
+  }
+
+  /** Waits until the cluster says that it tolerates at least `least` losses, kills as many nodes as it says, and starts them again. */
+  async #loseTolerated(least: number): Promise<void> {
+    let count = 0;
+    const watch = async (): Promise<string | undefined> => {
+      count = await this.#driver.tolerates();
+      return count >= least ? undefined : `it tolerates ${count}`;
+    };
+    await this.#until(`the cluster does not come to tolerate ${least} losses`, watch, { everyMs: watchEveryMs });
+    if (count === 0) return;
+    const lost = this.#some(count);
+    await this.#driver.stop(lost, 'kill');
+    const killedAtMs = this.#driver.nowMs();
+    const when = `after the loss of nodes ${lost}, which the cluster said it tolerates`;
+    await this.#check(when, 1, killedAtMs + servesWithinMs);
+    const tookMs = this.#driver.nowMs() - killedAtMs;
+    const took = `${(tookMs / 1_000).toFixed(1)} s`;
+    if (tookMs > servesWithinMs) throw new ViolationError(`the client was served only ${took} ${when}`);
+    this.#say(`  it tolerates ${count}: nodes ${lost} are killed, and it serves after ${took}`);
+    await this.#driver.start(lost, this.#nodes);
   }
 
   #perform(action: LifeAction, isHasty: boolean): Promise<void> {
     const all: Record<LifeAction, () => Promise<void>> = {
       add: () => this.#grow(this.#nodes.length + this.#random.integer(1, 4)),
-      remove: () => this.#shrink(isHasty),
+      remove: () => this.#shrink(this.#random.integer(1, Math.max(2, this.#nodes.length)), isHasty),
       wipe: () => this.#wipe(),
       move: () => this.#restart(this.#random.fraction() < 0.6 ? this.#nodes : this.#some(1)),
       'restart all': () => this.#restart([]),
       recover: () => this.#recover(this.#some(this.#random.integer(1, Math.floor(this.#nodes.length / 2) + 2))),
       restore: () => this.#restore(),
-      maxReplicas: () => this.#setMaxReplicas([1, 2, 3, 3, 5][this.#random.integer(0, 5)]!),
+      maxReplicas: () => this.#setMaxReplicas([1, 2, 3, 3, 4, 5, 7][this.#random.integer(0, 7)]!),
+      'grow to five': () => this.#growToFive(),
+      'shrink to three': async () => {
+        await this.#setMaxReplicas(3);
+        await this.#shrink(Math.max(0, this.#nodes.length - 3), isHasty);
+      },
     };
     return all[action]();
   }
@@ -107,14 +145,22 @@ export class LifeModel {
   async #grow(size: number): Promise<void> {
     const free = places.filter((place) => !this.#nodes.includes(place));
     const added = free.slice(0, Math.max(0, size - this.#nodes.length));
+    if (added.length === 0) return;
     this.#nodes = [...this.#nodes, ...added];
     this.#say(`  nodes ${added} join`);
     await this.#driver.start(added, this.#nodes);
   }
 
+  /** The replicas are raised before the nodes have joined, or afterwards. */
+  async #growToFive(): Promise<void> {
+    if (this.#random.fraction() < 0.5) await this.#grow(5);
+    await this.#setMaxReplicas(5);
+    await this.#grow(5);
+  }
+
   /** Removes some nodes at once. Most operators follow the advice to lower `maxReplicas` first. */
-  async #shrink(isHasty: boolean): Promise<void> {
-    const leaving = this.#some(this.#random.integer(1, Math.max(2, this.#nodes.length)));
+  async #shrink(count: number, isHasty: boolean): Promise<void> {
+    const leaving = this.#some(count);
     const size = this.#nodes.length - leaving.length;
     if (size > 0 && size < this.#maxReplicas && this.#random.fraction() < 0.8) await this.#setMaxReplicas(size);
     const { stores } = await this.#driver.look();
@@ -203,18 +249,20 @@ export class LifeModel {
     });
   }
 
-  async #check(when: string, writes: number): Promise<void> {
-    await this.#until(`the client cannot read ${when}`, () => this.#ledger.check(when).then(() => undefined));
+  async #check(when: string, writes: number, endMs?: number): Promise<void> {
+    await this.#until(`the client cannot read ${when}`, () => this.#ledger.check(when).then(() => undefined), {
+      endMs,
+    });
     for (let round = 0; round < writes; round += 1) {
       for (const space of spaces) {
         const write = async () => (await this.#ledger.write(this.#writes, space))?.message;
-        await this.#until(`the client cannot write ${space} keys ${when}`, write);
+        await this.#until(`the client cannot write ${space} keys ${when}`, write, { endMs });
       }
     }
   }
 
   #flawOf(look: ClusterLook): string | undefined {
-    const { members, regions, stores } = look;
+    const { members, regions, stores, tolerates } = look;
     const size = this.#nodes.length;
     const replicas = Math.min(size, this.#maxReplicas);
     const isWhole =
@@ -222,14 +270,22 @@ export class LifeModel {
       stores.every(({ place }) => place !== undefined) &&
       regions.length > 0 &&
       regions.every((peers) => peers.length === replicas && !peers.includes(undefined)) &&
-      members.length === Math.min(size, 3) &&
-      members.every(({ isAlive, isVoter }) => isAlive && (isVoter || size === 2));
+      members.length === Math.min(size, Math.max(3, this.#maxReplicas)) &&
+      members.every(({ isAlive }) => isAlive) &&
+      tolerates === this.#promisedLosses &&
+      members.filter(({ isVoter }) => !isVoter).length <= (members.length % 2 === 0 ? 1 : 0);
     return isWhole ? undefined : `${size} nodes and ${replicas} replicas are expected in ${JSON.stringify(look)}`;
   }
 
   /** Repeats an attempt until it finds no obstacle. */
-  async #until(complaint: string, attempt: () => Promise<string | undefined>): Promise<void> {
-    const endMs = this.#driver.nowMs() + patienceMs;
+  async #until(
+    complaint: string,
+    attempt: () => Promise<string | undefined>,
+    {
+      endMs = this.#driver.nowMs() + patienceMs,
+      everyMs = lookEveryMs,
+    }: { endMs?: number | undefined; everyMs?: number } = {},
+  ): Promise<void> {
     for (;;) {
       const obstacle = await attempt().catch((error: Error) => {
         if (error instanceof ViolationError) throw error;
@@ -237,7 +293,7 @@ export class LifeModel {
       });
       if (obstacle === undefined) return;
       if (this.#driver.nowMs() > endMs) throw new ViolationError(`${complaint}: ${obstacle}`);
-      await this.#driver.sleep(lookEveryMs);
+      await this.#driver.sleep(everyMs);
     }
   }
 

@@ -4,12 +4,16 @@ import { describeFailure } from '../violation-error.ts';
 import { type LifeAction, LifeModel, lifeActions } from './life-model.ts';
 import { SimulatedDriver } from './simulated-driver.ts';
 
-const drawnActions = 3;
 const lifeLimitMs = 7_200_000;
 
 /** The action that a seed of the profile `life` begins with, so that a few seeds have every action. */
 export function firstActionOf(seed: number): LifeAction {
   return lifeActions[seed % lifeActions.length]!;
+}
+
+/** Every life grows to five nodes and shrinks again. `undefined` stands for an action that is drawn. */
+function actionsOf(seed: number): readonly (LifeAction | undefined)[] {
+  return [firstActionOf(seed), 'grow to five', undefined, 'shrink to three'];
 }
 
 /** Plays one seed of the profile `life`. A violation becomes part of the outcome; the promise does not reject. */
@@ -19,8 +23,7 @@ export async function simulateLife(seed: number, driver = new SimulatedDriver(se
   let model: LifeModel | undefined;
   const live = async (): Promise<void> => {
     model = await LifeModel.found(driver, cluster.world.random.fork('life'), (line) => trace.note(line));
-    await model.act(firstActionOf(seed));
-    for (let count = 0; count < drawnActions; count += 1) await model.act();
+    for (const action of actionsOf(seed)) await model.act(action);
     await model.settle();
   };
   const message = await cluster.run(live(), lifeLimitMs).then(() => undefined, describeFailure);

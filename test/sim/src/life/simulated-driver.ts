@@ -1,9 +1,9 @@
-import { metapb } from '@flotilla/protocol';
+import { flotillapb, metapb } from '@flotilla/protocol';
 import { defaultRaftStoreConfig, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { KeyRange } from '@flotilla/region';
 import type { SimulatedRuntime } from '@flotilla/runtime';
 import type { SchedulerCore } from '@flotilla/scheduler';
-import { isSchedulerError } from '@flotilla/scheduler-client';
+import { isSchedulerError, judgeTolerance } from '@flotilla/scheduler-client';
 import { timestampOf } from '@flotilla/transaction';
 import { SchedulerConnection } from '../balancing/scheduler-connection.ts';
 import { DrawnCluster } from '../limits.ts';
@@ -14,11 +14,12 @@ import { ReplicatedScheduler } from './replicated-scheduler.ts';
 import { type NodeWorld, SimulatedNode } from './simulated-node.ts';
 import { gatherRemains, type SimulatedRemains, succeed } from './simulated-remains.ts';
 
-/** Regions split at about ten of the client's keys. */
+/** Regions split at about ten of the client's keys. Elections take as long as by default, with fewer ticks. */
 const config: RaftStoreConfig = {
   ...defaultRaftStoreConfig,
-  tickIntervalMs: 400,
-  heartbeatTicks: 3,
+  tickIntervalMs: 200,
+  electionTicks: 5,
+  heartbeatTicks: 2,
   regionHeartbeatIntervalMs: 2_000,
   storeHeartbeatIntervalMs: 2_000,
   splitCheckIntervalMs: 2_000,
@@ -126,7 +127,12 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
         .regions()
         .map(({ region: { id, peers } }) => peers.map((peer) => (isInOrder(id, peer) ? peer.storeId : undefined))),
       members: this.scheduler.leader.describeMembers().map(({ isAlive, isVoter }) => ({ isAlive, isVoter })),
+      tolerates: this.#judge(this.scheduler.core),
     };
+  }
+
+  tolerates(): Promise<number> {
+    return this.#ask(async (core) => this.#judge(core));
   }
 
   removeStore(storeId: number): Promise<string | undefined> {
@@ -157,6 +163,16 @@ export class SimulatedDriver implements LifeDriver, NodeWorld {
   async restore(starting: readonly number[]): Promise<void> {
     await this.#succeed(starting[0]!, this.#backup!, false);
     await this.start(starting, starting);
+  }
+
+  /** The product's figure, from what the leader and the running stores would answer now. */
+  #judge(core: SchedulerCore): number {
+    const stores = core.getAllStores().map(({ store }) => {
+      const regions = this.cluster.nodeOf(store.id)?.store?.status();
+      return { store, status: regions && flotillapb.StoreStatusResponse.create({ regions: [...regions] }) };
+    });
+    const members = this.scheduler.leader.describeMembers();
+    return judgeTolerance({ stores, members, maxReplicas: core.control.settings.maxReplicas }).tolerates;
   }
 
   #gather(stopped: readonly number[]): Promise<SimulatedRemains> {

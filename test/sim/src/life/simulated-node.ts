@@ -6,10 +6,12 @@ import type { Runtime, SimulatedRuntime } from '@flotilla/runtime';
 import {
   type Invitation,
   NodeSurvey,
+  nodeMemberName,
   type OwnStanding,
   SchedulerMember,
   type SurveyAnswer,
-  wantedMembers,
+  volunteerEveryMs,
+  volunteerOnce,
 } from '@flotilla/scheduler';
 import { isSchedulerError, memberAddress, memberAddresses } from '@flotilla/scheduler-client';
 import type { TestCluster, TestNode } from '@flotilla/test-harness';
@@ -26,6 +28,8 @@ export interface NodeWorld {
 interface Run {
   readonly runtime: SimulatedRuntime;
   readonly survey: NodeSurvey;
+  /** The database of the node's member, or of its next one. */
+  engine: MemoryEngine;
   member: SchedulerMember | undefined;
   isGivenUp: boolean;
 }
@@ -36,7 +40,7 @@ const hopMs = 1;
 /** One data directory, and the process that runs on it. */
 export class SimulatedNode {
   readonly store: TestNode;
-  readonly memberDisk = new MemoryDisk();
+  memberDisk = new MemoryDisk();
   /** The cluster that the directory belongs to; 0 while it is empty. */
   clusterId = 0;
   /** The store that the directory holds; 0 while it is empty. */
@@ -70,6 +74,7 @@ export class SimulatedNode {
     const isMember = await SchedulerMember.hasData(engine);
     const run: Run = {
       runtime,
+      engine,
       member: undefined,
       isGivenUp: false,
       survey: new NodeSurvey({
@@ -86,13 +91,13 @@ export class SimulatedNode {
     void run.survey.follow(signal);
     if (this.clusterId !== 0) await run.survey.round();
     if (run.isGivenUp) return false;
-    const open = (invitation?: Invitation) => this.#openMember(run, engine, address, invitation);
+    const open = (invitation?: Invitation) => this.#openMember(run, address, invitation);
     if (isMember || (this.clusterId === 0 && (await run.survey.chooseWay(signal)) === 'found')) await open();
     const attend = () => this.#attend(run, address, open);
     while (!(await attend())) await runtime.timers.sleep(retryMs);
     this.clusterId = scheduler.clusterId;
     void (async () => {
-      for (;;) await Promise.all([attend(), runtime.timers.sleep(4 * retryMs)]);
+      for (;;) await Promise.all([attend(), runtime.timers.sleep(volunteerEveryMs)]);
     })();
     while (!(await this.#openStore())) await runtime.timers.sleep(retryMs);
     return true;
@@ -129,7 +134,7 @@ export class SimulatedNode {
     }
   }
 
-  /** Tells the leader where the node's member is, or offers one. Resolves with whether a leader has answered. */
+  /** Tells the leader where the node's member is, and volunteers. Resolves with whether a leader has answered. */
   async #attend(run: Run, address: string, open: (invitation: Invitation) => Promise<void>): Promise<boolean> {
     const { scheduler } = this.#world;
     try {
@@ -137,11 +142,14 @@ export class SimulatedNode {
       const own = leader.members.find(({ memberId }) => memberId === run.member?.memberId);
       const recorded = run.member?.members.find(({ memberId }) => memberId === own?.memberId);
       if (recorded !== undefined && memberAddress(recorded) !== address)
-        await scheduler.call(() => leader.moveMember(recorded.memberId, 'node', address));
-      if (run.member === undefined && (this.store.store === undefined || leader.members.length < wantedMembers)) {
-        const invitation = await scheduler.call(() => leader.addMember('node', address, true));
-        if (invitation !== undefined && this.#run === run) await open(invitation);
-      }
+        await scheduler.call(() => leader.moveMember(recorded.memberId, nodeMemberName, address));
+      await volunteerOnce({
+        member: run.member,
+        listMembers: () => scheduler.call(async () => scheduler.leader.describeMembers()),
+        offer: () => scheduler.call(() => leader.addMember(nodeMemberName, address, true)),
+        open: async (invitation) => this.#run === run && open(invitation),
+        discard: () => this.#discardMember(run),
+      });
       this.#remembered = memberAddresses(leader.members);
       this.timestampLeadMs = leader.timestampLeadMs;
       return true;
@@ -151,10 +159,19 @@ export class SimulatedNode {
     }
   }
 
-  async #openMember(run: Run, engine: MemoryEngine, address: string, invitation?: Invitation): Promise<void> {
-    const { runtime, survey } = run;
+  async #discardMember(run: Run): Promise<void> {
+    const { member } = run;
+    run.member = undefined;
+    await member?.close();
+    if (this.#run !== run) return;
+    this.memberDisk = new MemoryDisk();
+    run.engine = new MemoryEngine(this.memberDisk);
+  }
+
+  async #openMember(run: Run, address: string, invitation?: Invitation): Promise<void> {
+    const { engine, runtime, survey } = run;
     run.member = await SchedulerMember.open({
-      ...{ address, engine, invitation, runtime, name: 'node' },
+      ...{ address, engine, invitation, runtime, name: nodeMemberName },
       metAt: (memberId) => survey.metAt(memberId),
       network: {
         send: async (to, clusterId, messages) => {

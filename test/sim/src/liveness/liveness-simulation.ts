@@ -10,15 +10,16 @@ import type { SimulationOutcome } from '../simulation.ts';
 import { describeFailure, ViolationError } from '../violation-error.ts';
 import { addressOf, Mesh, MeshHost } from './mesh.ts';
 import { overMesh } from './mesh-channels.ts';
-import { SteadyCallers } from './steady-callers.ts';
+import { pauseMs, SteadyCallers } from './steady-callers.ts';
 
-/** The default timing, and the wait that a storage node gives a former leader's callers. */
+/** The default timing. */
 const config = {
   ...defaultRaftStoreConfig,
-  maxLeaderlessWaitMs: 700,
   regionHeartbeatIntervalMs: 300,
   allowBlankSecondVoter: true,
 };
+/** The promise for a single fault. A call that began before the fault does not count, so its caller's pause is added. */
+const servedAfterOneFaultMs = 3_000 + pauseMs;
 /** Every kind of call has to succeed within this time after the freeze, although several faults and slow nodes may add up. */
 const servedWithinMs = 15_000;
 /** And each has to succeed again within this time after all were served. */
@@ -66,11 +67,16 @@ class LivenessSimulation {
     await cluster.grow(this.#random.fraction() < 0.7 ? 3 : 5);
     const hosts = this.#connect();
     const callers = this.callers as SteadyCallers;
+    const waitAWhile = () =>
+      cluster.run(Promise.race([cluster.clock.timers.sleep(this.#random.integer(0, 1_500)), callers.ended]));
     await this.#awaitService(servedWithinMs, 'before any fault');
-    for (let faults = this.#random.integer(1, 7); faults > 0; faults -= 1) {
+    for (let fault = 0, faults = this.#random.integer(1, 7); fault < faults; fault += 1) {
+      await waitAWhile();
       this.#makeFault();
-      await cluster.run(Promise.race([cluster.clock.timers.sleep(this.#random.integer(0, 1_500)), callers.ended]));
+      const isTimed = fault === 0 && this.#slices.size === 0 && this.#random.fraction() < 0.5;
+      if (isTimed) await this.#awaitService(servedAfterOneFaultMs, 'after one fault');
     }
+    await waitAWhile();
     this.#freeze();
     await this.#awaitService(servedWithinMs, 'after the faults froze');
     await this.#awaitService(servedAgainWithinMs, 'again');
@@ -127,6 +133,9 @@ class LivenessSimulation {
       'is reached by the client alone': () => set(others, false),
       'is isolated': () => set([...others, client], false),
       'takes no connections': () => set([...others, client], false, false),
+      'makes no connections': () => {
+        for (const peer of others) this.#mesh.set(address, peer, false);
+      },
       'is stopped': () => this.#setStopped(node, true),
       'is slow': () => this.#slowDown(node),
       'has all its links again': () => set([...others, client], true),

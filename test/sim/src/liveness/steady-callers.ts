@@ -6,7 +6,8 @@ import { ViolationError } from '../violation-error.ts';
 
 /** Much longer than any gap that passes, so that no deadline frees a caller who is stuck. */
 const timeoutMs = 60_000;
-const pauseMs = 400;
+/** The pause between the calls of one caller. */
+export const pauseMs = 400;
 
 /** A caller for each kind of call, with the clients' default settings. */
 export class SteadyCallers {

@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { BenchReply, BenchRequest } from './message.ts';
-import { type ProcessUsage, readProcessUsage } from './process-usage.ts';
+import { type ProcessUsage, readProcessUsage, readWakeUps } from './process-usage.ts';
 
 /** A process of the benchmark that has ended by itself, or was asked for what it cannot do. */
 export class ChildError extends Error {
@@ -77,6 +77,11 @@ export class Child {
 
   get usage(): ProcessUsage | undefined {
     return this.#child.pid === undefined ? undefined : readProcessUsage(this.#child.pid);
+  }
+
+  /** How often each thread has gone to sleep, by the thread's id. */
+  get wakeUps(): ReadonlyMap<string, number> {
+    return this.#child.pid === undefined ? new Map() : readWakeUps(this.#child.pid);
   }
 
   /** @throws {ChildError} when the process has ended. */

@@ -39,31 +39,56 @@ export interface EtcdCluster {
   restore(): Promise<void>;
 }
 
+/** The name and the addresses of a member. */
+export interface MemberAddresses {
+  readonly name: string;
+  /** Where clients and probes connect, as host:port. */
+  readonly client: string;
+  /** Where the other members connect, as host:port. */
+  readonly peer: string;
+}
+
+/** Names three members after their program, and finds free ports for them. */
+export async function planMembers(program: string): Promise<MemberAddresses[]> {
+  const ports = await freePorts(6);
+  return [0, 1, 2].map((index) => ({
+    name: `${program}-${index + 1}`,
+    client: `127.0.0.1:${ports[index]}`,
+    peer: `127.0.0.1:${ports[index + 3]}`,
+  }));
+}
+
+/** The flags of etcd that make `member` one of a new cluster of `all`. */
+export function etcdMemberFlags(
+  member: MemberAddresses,
+  all: readonly MemberAddresses[],
+  scheme: 'http' | 'https',
+): string[] {
+  const [client, peer] = [`${scheme}://${member.client}`, `${scheme}://${member.peer}`];
+  const initialCluster = all.map(({ name, peer }) => `${name}=${scheme}://${peer}`).join(',');
+  return [
+    ...['--name', member.name, '--listen-client-urls', client, '--advertise-client-urls', client],
+    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...['--initial-cluster', initialCluster, '--initial-cluster-state', 'new'],
+  ];
+}
+
 /** Time for a member that was started again to catch up. */
 const restartMs = 2_000;
 
 /** Starts a cluster of three members and waits until it has a leader. */
 export async function startEtcd(command: string, workshop: Workshop, timers: Timers): Promise<EtcdCluster> {
-  const ports = await freePorts(6);
-  const members = [0, 1, 2].map((index) => ({
-    name: `etcd-${index + 1}`,
-    client: `127.0.0.1:${ports[index]}`,
-    peer: `http://127.0.0.1:${ports[index + 3]}`,
-  }));
-  const initialCluster = members.map(({ name, peer }) => `${name}=${peer}`).join(',');
+  const members = await planMembers('etcd');
   const plans = members.map(
-    ({ name, client, peer }): ChildPlan => ({
-      name,
+    (member): ChildPlan => ({
+      name: member.name,
       command,
       args: [
-        ...['--name', name, '--data-dir', join(workshop.directory, name)],
-        ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-        ...['--initial-cluster', initialCluster, '--initial-cluster-state', 'new'],
+        ...['--data-dir', join(workshop.directory, member.name), ...etcdMemberFlags(member, members, 'http')],
         // Room for a long run; the default of 2 GiB is no matter of durability.
         ...['--quota-backend-bytes', String(16 * 1024 ** 3), '--logger', 'zap', '--log-level', 'warn'],
       ],
-      logPath: workshop.logPath(name),
+      logPath: workshop.logPath(member.name),
       channel: 'none',
     }),
   );

@@ -175,16 +175,18 @@ function valuesOf(args: readonly string[]) {
 }
 
 /** Those of `all` that are named, or all of them when none is. */
-function chosen<Name extends string>(all: readonly Name[], names: readonly string[]): readonly Name[] {
+export function chosen<Name extends string>(all: readonly Name[], names: readonly string[]): readonly Name[] {
   const named = all.filter((name) => names.includes(name));
   return named.length === 0 ? all : named;
 }
 
-function listOf(text: string): string[] {
+/** The parts of a text between its commas. */
+export function listOf(text: string): string[] {
   return text.split(',').filter((part) => part !== '');
 }
 
-function wholeNumber(name: string, text: string, least: number, most: number): number {
+/** The value of the option `name`. @throws {UsageError} unless it is a whole number within the bounds. */
+export function wholeNumber(name: string, text: string, least: number, most: number): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || value < least || value > most) {
     throw new UsageError(`${name}: ${text} is no whole number from ${least} to ${most}`);
@@ -192,7 +194,8 @@ function wholeNumber(name: string, text: string, least: number, most: number): n
   return value;
 }
 
-function seconds(name: string, text: string, least: number): number {
+/** The value of the option `name`. @throws {UsageError} unless it is a number of seconds from `least` to an hour. */
+export function seconds(name: string, text: string, least: number): number {
   const value = Number(text);
   if (!/^\d+(\.\d+)?$/.test(text) || value < least || value > 3_600) {
     throw new UsageError(`${name}: ${text} is no number of seconds from ${least} to 3600`);

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** The CPU time and memory that a process has used since it began. */
 export interface ProcessUsage {
@@ -6,6 +6,8 @@ export interface ProcessUsage {
   readonly cpuSeconds: number;
   /** The most memory it ever held, in bytes. */
   readonly peakBytes: number;
+  /** The memory that it holds now (RSS), in bytes. */
+  readonly residentBytes: number;
   /** The memory that it holds now, without the pages of mapped files, which the system can take back. */
   readonly anonymousBytes: number;
   /** Bytes that it has had written to a disk; absent where the system does not count them. */
@@ -17,18 +19,30 @@ const ticksPerSecond = 100;
 
 /** Reads what a process has used; `undefined` where there is no `/proc`, or the process is gone. */
 export function readProcessUsage(pid: number): ProcessUsage | undefined {
-  try {
+  return unlessGone(() => {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const status = readFileSync(`/proc/${pid}/status`, 'utf8');
     return { ...parseProcessUsage(stat, status), writtenBytes: readWrittenBytes(pid) };
-  } catch {
-    return undefined;
+  });
+}
+
+/** How often each thread of a process has gone to sleep, by the thread's id; empty where there is no `/proc`, or the process is gone. */
+export function readWakeUps(pid: number): Map<string, number> {
+  const wakeUps = new Map<string, number>();
+  for (const id of unlessGone(() => readdirSync(`/proc/${pid}/task`)) ?? []) {
+    const status = unlessGone(() => readFileSync(`/proc/${pid}/task/${id}/status`, 'utf8'));
+    if (status !== undefined) wakeUps.set(id, Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(status)?.[1] ?? 0));
   }
+  return wakeUps;
 }
 
 function readWrittenBytes(pid: number): number | undefined {
+  return unlessGone(() => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0));
+}
+
+function unlessGone<Result>(read: () => Result): Result | undefined {
   try {
-    return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1] ?? 0);
+    return read();
   } catch {
     return undefined;
   }
@@ -39,7 +53,12 @@ export function parseProcessUsage(stat: string, status: string): ProcessUsage {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   // Fields 14 and 15, of which the first two are cut off.
   const ticks = Number(fields[11]) + Number(fields[12]);
-  const peakKib = Number(/^VmHWM:\s*(\d+) kB/m.exec(status)?.[1] ?? 0);
-  const anonymousKib = Number(/^RssAnon:\s*(\d+) kB/m.exec(status)?.[1] ?? 0);
-  return { cpuSeconds: ticks / ticksPerSecond, peakBytes: peakKib * 1024, anonymousBytes: anonymousKib * 1024 };
+  const bytesOf = (field: string): number =>
+    1024 * Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(status)?.[1] ?? 0);
+  return {
+    cpuSeconds: ticks / ticksPerSecond,
+    peakBytes: bytesOf('VmHWM'),
+    residentBytes: bytesOf('VmRSS'),
+    anonymousBytes: bytesOf('RssAnon'),
+  };
 }

@@ -196,7 +196,8 @@ export const systemNames: Readonly<Record<SystemName, string>> = {
   collection: 'Flotilla, collection',
 };
 
-function table(head: readonly string[]) {
+/** An empty table. Columns of systems and processes are aligned left, and numbers right. */
+export function table(head: readonly string[]) {
   const chars = { mid: '', 'left-mid': '', 'mid-mid': '', 'right-mid': '' };
   const colAligns = head.map((name) => (/^$|system$|^process$/.test(name) ? 'left' : 'right') as 'left' | 'right');
   return new Table({ head: [...head], chars, colAligns, style: { head: [], border: [] } });

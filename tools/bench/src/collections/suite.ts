@@ -12,10 +12,23 @@ import { runInWorkshop } from '../cluster/workshop-run.ts';
 import { wholeNumbers } from '../whole-numbers.ts';
 import { deliveryLimitOf, rateOf, sweepOf, watchDelayOf, whileWatched } from './loads.ts';
 
+const allParts = ['put', 'get', 'watchers', 'quiet', 'delay', 'expiry'] as const;
+type Part = (typeof allParts)[number];
+
+/** The suite's options, for `--help`. */
+export const collectionsUsage = `options of the collections suite:
+  --rounds N     rounds of each row (default: 5)
+  --seconds S    length of a measurement (default: 3)
+  --expiring N   keys that expire together (default: 1000000)
+  --only LIST    parts to run, of ${allParts.join(', ')} (default: all)
+  --profile DIR  have each storage node write a CPU profile there`;
+
 interface Options {
   readonly rounds: number;
   readonly seconds: number;
   readonly expiring: number;
+  readonly only: readonly Part[];
+  readonly profileDirectory: string | undefined;
 }
 
 interface Stage extends Options {
@@ -26,6 +39,7 @@ interface Stage extends Options {
 
 const keys = 10_000;
 const watchers = 1_000;
+const quietWatches = 10_000;
 const value = Buffer.alloc(256, 'x');
 const keyAt = (at: number): string => `key/${String(at).padStart(5, '0')}`;
 const anyKey = (): string => keyAt(Math.floor(Math.random() * keys));
@@ -37,18 +51,22 @@ const anyKey = (): string => keyAt(Math.floor(Math.random() * keys));
  */
 export async function runCollectionsSuite(print: (line: string) => void, args: readonly string[]): Promise<void> {
   const options = optionsOf(args);
+  const { only, profileDirectory } = options;
   await runInWorkshop(async (parts) => {
-    const cluster = await startFlotilla(parts.workshop, parts.timers, { profileDirectory: undefined });
+    const cluster = await startFlotilla(parts.workshop, parts.timers, { profileDirectory });
     await using db = await connect(cluster.addresses, { timeoutMs: 60_000 });
     const stage = { ...options, db, items: db.collection('bench', { values: 'bytes' }), print };
     for (let first = 0; first < keys; first += 500) {
       const some = Array.from({ length: 500 }, (_, at) => keyAt(first + at));
       await Promise.all(some.flatMap((key) => [db.put(key, value), stage.items.put(key, value)]));
     }
-    await compareRates(stage, parts);
-    await compareWatchers(stage, parts, cluster);
-    await splitCollection(cluster, 16);
-    await measureDelays(stage);
+    if (only.includes('put') || only.includes('get')) await compareRates(stage, parts);
+    if (only.includes('watchers')) await compareWatchers(stage, parts, cluster);
+    if (only.includes('quiet')) await compareQuietWatches(stage);
+    if (only.includes('delay')) await measureDelays(stage, 'in one region');
+    if (only.includes('delay') || only.includes('expiry')) await splitCollection(cluster, 16);
+    if (only.includes('delay')) await measureDelays(stage, 'over 16 regions');
+    if (!only.includes('expiry')) return;
     const { before, during, seconds } = await sweepOf(stage.items, options.expiring, parts.note);
     print(
       `${options.expiring} keys that expire together: swept in ${seconds.toFixed(1)} s, longest get ${during.longestMs.toFixed(0)} ms`,
@@ -59,7 +77,10 @@ export async function runCollectionsSuite(print: (line: string) => void, args: r
   });
 }
 
-async function compareRates({ db, items, print, rounds, seconds }: Stage, parts: ClusterBenchParts): Promise<void> {
+async function compareRates(
+  { db, items, only, print, rounds, seconds }: Stage,
+  parts: ClusterBenchParts,
+): Promise<void> {
   const plan = {
     connections: 1,
     keys,
@@ -81,18 +102,24 @@ async function compareRates({ db, items, print, rounds, seconds }: Stage, parts:
       return result === undefined ? Number.NaN : result.operations / result.seconds;
     };
     const own = (call: () => Promise<unknown>) => () => rateOf(clients, seconds, call);
-    const [put, rawPut, etcdPut, increment, get, rawGet, etcdGet] = await mediansOf(rounds, [
-      own(() => items.put(anyKey(), value)),
-      own(() => db.put(anyKey(), value)),
-      etcdRate('put'),
-      own(() => items.increment('counter')),
-      own(() => items.get(anyKey())),
-      own(() => db.bytes.get(anyKey())),
-      etcdRate('get'),
-    ]);
-    print(`${clients} clients, put: ${compared(put, rawPut, 'raw keys')}, ${compared(put, etcdPut, 'etcd')}`);
-    print(`${clients} clients, get: ${compared(get, rawGet, 'raw keys')}, ${compared(get, etcdGet, 'etcd')}`);
-    print(`${clients} clients, increment of one key: ${compared(increment, put, 'put')}`);
+    if (only.includes('put')) {
+      const [put, rawPut, etcdPut, increment] = await mediansOf(rounds, [
+        own(() => items.put(anyKey(), value)),
+        own(() => db.put(anyKey(), value)),
+        etcdRate('put'),
+        own(() => items.increment('counter')),
+      ]);
+      print(`${clients} clients, put: ${compared(put, rawPut, 'raw keys')}, ${compared(put, etcdPut, 'etcd')}`);
+      print(`${clients} clients, increment of one key: ${compared(increment, put, 'put')}`);
+    }
+    if (only.includes('get')) {
+      const [get, rawGet, etcdGet] = await mediansOf(rounds, [
+        own(() => items.get(anyKey())),
+        own(() => db.bytes.get(anyKey())),
+        etcdRate('get'),
+      ]);
+      print(`${clients} clients, get: ${compared(get, rawGet, 'raw keys')}, ${compared(get, etcdGet, 'etcd')}`);
+    }
   }
 }
 
@@ -140,7 +167,15 @@ async function compareWatchers(
   print(`1,000 readers that only await, without a database, fill a core at ${Math.round(limit)} changes a second`);
 }
 
-async function measureDelays({ items, print, rounds, seconds }: Stage): Promise<void> {
+/** The watches belong to the writers' client. Each has a key that nobody writes, between the written ones. */
+async function compareQuietWatches({ items, print, rounds, seconds }: Stage): Promise<void> {
+  const write = () => rateOf(100, seconds, () => items.put(anyKey(), value));
+  const ranges = Array.from({ length: quietWatches }, (_, at) => ({ key: `${keyAt(at)}/quiet` }));
+  const [alone, watched] = await mediansOf(rounds, [write, () => whileWatched(items, ranges, write)]);
+  print(`100 clients, put beside 10,000 quiet watches: ${compared(watched, alone, 'none')}`);
+}
+
+async function measureDelays({ items, print, rounds, seconds }: Stage, where: string): Promise<void> {
   // A warm-up, in which the scheduler spreads the leaders of the new regions.
   await watchDelayOf(items, anyKey, rounds * seconds);
   const delays = [];
@@ -149,7 +184,7 @@ async function measureDelays({ items, print, rounds, seconds }: Stage): Promise<
     ['call', delays.map(({ fromCallMs }) => fromCallMs)],
     ['answer', delays.map(({ fromAnswerMs }) => fromAnswerMs)],
   ] as const) {
-    print(`from the ${moment} of a put to its watcher, over 16 regions: p99 ${median(times).toFixed(1)} ms`);
+    print(`from the ${moment} of a put to its watcher, ${where}: p99 ${median(times).toFixed(1)} ms`);
   }
 }
 
@@ -175,12 +210,20 @@ function compared(rate = 0, other = 0, name = ''): string {
     : `${Math.round(rate)}/s is ${(rate / other).toFixed(2)} × ${name} (${Math.round(other)}/s)`;
 }
 
+function partOf(name: string): Part {
+  const part = allParts.find((one) => one === name);
+  if (part === undefined) throw new Error(`--only: "${name}" is none of ${allParts.join(', ')}`);
+  return part;
+}
+
 function optionsOf(args: readonly string[]): Options {
   try {
-    const number = { type: 'string' } as const;
-    const { values } = parseArgs({ args: [...args], options: { rounds: number, seconds: number, expiring: number } });
-    const { expiring = 1_000_000, rounds = 5, seconds = 3 } = values;
-    return wholeNumbers({ rounds, seconds, expiring });
+    const text = { type: 'string' } as const;
+    const options = { rounds: text, seconds: text, expiring: text, only: text, profile: text };
+    const { values } = parseArgs({ args: [...args], options });
+    const { expiring = 1_000_000, profile, rounds = 5, seconds = 3 } = values;
+    const only = values.only?.split(',').map(partOf) ?? allParts;
+    return { ...wholeNumbers({ rounds, seconds, expiring }), only, profileDirectory: profile };
   } catch (error) {
     throw new UsageError((error as Error).message);
   }

@@ -69,13 +69,17 @@ export async function openOwnStores(directory: string): Promise<EmbeddedStore[]>
   ];
 }
 
-/** The engine's own copy of classic-level, with its default settings. */
-export async function openLevel(directory: string): Promise<EmbeddedStore> {
-  const library: { ClassicLevel: new (path: string) => Level } = createRequire(import.meta.resolve('@flotilla/engine'))(
-    'classic-level',
-  );
-  const db = new library.ClassicLevel(join(directory, 'level'));
+/** Opens a database with the engine's own copy of classic-level. */
+export async function openClassicLevel<Database>(path: string, options?: object): Promise<Database> {
+  const { ClassicLevel } = createRequire(import.meta.resolve('@flotilla/engine'))('classic-level');
+  const db = new ClassicLevel(path, options);
   await db.open();
+  return db;
+}
+
+/** classic-level with its default settings. */
+export async function openLevel(directory: string): Promise<EmbeddedStore> {
+  const db = await openClassicLevel<Level>(join(directory, 'level'));
   return {
     name: 'classic-level',
     put: (key) => db.put(key, value, { sync: true }),

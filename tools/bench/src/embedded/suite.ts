@@ -1,13 +1,16 @@
-import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { UsageError } from '../cluster/options.ts';
 import { median } from '../cluster/statistics.ts';
-import type { ClusterBenchParts } from '../cluster/system.ts';
 import { runInWorkshop } from '../cluster/workshop-run.ts';
+import { installPeers } from '../install-peers.ts';
 import { wholeNumbers } from '../whole-numbers.ts';
+import type { LargeComparison } from './large-collection.ts';
 import { type EmbeddedStore, openLevel, openOwnStores, openPeers } from './stores.ts';
 
 /** The options of the embedded suite, for `--help`. */
@@ -15,12 +18,14 @@ export const embeddedUsage = `options of the embedded suite:
   --rounds N     rounds of each row (default: 5)
   --ms N         time of one store in one round (default: 1000)
   --keys N       keys in each store (default: 20000)
-  --peers DIR    a project that has lmdb and @deno/kv, or "none" (default: npm installs them for the run)`;
+  --sizes N,N    keys of the large collections beside SQLite, or "none" (default: 200000,2000000)
+  --peers DIR    a project that has lmdb, @deno/kv and better-sqlite3, or "none" (default: npm installs them for the run)`;
 
 interface Options {
   readonly rounds: number;
   readonly ms: number;
   readonly keys: number;
+  readonly sizes: readonly number[];
   readonly peers: string | undefined;
 }
 
@@ -43,7 +48,9 @@ const rows: readonly Row[] = [
 ];
 /** The part of each goal that collections are to reach. */
 const collectionShare = 0.7;
-const peerVersions = { lmdb: '3.5.9', '@deno/kv': '0.14.0' };
+const peerVersions = { lmdb: '3.5.9', '@deno/kv': '0.14.0', 'better-sqlite3': '13.2.0' };
+/** better-sqlite3 13 brings its binaries along, and crashes an older Node. */
+const sqliteNodeVersion = 22;
 /** Lets a store end its trailing writes before the next one is measured. */
 const settleMs = 100;
 
@@ -56,7 +63,15 @@ export async function runEmbeddedSuite(print: (line: string) => void, args: read
   const options = optionsOf(args);
   await runInWorkshop(async (parts) => {
     const { directory } = parts.workshop;
-    const project = options.peers ?? installPeers(parts);
+    const project = options.peers ?? installPeers(parts, peerVersions);
+    const hasSqlite = project !== 'none' && Number.parseInt(process.versions.node, 10) >= sqliteNodeVersion;
+    if (project !== 'none' && !hasSqlite) parts.note(`SQLite is left out, because it needs Node ${sqliteNodeVersion}`);
+    const large = {
+      ...options,
+      directory: join(directory, 'users'),
+      project: hasSqlite ? resolve(project) : undefined,
+    };
+    await compareInProcess(print, large);
     const others = project === 'none' ? [] : await openPeers(directory, resolve(project));
     const peers = [await openLevel(directory), ...others];
     const own = await openOwnStores(directory);
@@ -74,16 +89,14 @@ export async function runEmbeddedSuite(print: (line: string) => void, args: read
   });
 }
 
-/** The peers are no dependencies of the checkout, since everybody who installs Flotilla from its repository would fetch them. */
-function installPeers({ note, workshop }: ClusterBenchParts): string {
-  const project = workshop.directoryOf('peers');
-  note(`installing ${JSON.stringify(peerVersions)}`);
-  writeFileSync(join(project, 'package.json'), JSON.stringify({ dependencies: peerVersions }));
-  const command = 'npm install --prefix . --ignore-scripts --no-audit --no-fund';
-  const { status, stderr } = spawnSync(command, { cwd: project, shell: true, encoding: 'utf8' });
-  if (status === 0) return project;
-  note(`lmdb and Deno KV are left out, because npm could not install them:\n${stderr}`);
-  return 'none';
+async function compareInProcess(print: (line: string) => void, options: LargeComparison): Promise<void> {
+  const entry = fileURLToPath(new URL('../../dist/embedded/large-process.js', import.meta.url));
+  const child = spawn(process.execPath, [entry, JSON.stringify(options)], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const stop = () => child.kill('SIGKILL');
+  process.once('exit', stop);
+  createInterface({ input: child.stdout }).on('line', print);
+  const [code] = await once(child, 'close').finally(() => process.off('exit', stop));
+  if (code !== 0) throw new Error('the large collections could not be measured');
 }
 
 async function compare(row: Row, own: EmbeddedStore[], peers: EmbeddedStore[], options: Options): Promise<string[]> {
@@ -132,9 +145,13 @@ function keyOf(position: number, { keys }: Options): string {
 function optionsOf(args: readonly string[]): Options {
   try {
     const text = { type: 'string' } as const;
-    const { values } = parseArgs({ args: [...args], options: { rounds: text, ms: text, keys: text, peers: text } });
-    const { keys = 20_000, ms = 1_000, peers, rounds = 5 } = values;
-    return { ...wholeNumbers({ rounds, ms, keys }), peers };
+    const { values } = parseArgs({
+      args: [...args],
+      options: { rounds: text, ms: text, keys: text, sizes: text, peers: text },
+    });
+    const { keys = 20_000, ms = 1_000, peers, rounds = 5, sizes = '200000,2000000' } = values;
+    const counts = sizes === 'none' ? [] : sizes.split(',').map((size) => wholeNumbers({ sizes: size }).sizes);
+    return { ...wholeNumbers({ rounds, ms, keys }), sizes: counts, peers };
   } catch (error) {
     throw new UsageError((error as Error).message);
   }

@@ -7,6 +7,7 @@ it('reads CPU time and peak memory, whatever the process is called', () => {
   expect(parseProcessUsage(stat, status)).toEqual({
     cpuSeconds: 2.25,
     peakBytes: 2 * 1024 ** 2,
+    residentBytes: 1024 ** 2,
     anonymousBytes: 512 * 1024,
   });
 });

@@ -12,15 +12,27 @@ const libraryGroups = {
   native: ['@node-rs/crc32', 'classic-level'],
   node: ['node:child_process', 'node:crypto', 'node:http', 'node:http2', 'node:https', 'node:tls', 'node:zlib'],
   telemetry: ['@opentelemetry/api', 'pino', 'prom-client'],
+  yaml: ['yaml'],
 };
 
 /** The names and texts of those files, which belong beside a bundle. They are CommonJS, whose `require` is synchronous. */
 export const lateLoaders = Object.entries(libraryGroups).map(([group, libraries]) => {
+  // The bundlers of Next.js cannot hold native code. With these marks they leave it in node_modules.
+  const marks = group === 'native' ? '/* webpackIgnore: true */ /* turbopackIgnore: true */ ' : '';
   const getters = libraries.map(
-    (name) => `  get ${keyOf(name)}() { return ${keyOf(name)} ??= require('${name}'); },\n`,
+    (name) => `  get ${keyOf(name)}() { return ${keyOf(name)} ??= require(${marks}'${name}'); },\n`,
   );
   return [`late-${group}.cjs`, `let ${libraries.map(keyOf).join(', ')};\nmodule.exports = {\n${getters.join('')}};\n`];
 });
+
+/**
+ * A file that nothing loads. For a standalone build, Next.js copies the libraries that any file beside the bundle requires, but passes
+ * over those that carry the marks above.
+ */
+export const tracedLibraries = [
+  'traced-libraries.cjs',
+  libraryGroups.native.map((name) => `require('${name}');\n`).join(''),
+];
 
 /** The text of a built module, in which each name from a late library is read through that library's loader. */
 export async function withLateImports(text) {

@@ -6,15 +6,15 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { withDirectImports } from './direct-imports.mjs';
 import { rxjsIndex, withInstalledRxjs } from './installed-rxjs.mjs';
-import { lateLoaders, withLateImports } from './late-imports.mjs';
+import { lateLoaders, tracedLibraries, withLateImports } from './late-imports.mjs';
 import { writeLicences } from './licences.mjs';
 import { withMergedChunks } from './merged-chunks.mjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 /** The libraries that go into bundles. Apart from the index of rxjs, all others are loaded from where npm has installed them. */
-const bundledLibraries = /^(long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
+const bundledLibraries = /^(cborg|long|protobufjs|pure-rand|snappyjs|tinyqueue|tslib|zod)($|\/)/;
 /** Every `import.meta.url`, except where a module looks for a library or for a file beside the bundle. */
-const ownAddress = /(?<!new URL\('\.\/[^']*', )import\.meta\.url(?!\)\('[^.])/g;
+const ownAddress = /(?<!new URL\('\.\/[^']*', (?:String\()?)import\.meta\.url(?!\)\('[^.])/g;
 
 /**
  * Writes a file into `folder` for each of `entries`, which maps names to built modules. What several entries use goes into shared files,
@@ -41,8 +41,8 @@ export async function writeBundles({ entries, folder, addressOf, quick = [], lea
   const files = new Map(outputFiles.map(({ path, text }) => [basename(path), text]));
   const fromRoot = (module) => relative(root, module).split(sep).join('/');
   const merged = await withMergedChunks(files, metafile, { quick: quick.map(fromRoot), lean: lean.map(fromRoot) });
-  for (const [name, text] of merged) writeFileSync(join(folder, name), withClassNames(text));
-  for (const [name, text] of lateLoaders) writeFileSync(join(folder, name), text);
+  for (const [name, text] of merged) writeFileSync(join(folder, name), asAscii(withClassNames(text)));
+  for (const [name, text] of [...lateLoaders, tracedLibraries]) writeFileSync(join(folder, name), text);
   writeLicences(folder, [metafile], root);
 }
 
@@ -68,6 +68,14 @@ function ownModules(addressOf, isLibrary) {
       });
     },
   };
+}
+
+/**
+ * A script's text stays in memory, with two bytes for every character unless all are ASCII. esbuild escapes the others in strings, but not
+ * in comments and regular expressions, where the escape does no harm either.
+ */
+function asAscii(text) {
+  return text.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /**

@@ -58,6 +58,24 @@ describe('a subscription', () => {
     expect(gathered.pieces).toEqual([]);
   });
 
+  it('is cut off where the leader is heard but gets no answers, and that replica names no leader meanwhile', async () => {
+    await using cluster = await startMachineCluster(3);
+    const { node: leader, region } = counterLeader(cluster);
+    const mute = await follower(cluster);
+    const knownLeader = () => cluster.statusOf(mute, region.id)?.leader?.storeId;
+    const subscription = subscribe(mute);
+    const gathered = gather(subscription);
+    cluster.network.filter = (_, from) => from !== mute.storeId;
+    await cluster.until('it is cut off', () => gathered.isOver);
+    expect([subscription.isCutOff, knownLeader()]).toEqual([true, undefined]);
+    cluster.network.filter = () => true;
+    await cluster.until('the leader is named again', () => knownLeader() === leader.storeId);
+    const again = gather(subscribe(mute));
+    await callCounter(cluster, '1');
+    await cluster.world.advance(2_000);
+    expect(again).toEqual({ pieces: ['1'], isOver: false });
+  });
+
   it('is cut off where the replica loses its leader, and when its store closes', async () => {
     await using cluster = await startMachineCluster(3);
     const alone = counterLeader(cluster).node;

@@ -79,3 +79,25 @@ it('a merge is given up while a store has no data of the target yet', async () =
   expect(leaderOfKey(cluster, 'z')?.region.id).toBe(source.id);
   await cluster.close();
 });
+
+it('a sealed merge is not given up by a leader whose replica of the target is behind', async () => {
+  const { cluster, first, other, source: target, target: source } = await withNeighbours();
+  await cluster.orders.transferLeader(source.id, first);
+  cluster.network.filter = ({ regionId, toPeer }) => regionId === source.id || toPeer?.storeId !== other.storeId;
+  const [shorter] = await splitAt(cluster, 't');
+  await cluster.sleep(50);
+  // The commit of the merge stays in the log of the target's leader.
+  cluster.network.filter = ({ message, regionId, toPeer }) =>
+    regionId === source.id || (toPeer?.storeId !== other.storeId && (message?.entries.length ?? 0) === 0);
+  const merge = mergeCommand(headerOf(source), shorter!);
+  expect(errorOf(await cluster.execute(first, merge))).toBeUndefined();
+  await cluster.sleep(200);
+  await cluster.orders.transferLeader(source.id, other);
+  await cluster.sleep(300);
+  cluster.network.filter = () => true;
+  await cluster.sleep(2_000);
+  expect(cluster.nodes.map(({ fatal }) => fatal?.message)).toEqual([undefined, undefined, undefined]);
+  expect(leaderOfKey(cluster, 'a')?.region.id).toBe(target.id);
+  expect(await getKey(cluster, 'a')).toBe('1');
+  await cluster.close();
+});

@@ -1,0 +1,61 @@
+import type { Mutant } from '../mutant.ts';
+
+const profile = 'indexes';
+
+/** Bugs in indexes: which writers a store lets in, which rows a writer keeps, and who finishes a build. */
+export const indexMutants: readonly Mutant[] = [
+  {
+    id: 'single-write-passes-index',
+    description: 'a leader takes a single write to an indexed collection from a client that knows of no index',
+    profile,
+    edits: [{ module: 'transaction/store/entries/entry-step', find: 'write.rule === expiryRule', replace: 'true' }],
+  },
+  {
+    id: 'stale-writer-let-in',
+    description: 'a leader takes a transaction that keeps the indexes of an earlier generation',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/indexes/index-gates',
+        find: 'generation === gate.generation',
+        replace: 'generation > 0n',
+      },
+    ],
+  },
+  {
+    id: 'gate-lost-at-split',
+    description: 'a region that begins in the middle of a collection takes it to have no index',
+    profile,
+    edits: [
+      {
+        module: 'transaction/store/indexes/index-gates',
+        find: 'readGate(view, this.source.clusterId)',
+        replace: 'readGate(view, this.source.clusterId) ?? gateOf(undefined)',
+      },
+    ],
+  },
+  {
+    id: 'build-without-fence',
+    description: 'a build begins while regions still take writes that keep no rows',
+    profile,
+    edits: [{ module: 'transaction/indexes/index-work', find: 'compareKeys(from, end) < 0', replace: 'false' }],
+  },
+  {
+    id: 'old-row-kept',
+    description: 'a writer leaves the row of the former fields behind',
+    profile,
+    edits: [{ module: 'transaction/indexes/row-writes', find: 'removed.push(before)', replace: 'void 0' }],
+  },
+  {
+    id: 'unique-row-stolen',
+    description: 'a writer takes the row of a unique index from an entry that still has the fields',
+    profile,
+    edits: [{ module: 'transaction/indexes/row-writes', find: 'held !== undefined &&', replace: 'false &&' }],
+  },
+  {
+    id: 'abandoned-build-left',
+    description: 'no store finishes a build whose caller has died',
+    profile,
+    edits: [{ module: 'transaction/store/indexes/index-agent', find: 'pairs.length === 0', replace: 'true' }],
+  },
+];

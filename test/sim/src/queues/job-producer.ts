@@ -1,0 +1,124 @@
+import type { Random } from '@flotilla/runtime';
+import { type IndexingClient, type Queue, type QueueCalls, TransactionError } from '@flotilla/transaction';
+import { farMs, type JobLedger, type Task } from './job-ledger.ts';
+
+/** The queue of this profile's clients. */
+export const queueName = 'tasks';
+
+/** A client that adds, removes and retries jobs, and tells the ledger. */
+export class JobProducer {
+  readonly client: IndexingClient<Uint8Array> & QueueCalls;
+  readonly queue: Queue<Task>;
+  readonly #name: string;
+  readonly #ledger: JobLedger;
+  readonly #random: Random;
+  /** Jobs with an id of their own, which are added again, and other jobs, which are removed. */
+  readonly #named: Task[] = [];
+  readonly #removable: { readonly name: string; readonly id: string }[] = [];
+  #tasks = 0;
+
+  constructor(name: string, client: JobProducer['client'], ledger: JobLedger, random: Random) {
+    this.client = client;
+    this.queue = client.queue(queueName);
+    this.#name = name;
+    this.#ledger = ledger;
+    this.#random = random;
+  }
+
+  /** Makes one call. A fault may fail it. */
+  async act(): Promise<void> {
+    const dice = this.#random.fraction();
+    try {
+      if (dice < 0.3) await this.#addOne();
+      else if (dice < 0.55) await this.#addNamed();
+      else if (dice < 0.7) await this.#addMany();
+      else if (dice < 0.85) await this.#addWithData();
+      else if (dice < 0.95) await this.#remove();
+      else await this.#retry();
+    } catch (error) {
+      if (!(error instanceof TransactionError) || error.code === 'invalidArgument') throw error;
+    }
+  }
+
+  /** Adds a job that does nothing but take its time. */
+  addPlain(ms: number): Promise<string> {
+    const task = { ...this.#drawTask(), ms, throws: 0, killsWorker: false };
+    return this.#adding([task], 0, () => this.queue.add(task));
+  }
+
+  async #addOne(): Promise<void> {
+    const [task, delayMs] = [this.#drawTask(), this.#pick([0, 0, 300, 2_500, farMs, 5 * farMs])];
+    this.#removable.push({
+      name: task.name,
+      id: await this.#adding([task], delayMs, () => this.queue.add(task, { delayMs })),
+    });
+  }
+
+  async #addNamed(): Promise<void> {
+    if (this.#named.length === 0 || this.#random.fraction() < 0.5) this.#named.push(this.#drawTask());
+    const task = this.#pick(this.#named);
+    await this.#adding([task], 0, () => this.queue.add(task, { id: task.name }));
+  }
+
+  /** Quick jobs, so that workers take some ahead. */
+  async #addMany(): Promise<void> {
+    const tasks = Array.from({ length: this.#pick([3, 10, 80]) }, () => {
+      return { ...this.#drawTask(), ms: 0, throws: 0, killsWorker: false };
+    });
+    const ids = await this.#adding(tasks, 0, () => this.queue.addMany(tasks.map((value) => ({ value }))));
+    const at = this.#random.integer(0, tasks.length);
+    this.#removable.push({ name: (tasks[at] as Task).name, id: ids[at] as string });
+    // At once, while the job may still share its keys with the others.
+    if (this.#random.fraction() < 0.5) await this.#remove();
+  }
+
+  async #addWithData(): Promise<void> {
+    const [task, isGivenUp] = [this.#drawTask(), this.#random.fraction() < 0.3];
+    await this.#adding([task], 0, () =>
+      this.client.transaction(async (tx) => {
+        tx.in(this.queue).add(task);
+        tx.in(this.client.collection('orders')).put('latest', task.name);
+        if (isGivenUp) throw new TransactionError('cancelled', 'the producer has changed its mind');
+      }),
+    );
+  }
+
+  async #remove(): Promise<void> {
+    const job = this.#removable.pop();
+    if (job !== undefined) this.#ledger.removing(job.name)(await this.queue.remove(job.id));
+  }
+
+  async #retry(): Promise<void> {
+    const job = (await this.queue.failed()).find(({ value }) => !value.killsWorker);
+    if (job === undefined) return;
+    this.#ledger.retrying(job.value.name);
+    await this.queue.retry(job.id);
+  }
+
+  async #adding<Result>(tasks: readonly Task[], delayMs: number, call: () => Promise<Result>): Promise<Result> {
+    const ends = tasks.map((task) => this.#ledger.adding(task, delayMs));
+    try {
+      const result = await call();
+      for (const end of ends) end('added');
+      return result;
+    } catch (error) {
+      for (const end of ends) end((error as TransactionError).code === 'outcomeUnknown' ? 'unknown' : 'refused');
+      throw error;
+    }
+  }
+
+  #drawTask(): Task {
+    this.#tasks += 1;
+    return {
+      name: `${this.#name}-${this.#tasks}`,
+      ms: this.#pick([0, 5, 100, 400, 3_000]),
+      throws: this.#pick([0, 0, 0, 1, 2, 1_000]),
+      killsWorker: this.#random.fraction() < 0.04,
+      padding: 'x'.repeat(this.#pick([0, 0, 0, 600])),
+    };
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.#random.integer(0, items.length)] as Item;
+  }
+}

@@ -1,0 +1,174 @@
+import type { Timers } from '@flotilla/runtime';
+import { cancelOrders, type TestCluster } from '@flotilla/test-harness';
+import { type Job, type QueueWorker, queueCollectionPrefix } from '@flotilla/transaction';
+import { CollectionRegions } from '../collections/collection-regions.ts';
+import { drawCollectionsPlan } from '../collections/collection-simulation.ts';
+import type { FaultContext } from '../fault-context.ts';
+import { drawPlan, type SimulationPlan } from '../plan.ts';
+import { type SimulationExtension, type SimulationOutcome, simulate } from '../simulation.ts';
+import { TxnAnswers } from '../txn-answers.ts';
+import { Life } from '../txn-life.ts';
+import { ViolationError } from '../violation-error.ts';
+import { farMs, JobLedger, type Task } from './job-ledger.ts';
+import { JobProducer, queueName } from './job-producer.ts';
+
+const collectionName = queueCollectionPrefix + queueName;
+const settings = { attempts: 3, leaseMs: 2_000, backoffMs: 100, onError: () => {} };
+const limitMs = 240_000;
+/** Workers go on standing still for this long after the other faults. Where scans take a request for each key, that keeps costing them their leases. */
+const standstillsMs = 60_000;
+
+/** The plan of a seed of the profile `queues`. */
+export function drawQueuesPlan(seed: number): SimulationPlan {
+  return drawCollectionsPlan(seed, drawPlan(seed, 'queues', [], 1));
+}
+
+/** Plays one seed of the profile `queues`. */
+export async function simulateQueues(seed: number): Promise<SimulationOutcome> {
+  const users = new QueueUsers();
+  return { ...(await simulate(drawQueuesPlan(seed), { extension: users })), counts: users.counts };
+}
+
+/** Two producers, and three workers with wrong clocks that die, stand still and are killed by jobs. */
+class QueueUsers implements SimulationExtension {
+  counts: Record<string, number> = {};
+  readonly #answers = new TxnAnswers();
+  readonly #workers = new Map<Life, QueueWorker>();
+  #cluster!: TestCluster;
+  #ledger!: JobLedger;
+  #producers!: readonly [JobProducer, JobProducer];
+  #regions!: CollectionRegions;
+  #beganMs = 0;
+  #lives = 0;
+  #isEnding = false;
+
+  async prepare(context: FaultContext): Promise<void> {
+    const { cluster, plan } = context;
+    const { world } = cluster;
+    const options = { config: { timeoutMs: 3_000, requestTimeoutMs: 2_000 }, routing: { retryMaxMs: 500 } };
+    const producer = (name: string) =>
+      new JobProducer(name, cluster.createTransactionClient(name, options), this.#ledger, world.random.fork(name));
+    this.#cluster = cluster;
+    this.#beganMs = world.nowMs;
+    this.#regions = new CollectionRegions(context, collectionName);
+    this.#ledger = new JobLedger(() => world.nowMs, !plan.active.has('clockJumps') && !plan.active.has('clockDrift'));
+    this.#producers = [producer('shop'), producer('office')];
+    for (let count = 0; count < 3; count += 1) this.#beginLife();
+  }
+
+  async disturb({ cluster, isOver, plan }: FaultContext): Promise<void> {
+    const random = cluster.world.random.fork('queue users');
+    const repeat = async (meanPauseMs: number, step: () => unknown): Promise<void> => {
+      while (!isOver()) {
+        await step();
+        await cluster.clock.timers.sleep(random.fraction() * 2 * meanPauseMs);
+      }
+    };
+    await Promise.all([
+      ...this.#producers.map((producer) => repeat(plan.meanPauseMs, () => producer.act())),
+      repeat(600, () => this.#regions.reshape()),
+      repeat(2_500, () => [...this.#workers.keys()][random.integer(0, 3)]?.dieAfter(random.integer(1, 12))),
+    ]);
+  }
+
+  async settle({ cluster }: FaultContext): Promise<void> {
+    cancelOrders(cluster);
+    await cluster.run(this.#finish(), 3 * limitMs);
+    this.counts = { ...this.#ledger.counts, 'dead workers': this.#lives - 3, ...this.#regions.counts };
+  }
+
+  async #finish(): Promise<void> {
+    const [producer, other] = this.#producers;
+    await this.#untilDrained();
+    this.#isEnding = true;
+    await Promise.all([...this.#workers].map(([life, worker]) => Promise.race([worker.close(), life.died])));
+    await this.#tryCalmWorkers();
+    this.#ledger.judge(await producer.queue.failed(), settings.attempts, this.#beganMs);
+    await this.#checkRecords();
+    this.#throwComplaint();
+    await Promise.all([producer.client.close(), other.client.close()]);
+  }
+
+  /** Without faults, idle workers begin a new job at once, and a job that outlasts many leases runs once. */
+  async #tryCalmWorkers(): Promise<void> {
+    const { timers } = this.#cluster.clock;
+    const runs: Job<Task>[] = [];
+    const handler = (job: Job<Task>): Promise<void> => {
+      runs.push(job);
+      return this.#handle(job, timers, () => {});
+    };
+    const workers = this.#producers.map(({ queue }) => queue.work(handler, { ...settings, leaseMs: 5_000 }));
+    await timers.sleep(3_000);
+    const id = await this.#producers[0].addPlain(7_000);
+    await timers.sleep(2_000);
+    if (!runs.some((job) => job.id === id))
+      throw new ViolationError('idle workers have not begun a new job within 2 s');
+    await this.#untilDrained();
+    await Promise.all(workers.map((worker) => worker.close()));
+    if (runs.some((job) => job.id === id && job.attempt > 1))
+      throw new ViolationError('a living worker has lost its lease');
+  }
+
+  /** Goes by the records, since the counts are under test. */
+  async #untilDrained(): Promise<void> {
+    const { clock, world } = this.#cluster;
+    for (const endMs = world.nowMs + limitMs; ; await clock.timers.sleep(1_000)) {
+      this.#throwComplaint();
+      if (world.nowMs > endMs - limitMs + standstillsMs)
+        for (const life of this.#workers.keys()) life.mayStandStill = false;
+      const keys = await this.#keys().catch(() => undefined);
+      const soon = `due/${(BigInt(clock.clock.wallMs() + farMs / 2) << 18n).toString(16).padStart(16, '0')}`;
+      const left = keys?.filter((key) => key.startsWith('lease/') || (key.startsWith('due/') && key < soon));
+      if (left?.length === 0) return;
+      if (world.nowMs > endMs) throw new ViolationError(`the workers do not finish the queue: ${left?.slice(0, 3)}`);
+    }
+  }
+
+  /** The counts agree with the records, and jobs that are gone have left no values behind. */
+  async #checkRecords(): Promise<void> {
+    const [keys, counts] = [await this.#keys(), await this.#producers[0].queue.counts()];
+    const idsIn = (...kinds: string[]) =>
+      keys.filter((key) => kinds.includes(key.split('/')[0] as string)).map((key) => key.split('/').at(-1));
+    const expected = { waiting: 0, delayed: idsIn('due').length, active: 0, failed: idsIn('failed').length };
+    if (JSON.stringify(counts) !== JSON.stringify(expected)) {
+      throw new ViolationError(`the counts are ${JSON.stringify(counts)}, the records ${JSON.stringify(expected)}`);
+    }
+    const orphan = idsIn('job', 'bundle').find((id) => !idsIn('due', 'failed').includes(id));
+    if (orphan !== undefined) throw new ViolationError(`the value of job ${orphan} was left behind`);
+  }
+
+  async #keys(): Promise<string[]> {
+    const keys: string[] = [];
+    for await (const key of this.#producers[0].client.collection(collectionName).keys()) keys.push(key);
+    return keys;
+  }
+
+  #throwComplaint(): void {
+    const complaint = this.#ledger.complaints[0] ?? this.#answers.violation;
+    if (complaint !== undefined) throw new ViolationError(complaint);
+  }
+
+  #beginLife(): void {
+    this.#lives += 1;
+    const name = `worker ${this.#lives}`;
+    const random = this.#cluster.world.random.fork(`settings of ${name}`);
+    const life = new Life(name, { cluster: this.#cluster, timeScale: 1, answers: this.#answers });
+    life.runtime.clock.jumpWall(random.integer(-2 * farMs, 2 * farMs));
+    const handler = (job: Job<Task>) => this.#handle(job, life.runtime.timers, () => life.die());
+    const concurrency = random.integer(1, 9);
+    this.#workers.set(life, life.client.queue<Task>(queueName).work(handler, { ...settings, concurrency }));
+    void life.died.then(() => {
+      this.#workers.delete(life);
+      if (!this.#isEnding) this.#beginLife();
+    });
+  }
+
+  async #handle(job: Job<Task>, timers: Timers, die: () => void): Promise<void> {
+    const end = this.#ledger.running(job);
+    const { killsWorker, ms, throws } = job.value;
+    if (killsWorker) die();
+    await timers.sleep(ms);
+    end(job.attempt > throws);
+    if (job.attempt <= throws) throw new Error('the task fails');
+  }
+}
