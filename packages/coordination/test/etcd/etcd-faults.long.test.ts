@@ -315,7 +315,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, over members that die', (
     onTestFinished(() => etcd.stop());
     const backend = open({ endpoints: [etcd.endpoint] });
     await backend.ping();
-    etcd.pause();
+    await etcd.pause();
     const write = backend.put({ key: utf8('a'), value: utf8('1') }, { timeoutMs: 500 });
     await expect(write).rejects.toMatchObject({ code: 'outcomeUnknown' });
     await expect(backend.range({ key: utf8('a') }, { timeoutMs: 500 })).rejects.toMatchObject({ code: 'timeout' });
@@ -352,7 +352,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, over members that die', (
     };
     for (const [index, member] of members.entries()) {
       await write(10);
-      if (index === 1) member.pause();
+      if (index === 1) await member.pause();
       else await member.kill();
       await write(10);
       if (index === 1) member.resume();

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eventually } from '../../../test-harness/test/until.ts';
+import { eventually, until } from '../../../test-harness/test/until.ts';
 
 /** How an etcd process is to be. */
 export interface EtcdProcessOptions {
@@ -80,9 +80,15 @@ export class EtcdProcess {
     });
   }
 
-  /** SIGSTOP: its sockets stay open and nothing answers. */
-  pause(): void {
-    this.#process?.kill('SIGSTOP');
+  /**
+   * SIGSTOP: its sockets stay open and nothing answers. Resolves when every thread has stopped. The system gives the signal to one thread,
+   * and the others go on serving until that one gets a processor.
+   */
+  async pause(): Promise<void> {
+    const pid = this.#process?.pid;
+    if (pid === undefined) throw new Error(`${this.name} does not run`);
+    process.kill(pid, 'SIGSTOP');
+    await until(() => threadStates(pid).every((state) => state === 'T'));
   }
 
   /** SIGCONT. */
@@ -140,6 +146,20 @@ export async function startEtcdCluster(
     throw error;
   }
   return processes;
+}
+
+/** One letter for each thread, as `ps` shows it. Without `/proc`, one letter for the whole process. */
+function threadStates(pid: number): string[] {
+  const tasks = `/proc/${pid}/task`;
+  if (!existsSync(tasks))
+    return [
+      spawnSync('ps', ['-o', 'state=', '-p', String(pid)])
+        .stdout.toString()
+        .charAt(0),
+    ];
+  return readdirSync(tasks).map(
+    (id) => /^State:\s+(\S)/m.exec(readFileSync(`${tasks}/${id}/status`, 'utf8'))?.[1] ?? '',
+  );
 }
 
 function commandOf(member: Member, cluster: string, directory: string, options: EtcdProcessOptions): string[] {

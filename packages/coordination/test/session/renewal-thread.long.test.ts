@@ -77,7 +77,7 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
     await first.renew();
     const session = await openShort();
     await session.renew();
-    etcd.pause();
+    await etcd.pause();
     try {
       stallFor(ttlMs);
       expect(session.isAlive).toBe(false);
