@@ -1,8 +1,8 @@
-import type { Runtime, SimulatedRuntime, TimerHandle, Timers } from '@flotilla/runtime';
+import { type Runtime, type SimulatedRuntime, sleepOn, type TimerHandle, type Timers } from '@flotilla/runtime';
 
 /**
  * The runtime of a node whose monotonic clock, and timers with it, run at `rate()` times the world's speed. The rate may
- * change at any time; a timer that is armed keeps the one it was armed at.
+ * change at any time; a timer that is armed follows the change after its own delay at the latest.
  */
 export function withClockRate(runtime: SimulatedRuntime, rate: () => number): Runtime {
   const { clock, timers } = runtime;
@@ -16,16 +16,30 @@ export function withClockRate(runtime: SimulatedRuntime, rate: () => number): Ru
     present = rate();
     return shownMs;
   };
+  const after: Timers['after'] = (delayMs, callback) => afterAt(timers, rate, delayMs, callback);
   return {
     ...runtime,
     clock: { monotonicMs, wallMs: () => clock.wallMs() },
     timers: {
-      after: (delayMs, callback) => timers.after(delayMs / rate(), callback),
+      after,
       every: (periodMs, callback) => everyAt(timers, rate, periodMs, callback),
       defer: (callback) => timers.defer(callback),
-      sleep: (delayMs, signal) => timers.sleep(delayMs / rate(), signal),
+      sleep: (delayMs, signal) => sleepOn(after, delayMs, signal),
     },
   };
+}
+
+/** A timer that looks at a slow clock again now and then. Otherwise the clock's fault would last up to ten delays beyond its end. */
+function afterAt(timers: Timers, rate: () => number, delayMs: number, callback: () => void): TimerHandle {
+  const arm = (leftMs: number): TimerHandle => {
+    const passingMs = delayMs * rate();
+    if (leftMs <= passingMs) return timers.after(leftMs / rate(), callback);
+    return timers.after(delayMs, () => {
+      timer = arm(leftMs - passingMs);
+    });
+  };
+  let timer = arm(delayMs);
+  return { cancel: () => timer.cancel() };
 }
 
 /** A periodic timer that follows the rate from one round to the next. */

@@ -1,5 +1,6 @@
 import { errorOf, headerOf, putCommand, TestCluster, type TestNode } from '@flotilla/test-harness';
 import { describe, expect, it } from 'vitest';
+import { withClockRate } from '../../src/cluster/drifting-runtime.ts';
 
 /** What is left of a put on a single store that is struck at one of its effects. */
 async function strike(effects: number, continuations: number) {
@@ -128,6 +129,22 @@ describe('a clock', () => {
     node.clockRate = 1;
     await cluster.sleep(200);
     expect(await ticksIn(2_000)).toBeCloseTo(normal, -1);
+    await cluster.close();
+  });
+
+  it('does not keep a timer slow after it has recovered', async () => {
+    const cluster = await TestCluster.start(1);
+    let rate = 0.1;
+    const { timers } = withClockRate(cluster.world.createRuntime('drifting'), () => rate);
+    const timed = async (): Promise<number> => {
+      const beganMs = cluster.world.nowMs;
+      await timers.sleep(1_000);
+      return cluster.world.nowMs - beganMs;
+    };
+    expect(await cluster.run(timed(), 20_000)).toBeCloseTo(10_000, -1);
+    const recovering = timed();
+    rate = 1;
+    expect(await cluster.run(recovering, 20_000)).toBeLessThanOrEqual(2_000);
     await cluster.close();
   });
 });
