@@ -25,17 +25,27 @@ const regionStateSuffix = 0x01;
 const regionKeyLength = 11;
 const entryKeyLength = 19;
 
-/**
- * The column families of the kv database. `history` has the replaced versions of transactions' keys. Versions before directory format 5 do not
- * know it, so it stays empty until every store does, and an empty one appears in nothing that stores exchange.
- */
-export const columnFamilies = ['default', 'write', 'lock', 'history'] as const;
-/** The name of a column family. */
+/** The column families that calls can name. */
+export const columnFamilies = ['default', 'write', 'lock'] as const;
+/** The name of a column family that calls can name. */
 export type ColumnFamily = (typeof columnFamilies)[number];
 
-/** Whether `name` is a column family; an empty name on the wire means `default`, which is for the caller to settle. */
+/** Whether calls can name the column family `name`; an empty name on the wire means `default`, which is for the caller to settle. */
 export function isColumnFamily(name: string): name is ColumnFamily {
   return (columnFamilies as readonly string[]).includes(name);
+}
+
+/**
+ * All column families of the kv database. `history` has the replaced versions of transactions' keys. Versions before directory format 5 do not
+ * know it, so it stays empty until every store does, and an empty one appears in nothing that stores exchange.
+ */
+export const storedFamilies = ['default', 'write', 'lock', 'history'] as const;
+/** The name of any column family of the kv database. */
+export type StoredFamily = (typeof storedFamilies)[number];
+
+/** Whether the kv database has the column family `name`. */
+export function isStoredFamily(name: string): name is StoredFamily {
+  return (storedFamilies as readonly string[]).includes(name);
 }
 
 /** `01 00`: which database this is and in which format; shows that it is not a new one. */
@@ -125,7 +135,7 @@ export function parseRegionKey(key: Uint8Array): RegionKey | undefined {
   return suffix === applyStateSuffix ? { type: 'applyState', regionId } : undefined;
 }
 
-const dataPrefixes: Readonly<Record<ColumnFamily, Uint8Array>> = {
+const dataPrefixes: Readonly<Record<StoredFamily, Uint8Array>> = {
   default: new TextEncoder().encode('default_'),
   write: new TextEncoder().encode('write_'),
   lock: new TextEncoder().encode('lock_'),
@@ -133,7 +143,7 @@ const dataPrefixes: Readonly<Record<ColumnFamily, Uint8Array>> = {
 };
 
 /** `columnFamily _ key`: where a user's key lives in the kv database. */
-export function dataKey(columnFamily: ColumnFamily, key: Uint8Array): Uint8Array {
+export function dataKey(columnFamily: StoredFamily, key: Uint8Array): Uint8Array {
   const prefix = dataPrefixes[columnFamily];
   // From the pool: LevelDB would have memory allocated for each small array that is handed to it.
   const bytes = Buffer.allocUnsafe(prefix.length + key.length);
@@ -143,19 +153,19 @@ export function dataKey(columnFamily: ColumnFamily, key: Uint8Array): Uint8Array
 }
 
 /** The user's key of a data key of `columnFamily`, as a view. */
-export function userKey(columnFamily: ColumnFamily, key: Uint8Array): Uint8Array {
+export function userKey(columnFamily: StoredFamily, key: Uint8Array): Uint8Array {
   return key.subarray(dataPrefixes[columnFamily].length);
 }
 
 /** The data keys of [start, end) in one column family; an empty `end` is the end of the family, not of the database. */
-export function dataRange(columnFamily: ColumnFamily, start: Uint8Array, end: Uint8Array): KeyRange {
+export function dataRange(columnFamily: StoredFamily, start: Uint8Array, end: Uint8Array): KeyRange {
   const limit = end.length === 0 ? prefixEnd(dataPrefixes[columnFamily]) : dataKey(columnFamily, end);
   return { start: dataKey(columnFamily, start), end: limit };
 }
 
 /** The data keys of [start, end) in all column families. */
 export function dataRanges(start: Uint8Array, end: Uint8Array): KeyRange[] {
-  return columnFamilies.map((family) => dataRange(family, start, end));
+  return storedFamilies.map((family) => dataRange(family, start, end));
 }
 
 /** The range that holds one key and no other. */

@@ -105,17 +105,17 @@ describe('order', () => {
       expect(isInside(key, layout.allRegionRaftRange)).toBe(false);
       expect(isInside(key, layout.allRegionStateRange)).toBe(false);
     }
-    for (const family of layout.columnFamilies) {
+    for (const family of layout.storedFamilies) {
       expect(isInside(layout.dataKey(family, new Uint8Array(0)), local)).toBe(false);
     }
   });
 
   test('the data range of a family holds every key of it and no key of another', () => {
-    const all = (family: layout.ColumnFamily) => layout.dataRange(family, new Uint8Array(0), new Uint8Array(0));
+    const all = (family: layout.StoredFamily) => layout.dataRange(family, new Uint8Array(0), new Uint8Array(0));
     fc.assert(
       fc.property(fc.uint8Array(), (key) => {
-        for (const family of layout.columnFamilies) {
-          for (const other of layout.columnFamilies) {
+        for (const family of layout.storedFamilies) {
+          for (const other of layout.storedFamilies) {
             expect(isInside(layout.dataKey(other, key), all(family))).toBe(family === other);
           }
         }
@@ -159,11 +159,16 @@ describe('parsing', () => {
 
   test('a data key gives back the key of the user', () => {
     fc.assert(
-      fc.property(fc.constantFrom(...layout.columnFamilies), fc.uint8Array(), (family, key) => {
+      fc.property(fc.constantFrom(...layout.storedFamilies), fc.uint8Array(), (family, key) => {
         expect(hex(layout.userKey(family, layout.dataKey(family, key)))).toBe(hex(key));
       }),
     );
     expect(layout.isColumnFamily('lock')).toBe(true);
     expect(layout.isColumnFamily('')).toBe(false);
+  });
+
+  test('the families that calls can name stay the three that released programs know', () => {
+    expect(layout.columnFamilies).toEqual(['default', 'write', 'lock']);
+    expect([layout.isColumnFamily('history'), layout.isStoredFamily('history')]).toEqual([false, true]);
   });
 });

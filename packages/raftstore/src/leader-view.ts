@@ -1,4 +1,4 @@
-import { type ColumnFamily, dataKey, type Engine } from '@flotilla/engine';
+import { dataKey, type Engine, type StoredFamily } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isInitialized, type RegionTree } from '@flotilla/region';
 import { mergeUnderWay } from './merge/merge-plan.ts';
@@ -14,7 +14,7 @@ import type { KeysWrittenSince } from './written-keys.ts';
 export interface LeaderView {
   readonly region: metapb.Region;
   readonly term: number;
-  get(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
+  get(family: StoredFamily, key: Uint8Array): Uint8Array | undefined;
   /** Counts a read and returns true if the view needs no confirmation, because the region has no other replica. */
   readonly confirmAtOnce?: (() => boolean) | undefined;
   /** Everything up to this entry of the log is applied. */
@@ -67,6 +67,6 @@ export function viewAsLeader(
   if (leadership === undefined) {
     return { type: 'refused', error: serverIsBusy('the new leader has not applied everything yet') };
   }
-  const get = (family: ColumnFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
+  const get = (family: StoredFamily, key: Uint8Array) => kvEngine.getSync(dataKey(family, key));
   return { type: 'leading', view: { region, term, get, confirmAtOnce, appliedIndex, keysWrittenSince } };
 }

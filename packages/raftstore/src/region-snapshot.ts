@@ -1,12 +1,12 @@
 import {
-  type ColumnFamily,
   dataKey,
   dataRange,
   dataRanges,
   type Engine,
   type EngineSnapshot,
-  isColumnFamily,
+  isStoredFamily,
   type KeyValue,
+  type StoredFamily,
   userKey,
 } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
@@ -151,8 +151,8 @@ class EngineRegionSnapshot implements RegionSnapshot {
   }
 }
 
-function familyOf(name: string): ColumnFamily {
+function familyOf(name: string): StoredFamily {
   const family = name === '' ? 'default' : name;
-  if (!isColumnFamily(family)) throw new RegionSnapshotError('unknownColumnFamily', 'there is no such column family');
+  if (!isStoredFamily(family)) throw new RegionSnapshotError('unknownColumnFamily', 'there is no such column family');
   return family;
 }

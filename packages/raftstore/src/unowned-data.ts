@@ -1,4 +1,4 @@
-import { columnFamilies, dataRange, type Engine } from '@flotilla/engine';
+import { dataRange, type Engine, storedFamilies } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 
@@ -30,6 +30,6 @@ export function gapsBetween(regions: readonly Gap[]): Gap[] {
  */
 export async function deleteUnownedData(engine: Engine, regions: readonly metapb.Region[]): Promise<void> {
   for (const { startKey, endKey } of gapsBetween(regions)) {
-    for (const family of columnFamilies) await engine.deleteRange(dataRange(family, startKey, endKey));
+    for (const family of storedFamilies) await engine.deleteRange(dataRange(family, startKey, endKey));
   }
 }

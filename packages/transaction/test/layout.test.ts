@@ -2,13 +2,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
-  type ColumnFamily,
-  columnFamilies,
   dataKey,
   dataRange,
   type Engine,
   MemoryEngine,
   openClassicLevelEngine,
+  type StoredFamily,
+  storedFamilies,
   userKey,
 } from '@flotilla/engine';
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
@@ -88,7 +88,7 @@ function createLeader(engine: Engine, hasHistoryFamily: HistoryFamilySource = tr
   };
 }
 
-async function recordsOf(engine: MemoryEngine, family: ColumnFamily): Promise<number> {
+async function recordsOf(engine: MemoryEngine, family: StoredFamily): Promise<number> {
   return (await engine.scan(dataRange(family, Buffer.of(), Buffer.of()))).length;
 }
 
@@ -96,7 +96,7 @@ async function recordsOf(engine: MemoryEngine, family: ColumnFamily): Promise<nu
 async function restoredFrom(engine: MemoryEngine): Promise<MemoryEngine> {
   const restored = new MemoryEngine();
   const batch = restored.batch();
-  for (const own of columnFamilies) {
+  for (const own of storedFamilies) {
     const stored = await engine.scan(dataRange(own, Buffer.of(), Buffer.of()));
     const { family, pairs } = toBackupLayout({
       family: own,

@@ -1,4 +1,4 @@
-import { columnFamilies, dataRange } from '@flotilla/engine';
+import { dataRange, storedFamilies } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { type ClusterActivity, findUnrest, storedPeers, type TestCluster, type TestNode } from '@flotilla/test-harness';
@@ -57,7 +57,7 @@ function hasUnownedData(node: TestNode): boolean {
 }
 
 function hasData({ kvDisk }: TestNode, startKey: Uint8Array, endKey: Uint8Array): boolean {
-  return columnFamilies.some((family) => {
+  return storedFamilies.some((family) => {
     const { start, end } = dataRange(family, startKey, endKey);
     const [first] = kvDisk.pairs.entries(start);
     return first !== undefined && (end === undefined || compareKeys(first[0], end) < 0);

@@ -1,4 +1,4 @@
-import { columnFamilies, dataKey, dataRange, type Engine, userKey } from '@flotilla/engine';
+import { dataKey, dataRange, type Engine, storedFamilies, userKey } from '@flotilla/engine';
 import { withoutVersion } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf, versionKeyOf, versionOf } from '@flotilla/transaction';
 import {
@@ -57,7 +57,7 @@ export async function loadContent(engine: Engine, lines: readonly string[]): Pro
 /** All records of an engine as sorted lines; a value that lives inside another record as one of its own. */
 export async function printContent(engine: Engine): Promise<string[]> {
   const lines: string[] = [];
-  for (const family of columnFamilies) {
+  for (const family of storedFamilies) {
     for (const pair of await engine.scan(dataRange(family, noKey, noKey))) {
       const key = userKey(family, pair.key);
       const name = formatBytes(userKeyOf(key) ?? key);

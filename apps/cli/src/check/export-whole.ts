@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type BackupSize, backupFormat, writeBackup } from '@flotilla/client';
-import { type ColumnFamily, columnFamilies, dataRange, type KeyValue, userKey } from '@flotilla/engine';
+import { dataRange, type KeyValue, type StoredFamily, storedFamilies, userKey } from '@flotilla/engine';
 import { flotillapb, type metapb } from '@flotilla/protocol';
 import { RegionTree } from '@flotilla/region';
 import type { SchedulerDataSummary } from '@flotilla/scheduler';
@@ -74,7 +74,7 @@ export async function exportCopy(
   const target = await backupTarget(context, file);
   return withProgress(context, 'exporting', (onProgress) => {
     const pages = async function* () {
-      for (const family of [...columnFamilies].sort()) {
+      for (const family of [...storedFamilies].sort()) {
         const stored = readPairs(kv, dataRange(family, noKey, noKey), context.interrupt, onProgress);
         for await (const page of inPages(stored, family, isOwned)) {
           const { family: cf, pairs } = toBackupLayout({ family, pairs: page });
@@ -96,7 +96,7 @@ function ownershipTest(examination: Examination, regions: readonly metapb.Region
 
 async function* inPages(
   stored: AsyncIterable<readonly KeyValue[]>,
-  family: ColumnFamily,
+  family: StoredFamily,
   isOwned: (key: Uint8Array) => boolean,
 ): AsyncGenerator<KeyValue[]> {
   let page: KeyValue[] = [];

@@ -1,6 +1,6 @@
 import { compareKeys, prefixEnd, transactionalKeyPrefix } from '@flotilla/region';
 import { hasEnd } from '../byte-order.ts';
-import { columnFamilies, dataKey } from '../key-layout.ts';
+import { dataKey, storedFamilies } from '../key-layout.ts';
 import type { KeyRange } from '../key-range.ts';
 
 /** Bytes of a key that a message shows. */
@@ -18,7 +18,7 @@ const kinds: readonly Kind[] = [
   { name: "the store's own records", prefix: Uint8Array.of(0x01), showsKeys: false },
   { name: 'keys of coordination', prefix: dataKey('default', Buffer.from('m')), showsKeys: false },
   { name: 'raw keys', prefix: dataKey('default', Buffer.from('r')), showsKeys: true },
-  ...columnFamilies.map((family) => ({
+  ...storedFamilies.map((family) => ({
     name: 'keys of transactions',
     prefix: dataKey(family, Buffer.from(transactionalKeyPrefix)),
     showsKeys: false,

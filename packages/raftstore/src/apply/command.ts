@@ -1,4 +1,4 @@
-import { type ColumnFamily, dataKey, isColumnFamily, type WriteBatch } from '@flotilla/engine';
+import { dataKey, isStoredFamily, type StoredFamily, type WriteBatch } from '@flotilla/engine';
 import { type errorpb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { unreachable } from '@flotilla/runtime';
@@ -6,9 +6,9 @@ import { invalidRequest, keyNotInRegion } from '../region-error.ts';
 
 /** One operation of a command, in a form that a switch can exhaust. */
 export type Operation =
-  | { readonly type: 'get'; readonly family: ColumnFamily; readonly key: Uint8Array }
-  | { readonly type: 'put'; readonly family: ColumnFamily; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly type: 'delete'; readonly family: ColumnFamily; readonly key: Uint8Array }
+  | { readonly type: 'get'; readonly family: StoredFamily; readonly key: Uint8Array }
+  | { readonly type: 'put'; readonly family: StoredFamily; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'delete'; readonly family: StoredFamily; readonly key: Uint8Array }
   | { readonly type: 'snap'; readonly startKey?: Uint8Array | undefined }
   | Call<true>
   | Call<false>;
@@ -40,7 +40,7 @@ export function operationOf(request: raft_cmdpb.Request): Operation | undefined 
   const payload = payloadOf(request);
   if (payload === undefined) return undefined;
   const family = payload.cf === '' ? 'default' : payload.cf;
-  if (family !== 'default' && !isColumnFamily(family)) return undefined;
+  if (family !== 'default' && !isStoredFamily(family)) return undefined;
   const { key } = payload;
   if (request.cmdType === CmdType.Put && request.put !== undefined) {
     return { type: 'put', family, key, value: request.put.value };

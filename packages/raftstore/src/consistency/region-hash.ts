@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { columnFamilies, type EngineReader, type KeyValue } from '@flotilla/engine';
+import { type EngineReader, type KeyValue, storedFamilies } from '@flotilla/engine';
 import { metapb } from '@flotilla/protocol';
 import { packPairs, regionPairs } from '../snapshot/pair-block.ts';
 
@@ -22,7 +22,7 @@ export async function hashRegion(
   const hash = createHash('sha256');
   const peers = [...region.peers].sort((left, right) => left.id - right.id);
   hash.update(metapb.Region.encode({ ...region, peers }));
-  for (const family of columnFamilies) {
+  for (const family of storedFamilies) {
     // An empty history leaves the hash as stores of earlier versions compute it.
     let isNamed = family !== 'history';
     if (isNamed) hash.update(family);

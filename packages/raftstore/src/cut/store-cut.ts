@@ -1,4 +1,4 @@
-import { type ColumnFamily, columnFamilies, dataRange, type Engine, type KeyValue, userKey } from '@flotilla/engine';
+import { dataRange, type Engine, type KeyValue, type StoredFamily, storedFamilies, userKey } from '@flotilla/engine';
 import { type errorpb, type flotillapb, type metapb, raft_cmdpb } from '@flotilla/protocol';
 import { compareKeys, epochOf, isInitialized, type KeyRange, RegionTree } from '@flotilla/region';
 import type { CommandResult } from '../command-result.ts';
@@ -10,7 +10,7 @@ import type { WriteGate, WriteHold } from './write-gate.ts';
 
 /** Pairs of one column family, in key order within a range. */
 export interface CutPairs {
-  readonly family: ColumnFamily;
+  readonly family: StoredFamily;
   readonly pairs: readonly KeyValue[];
 }
 
@@ -63,7 +63,7 @@ export function beginStoreCut(options: StoreCutOptions): StoreCut {
 }
 
 interface KeptRange {
-  readonly family: ColumnFamily;
+  readonly family: StoredFamily;
   readonly pages: AsyncIterator<KeyValue[]>;
   /** Asked for when the cut was taken, which is the moment that all pages show. */
   readonly first: Promise<IteratorResult<KeyValue[]>>;
@@ -150,7 +150,7 @@ class OpenStoreCut implements StoreCut {
     this.#isWhole = joined.length <= maxRanges;
     const covering = { startKey: (joined[0] as KeyRange).startKey, endKey: last.endKey };
     const ranges = this.#isWhole ? joined : [covering];
-    this.#kept = columnFamilies.flatMap((family) =>
+    this.#kept = storedFamilies.flatMap((family) =>
       ranges.map(({ endKey, startKey }): KeptRange => {
         const pages = this.#options.kvEngine.iterate(dataRange(family, startKey, endKey), pairsPerRead);
         const iterator = pages[Symbol.asyncIterator]();

@@ -1,7 +1,6 @@
 import type { TaskHandler } from '@flotilla/actor';
 import {
   applyStateKey,
-  columnFamilies,
   dataKey,
   dataRange,
   dataRanges,
@@ -12,6 +11,8 @@ import {
   readApplyState,
   readRegionState,
   regionStateKey,
+  type StoredFamily,
+  storedFamilies,
 } from '@flotilla/engine';
 import { type metapb, raft_serverpb } from '@flotilla/protocol';
 import { unreachable } from '@flotilla/runtime';
@@ -80,7 +81,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
       };
       const cfFiles: raft_serverpb.SnapshotCFFile[] = [];
       const history = await snapshot.scan({ ...dataRange('history', region.startKey, region.endKey), limit: 1 });
-      for (const family of columnFamilies) {
+      for (const family of storedFamilies) {
         if (family !== 'history' || history.length > 0)
           cfFiles.push(await this.#writeFamily(snapshot, region, key, family));
       }
@@ -104,7 +105,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     reader: EngineReader,
     region: metapb.Region,
     key: SnapshotKey,
-    family: (typeof columnFamilies)[number],
+    family: StoredFamily,
   ): Promise<raft_serverpb.SnapshotCFFile> {
     const writer = new PairFileWriter(await this.#directory.create(familyFileName(key, family)));
     try {
@@ -136,7 +137,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
       return;
     }
     await this.#deleteData(region.startKey, region.endKey);
-    for (const family of columnFamilies) {
+    for (const family of storedFamilies) {
       if (meta.cfFiles.some((file) => file.cf === family)) await this.#ingest(key, family);
     }
     await this.#engine.write(this.#engine.batch(), { sync: true });
@@ -150,7 +151,7 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
     throw new SnapshotError('checksumMismatch', `${name} is not the file that was sent`);
   }
 
-  async #ingest(key: SnapshotKey, family: (typeof columnFamilies)[number]): Promise<void> {
+  async #ingest(key: SnapshotKey, family: (typeof storedFamilies)[number]): Promise<void> {
     for await (const pairs of readPairs(this.#directory, familyFileName(key, family), chunkBytes)) {
       const batch = this.#engine.batch();
       for (const pair of pairs) batch.put(dataKey(family, pair.key), pair.value);
@@ -164,6 +165,6 @@ export class RegionTaskHandler implements TaskHandler<RegionTask, RegionTaskResu
   }
 
   async #deleteData(startKey: Uint8Array, endKey: Uint8Array): Promise<void> {
-    for (const family of columnFamilies) await this.#engine.deleteRange(dataRange(family, startKey, endKey));
+    for (const family of storedFamilies) await this.#engine.deleteRange(dataRange(family, startKey, endKey));
   }
 }

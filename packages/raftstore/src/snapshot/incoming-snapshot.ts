@@ -1,4 +1,4 @@
-import { isColumnFamily } from '@flotilla/engine';
+import { isStoredFamily } from '@flotilla/engine';
 import { eraftpb, type raft_serverpb } from '@flotilla/protocol';
 import { crc32c } from '@node-rs/crc32';
 import { readSnapshotContent } from './snapshot-content.ts';
@@ -30,7 +30,7 @@ export function readAnnouncement(message: raft_serverpb.RaftMessage): SnapshotAn
     throw new SnapshotError('malformedSnapshot', 'the snapshot does not describe the region of its message');
   }
   const families = content.meta.cfFiles.map((file) => file.cf);
-  if (!families.every(isColumnFamily) || new Set(families).size !== families.length) {
+  if (!families.every(isStoredFamily) || new Set(families).size !== families.length) {
     throw new SnapshotError('malformedSnapshot', 'the snapshot announces column families that are unknown or doubled');
   }
   const { index, term } = metadata;

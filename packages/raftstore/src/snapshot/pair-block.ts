@@ -1,4 +1,4 @@
-import { type ColumnFamily, dataRange, type EngineReader, type KeyValue, userKey } from '@flotilla/engine';
+import { dataRange, type EngineReader, type KeyValue, type StoredFamily, userKey } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 
 /** Bytes before each pair: the lengths of key and value. */
@@ -25,7 +25,7 @@ export function packPairs(pairs: readonly KeyValue[]): Buffer {
 /** A region's pairs of one column family in key order, keys without the family's prefix. */
 export async function* regionPairs(
   reader: EngineReader,
-  family: ColumnFamily,
+  family: StoredFamily,
   region: metapb.Region,
 ): AsyncIterable<readonly KeyValue[]> {
   for await (const pairs of reader.iterate(dataRange(family, region.startKey, region.endKey), pairsPerRead)) {

@@ -1,4 +1,4 @@
-import { columnFamilies } from '@flotilla/engine';
+import { storedFamilies } from '@flotilla/engine';
 import type { raft_serverpb } from '@flotilla/protocol';
 import { IncomingSnapshot, readAnnouncement } from './incoming-snapshot.ts';
 import { SnapshotError } from './snapshot-error.ts';
@@ -205,7 +205,7 @@ export class SnapshotManager {
     const { directory, logger } = this.#options;
     try {
       await directory.remove(metaFileName(key));
-      for (const family of columnFamilies) await directory.remove(familyFileName(key, family));
+      for (const family of storedFamilies) await directory.remove(familyFileName(key, family));
     } catch (error) {
       logger.warn('a snapshot could not be removed', { snapshot: snapshotName(key), error });
     }

@@ -1,4 +1,4 @@
-import { type ColumnFamily, dataRange, type EngineReader, type KeyValue, userKey } from '@flotilla/engine';
+import { dataRange, type EngineReader, type KeyValue, type StoredFamily, userKey } from '@flotilla/engine';
 import { compareKeys, type KeyRange, withoutVersion } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
 
@@ -52,11 +52,11 @@ function runUpTo(lastBound: Uint8Array, families: readonly FamilyPairs[]): PairR
 
 /** The pairs of one column family, read a good many at a time. */
 class FamilyPairs {
-  readonly #family: ColumnFamily;
+  readonly #family: StoredFamily;
   readonly #pages: AsyncIterator<KeyValue[]>;
   #page: readonly KeyValue[] = [];
 
-  constructor(reader: EngineReader, family: ColumnFamily, { endKey, startKey }: KeyRange) {
+  constructor(reader: EngineReader, family: StoredFamily, { endKey, startKey }: KeyRange) {
     const range = { ...dataRange(family, startKey, endKey), mayChange: true };
     this.#family = family;
     this.#pages = reader.iterate(range, pairsPerRead)[Symbol.asyncIterator]();

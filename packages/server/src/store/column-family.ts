@@ -1,13 +1,9 @@
+import { type ColumnFamily, columnFamilies, isColumnFamily } from '@flotilla/engine';
 import { isForTransactions, transactionalKeyPrefix } from '@flotilla/region';
-
-const columnFamilies = ['default', 'write', 'lock'] as const;
-
-/** A column family of the data key space. */
-export type ColumnFamily = (typeof columnFamilies)[number];
 
 /** Why a request's name for a column family is none. */
 export function columnFamilyRefusal(name: string): string | undefined {
-  if (name === '' || columnFamilies.includes(name as ColumnFamily)) return undefined;
+  if (name === '' || isColumnFamily(name)) return undefined;
   return `unknown column family; one of ${columnFamilies.join(', ')} is meant`;
 }
 

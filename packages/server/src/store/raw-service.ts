@@ -1,3 +1,4 @@
+import type { ColumnFamily } from '@flotilla/engine';
 import { errorpb, kvrpcpb, raft_cmdpb } from '@flotilla/protocol';
 import {
   type CommandResult,
@@ -10,7 +11,7 @@ import { isKeyInRegion, successorOf } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { checkedHeader, type RequiredContext, rawDelete, rawGet, rawPut, rawScan } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
-import { type ColumnFamily, isForRawCalls, resolveColumnFamily } from './column-family.ts';
+import { isForRawCalls, resolveColumnFamily } from './column-family.ts';
 
 /** The raw calls of a store: one key, or one range of one region, without transactions. */
 export interface RawService {

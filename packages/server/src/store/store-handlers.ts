@@ -1,9 +1,10 @@
+import type { ColumnFamily } from '@flotilla/engine';
 import { flotillapb, type MethodDefinition, raft_cmdpb, tinykvpb } from '@flotilla/protocol';
 import type { RaftStoreHandle } from '@flotilla/raftstore';
 import type { TransactionStore } from '@flotilla/transaction/store';
 import { checkedHeader, rawBatchWrite } from '../access/store-fields.ts';
 import type { ServerConfig } from '../config.ts';
-import { type ColumnFamily, resolveColumnFamily } from './column-family.ts';
+import { resolveColumnFamily } from './column-family.ts';
 import { createMachineCalls } from './machine-calls.ts';
 import { createRawService } from './raw-service.ts';
 import { transactionHandlers } from './transaction-calls.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { columnFamilies, DamageError, dataRange } from '@flotilla/engine';
+import { DamageError, dataRange, storedFamilies } from '@flotilla/engine';
 import type { metapb } from '@flotilla/protocol';
 import { checkRegionTiling } from '../checkers/check-region-tiling.ts';
 import { checkReplicaHashes, type ReplicaHash } from '../checkers/check-replica-hashes.ts';
@@ -67,7 +67,7 @@ function unreadable({ name }: TestNode): (error: unknown) => string {
 
 async function dataHash(node: TestNode, region: metapb.Region): Promise<string> {
   const hash = createHash('sha256');
-  for (const family of columnFamilies) {
+  for (const family of storedFamilies) {
     for (const { key, value } of await node.kvEngine.scan(dataRange(family, region.startKey, region.endKey))) {
       hash.update(`${key.length} ${value.length} `).update(key).update(value);
     }

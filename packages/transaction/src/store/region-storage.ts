@@ -1,10 +1,10 @@
-import type { ColumnFamily, DamageError, KeyValue } from '@flotilla/engine';
+import type { DamageError, KeyValue, StoredFamily } from '@flotilla/engine';
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { LeaderView } from '@flotilla/raftstore';
 
 /** Reads single records of a region, with keys as the cluster has them. */
 export interface RecordReader {
-  get(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
+  get(family: StoredFamily, key: Uint8Array): Uint8Array | undefined;
 }
 
 /** One region as its leader has applied it, valid until the caller's next `await`. */
@@ -42,16 +42,16 @@ export interface RecordRange {
 export interface RecordSnapshot {
   readonly startKey: Uint8Array;
   readonly endKey: Uint8Array;
-  get(family: ColumnFamily, key: Uint8Array): Promise<Uint8Array | undefined>;
+  get(family: StoredFamily, key: Uint8Array): Promise<Uint8Array | undefined>;
   /** As `get`, but holds up the thread; meant for short records such as locks. */
-  getSync(family: ColumnFamily, key: Uint8Array): Uint8Array | undefined;
-  scan(family: ColumnFamily, range: RecordRange): Promise<readonly KeyValue[]>;
+  getSync(family: StoredFamily, key: Uint8Array): Uint8Array | undefined;
+  scan(family: StoredFamily, range: RecordRange): Promise<readonly KeyValue[]>;
   close(): Promise<void>;
 }
 
 /** A record to put, or, without a value, to delete. */
 export interface RecordChange {
-  readonly family: ColumnFamily;
+  readonly family: StoredFamily;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
 }

@@ -2,13 +2,13 @@ import { tmpdir } from 'node:os';
 import { openBackup } from '@flotilla/ctl';
 import { ProcessUnderTest } from '@flotilla/test-harness';
 import {
-  type ColumnFamily,
-  columnFamilies,
   dataKey,
   dataRange,
   type KeyRange,
   rangeOfKey,
   rangesOverlap,
+  type StoredFamily,
+  storedFamilies,
 } from 'flotilla/engine';
 import { programs } from '../programs.ts';
 import { isEarlierValue, type KeySpace, rawKeys, rightValue } from './content.ts';
@@ -51,10 +51,10 @@ export function isAmong(named: readonly NamedKeys[], space: KeySpace, key?: stri
 }
 
 function rangesOf(space: KeySpace, key: string | undefined): KeyRange[] {
-  const letters = (family: ColumnFamily, from: string, to: string) =>
+  const letters = (family: StoredFamily, from: string, to: string) =>
     dataRange(family, Buffer.from(from), Buffer.from(to));
   if (space === 'config') return [letters('default', 'm', 'n')];
-  if (space === 'transaction') return columnFamilies.map((family) => letters(family, 't', 'u'));
+  if (space === 'transaction') return storedFamilies.map((family) => letters(family, 't', 'u'));
   return [key === undefined ? letters('default', 'r', 's') : rangeOfKey(dataKey('default', Buffer.from(`r${key}`)))];
 }
 

@@ -1,4 +1,4 @@
-import { columnFamilies, dataRange, dataRanges, type KeyRange, SimulatedEngine } from '@flotilla/engine';
+import { dataRange, dataRanges, type KeyRange, SimulatedEngine, storedFamilies } from '@flotilla/engine';
 import type { Random } from '@flotilla/runtime';
 import { canLose, orderAnyChange, storedPeers, type TestCluster, type TestNode } from '@flotilla/test-harness';
 import { crashFor } from '../crashes.ts';
@@ -126,7 +126,7 @@ function rangesOfRegion(node: TestNode, random: Random): readonly KeyRange[] {
 /** The keys between two of one column family, as a block of a file holds them. They may lie in several regions, and between regions. */
 function rangeOfBlock(node: TestNode, random: Random): readonly KeyRange[] {
   const family =
-    random.fraction() < 0.7 ? 'default' : (columnFamilies[random.integer(0, columnFamilies.length)] ?? 'default');
+    random.fraction() < 0.7 ? 'default' : (storedFamilies[random.integer(0, storedFamilies.length)] ?? 'default');
   const keys = keysOf(node, dataRange(family, new Uint8Array(0), new Uint8Array(0)));
   if (keys.length < 2) return [];
   const first = random.integer(0, keys.length - 1);

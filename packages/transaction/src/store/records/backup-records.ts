@@ -1,13 +1,13 @@
 // A backup has the layout before format 5, whatever the cluster's own is. So every version's command writes a correct file, every version
 // restores it, and the restored cluster converts the keys as after an upgrade.
-import type { ColumnFamily, KeyValue } from '@flotilla/engine';
+import type { KeyValue, StoredFamily } from '@flotilla/engine';
 import { transactionalKeyLength } from '@flotilla/region';
 import { isVersionKey, versionKeyOf } from '../../key-encoding.ts';
 import { decodeHead, encodeHead, isHead } from './head-record.ts';
 
 /** Records of one column family, under their keys of the cluster. */
 export interface FamilyRecords {
-  readonly family: ColumnFamily;
+  readonly family: StoredFamily;
   readonly pairs: readonly KeyValue[];
 }
 

@@ -7,7 +7,7 @@
 //
 // The pointer is the layout before format 5. A key that had one may keep some versions in the write family until they are collected. Each
 // version lies in one place.
-import type { ColumnFamily } from '@flotilla/engine';
+import type { StoredFamily } from '@flotilla/engine';
 import { transactionalKeyLength } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
 import { isVersionKey, versionKeyOf, versionOf } from '../../key-encoding.ts';
@@ -72,7 +72,7 @@ export function readVersion(
 }
 
 /** The timestamp of the version that a record of the cluster holds, if it holds one. */
-export function versionIn(family: ColumnFamily, key: Uint8Array, value: Uint8Array): bigint | undefined {
+export function versionIn(family: StoredFamily, key: Uint8Array, value: Uint8Array): bigint | undefined {
   if (family !== 'write' && family !== 'history') return undefined;
   if (isVersionKey(key)) return versionOf(key);
   const isFull = family === 'write' && transactionalKeyLength(key) === key.length && value.length > bareBytes;

@@ -1,4 +1,4 @@
-import type { ColumnFamily } from '@flotilla/engine';
+import type { StoredFamily } from '@flotilla/engine';
 import type { KeyState } from '../memory/known-keys.ts';
 import type { RecordChange } from '../region-storage.ts';
 
@@ -35,11 +35,11 @@ export class RecordChanges {
   /** Whether the changes begin a deletion that copies much to the history. A nearly exhausted disk lets them wait. */
   needsRoom = false;
 
-  put(family: ColumnFamily, key: Uint8Array, value: Uint8Array): void {
+  put(family: StoredFamily, key: Uint8Array, value: Uint8Array): void {
     this.list.push({ family, key, value });
   }
 
-  delete(family: ColumnFamily, key: Uint8Array): void {
+  delete(family: StoredFamily, key: Uint8Array): void {
     this.list.push({ family, key, value: undefined });
   }
 }

@@ -1,4 +1,4 @@
-import type { ColumnFamily, KeyValue } from '@flotilla/engine';
+import type { KeyValue, StoredFamily } from '@flotilla/engine';
 import { compareKeys, successorOf } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
 import { defaultTransactionLimits } from '../limits.ts';
@@ -21,7 +21,7 @@ const maxPagePairs = 1_025;
 /** Reads one family of a snapshot record by record, page by page behind it. */
 export class RecordCursor {
   readonly #snapshot: RecordSnapshot;
-  readonly #family: ColumnFamily;
+  readonly #family: StoredFamily;
   readonly #isReverse: boolean;
   readonly #pageBytes: number;
   #start: Uint8Array;
@@ -31,7 +31,7 @@ export class RecordCursor {
   #position = 0;
   #isLast = false;
 
-  constructor(snapshot: RecordSnapshot, family: ColumnFamily, range: CursorRange) {
+  constructor(snapshot: RecordSnapshot, family: StoredFamily, range: CursorRange) {
     this.#snapshot = snapshot;
     this.#family = family;
     this.#isReverse = range.isReverse;
