@@ -4,7 +4,13 @@ import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } 
 import { dataRange } from '@flotilla/engine';
 import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
+import {
+  type FirstData,
+  openRaftStore,
+  type RaftStore,
+  type RaftStoreConfig,
+  storeFeatures,
+} from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
 import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
@@ -139,9 +145,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const description = metapb.Store.create({
     id: store.storeId,
     address,
-    hasCollections: true,
-    hasIndexes: true,
-    hasHistoryFamily: true,
+    ...storeFeatures,
   });
   registerStoreMetrics(parts.registry, store);
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);

@@ -19,6 +19,7 @@ import { assert, type Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { initialApplyState, initialRaftState } from './initial-state.ts';
 import { RaftStoreError } from './store-error.ts';
+import { storeFeatures } from './store-features.ts';
 import { StoreLineage } from './store-lineage.ts';
 
 /** Pairs of users' keys, in any order. */
@@ -70,9 +71,7 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
   const store = metapb.Store.create({
     id: ident.storeId,
     address,
-    hasCollections: true,
-    hasIndexes: true,
-    hasHistoryFamily: true,
+    ...storeFeatures,
     etcdMember,
   });
   if (prepared !== undefined) await settleFirstRegion(options, store, prepared);

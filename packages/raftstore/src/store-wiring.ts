@@ -34,6 +34,7 @@ import { SnapshotManager } from './snapshot/snapshot-manager.ts';
 import { countingTransport } from './snapshot/snapshot-traffic.ts';
 import { PendingVotes } from './split/pending-votes.ts';
 import { RaftStoreError } from './store-error.ts';
+import { storeFeatures } from './store-features.ts';
 import type { StoreLineage } from './store-lineage.ts';
 import type { StoreMessage } from './store-worker/message.ts';
 import { StoreWorker } from './store-worker/store-worker.ts';
@@ -457,9 +458,7 @@ export class StoreWiring {
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
       canMerge: true,
-      hasCollections: true,
-      hasIndexes: true,
-      hasHistoryFamily: true,
+      ...storeFeatures,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,
       sendingSnapCount: this.snapshots.sending,
