@@ -96,6 +96,7 @@ export class TransactionStore {
     this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
     this.entries = new EntryStore(this.#steps, writer, this.#reads, new IndexGates(this.#steps, indexAgent));
     this.entries.onLeading = (context) => this.#surveys.resume(context);
+    this.entries.onLeadingEnded = (regionId) => this.#surveys.forget(regionId);
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.#waits = new WaitTable(runtime.clock);
     this.#reservations = new KeyReservations(this.#steps);

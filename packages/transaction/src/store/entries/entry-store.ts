@@ -23,6 +23,8 @@ export class EntryStore {
   readonly feeds: StoreFeeds;
   /** Hears of each region of collections that the store has begun to lead, or whose range has changed. */
   onLeading: (context: kvrpcpb.Context) => void = () => {};
+  /** Hears of each such region that the store no longer leads. */
+  onLeadingEnded: (regionId: number) => void = () => {};
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
   readonly #gates: IndexGates;
@@ -116,6 +118,7 @@ export class EntryStore {
       sweeper.close();
       this.#sweepers.delete(regionId);
       this.#steps.knowledge.forget(regionId);
+      this.onLeadingEnded(regionId);
     }
   }
 

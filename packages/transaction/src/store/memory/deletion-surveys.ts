@@ -23,7 +23,7 @@ type SurveyedRange = Pick<DeadRange, 'from' | 'to'>;
 /** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
 const quietMs = 250;
 /** Deletions that do not pause are surveyed all the same, once they are this many times as many as a survey needs. */
-const surveysAtOnce = 8;
+const overdueFactor = 8;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys
@@ -68,7 +68,7 @@ export class DeletionSurveys {
       // Deletions in key order become one run only if a survey passes the gap behind the one before. Few runs are saved.
       this.#begin(context, [...(end < from ? [{ from: end, to }] : []), { from, to }]);
     };
-    if (seen.count >= surveysAtOnce * this.#steps.limits.deletionsPerSurvey) begin();
+    if (seen.count >= overdueFactor * this.#steps.limits.deletionsPerSurvey) begin();
     else seen.timer = this.#steps.runtime.timers.after(quietMs, begin);
   }
 
@@ -89,6 +89,12 @@ export class DeletionSurveys {
     } catch (error) {
       this.#noteFailure(error);
     }
+  }
+
+  forget(regionId: number): void {
+    this.#regions.get(regionId)?.timer?.cancel();
+    this.#regions.delete(regionId);
+    this.#ends.delete(regionId);
   }
 
   close(): void {

@@ -47,8 +47,8 @@ export class LeaderCaches {
       if (error === undefined) {
         memory.locked.noteApplied(changes);
         memory.savedDead.noteApplied(changes);
+        this.known.noteWritten(view, states);
       }
-      if (error === undefined) this.known.noteWritten(view, states);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);
     };
   }
