@@ -200,7 +200,11 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
       requireCollections: collectionSupport({ getAllStores }),
-      areStoresUpgraded: () => areStoresUpgraded,
+      areStoresUpgraded: () => {
+        // Without an answer, large commits only keep taking more steps.
+        if (!areStoresUpgraded) getAllStores().catch(() => {});
+        return areStoresUpgraded;
+      },
       historyStart: historyStart(schedulerClient),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,

@@ -45,7 +45,7 @@ export interface ClientParts {
   readonly isOwn: (start: bigint) => boolean;
   /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
   readonly requireCollections: (time: CallTime) => Promise<void> | undefined;
-  /** Whether that check has found all stores to be of format 5 or later. */
+  /** Whether all stores are known to be of format 5 or later. If not, the scheduler is asked for the next call. */
   readonly areStoresUpgraded: () => boolean;
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;

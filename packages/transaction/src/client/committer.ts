@@ -3,7 +3,7 @@ import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { CallTime } from './call-time.ts';
 import type { ClientParts } from './client-parts.ts';
-import { wideLimitOf } from './parting.ts';
+import { partLimitOf } from './parting.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -55,7 +55,7 @@ export class Committer {
   async run(time: CallTime): Promise<void> {
     const { requests, timestamps } = this.#parts;
     const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
-    const maxItems = this.#parts.areStoresUpgraded() ? wideLimitOf(mutations) : undefined;
+    const maxItems = partLimitOf(mutations, this.#parts.areStoresUpgraded);
     const parting = requests.partByRegion(mutations, sizeOf, time, maxItems);
     const groups = parting instanceof Promise ? await parting : parting;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);

@@ -5,10 +5,14 @@ const maxPartBytes = 1024 * 1024;
 const maxWideItems = 1_024;
 const maxWideKeyBytes = 512;
 
-/** The most items of a part when a transaction's writes go to upgraded stores: all, if a single request can then commit them. */
-export function wideLimitOf(items: readonly { readonly clusterKey: Uint8Array }[]): number {
+/** The most items of a part of a transaction's writes: all, if a single request to an upgraded store can commit them. */
+export function partLimitOf(
+  items: readonly { readonly clusterKey: Uint8Array }[],
+  areStoresUpgraded: () => boolean,
+): number {
   const isWide = items.length > maxPartItems && items.length <= maxWideItems;
-  return isWide && items.every(({ clusterKey }) => clusterKey.length <= maxWideKeyBytes) ? maxWideItems : maxPartItems;
+  const fits = isWide && items.every(({ clusterKey }) => clusterKey.length <= maxWideKeyBytes);
+  return fits && areStoresUpgraded() ? maxWideItems : maxPartItems;
 }
 
 /** Sorts items into parts, each of which fits into one request to one region. */

@@ -28,3 +28,25 @@ test.each([
   );
   expect(Math.floor((cluster.world.nowMs - startMs) / roundMs)).toBe(rounds);
 });
+
+test('a client that has used no collection learns that the stores take 1,000 keys in one request', async () => {
+  await using cluster = await TestCluster.start(1);
+  let requests = 0;
+  const through = intercepting('', (send) => {
+    requests += 1;
+    return send();
+  });
+  const client = clientOf(cluster, 'client', { through });
+  const requestsOfCommit = async (): Promise<number> => {
+    requests = 0;
+    await cluster.run(
+      client.transaction(async (tx) => {
+        for (let key = 0; key < 1_000; key += 1) tx.put(String(key), 'x');
+      }),
+    );
+    await cluster.sleep(1_000);
+    return requests;
+  };
+  expect(await requestsOfCommit()).toBeGreaterThan(4);
+  expect(await requestsOfCommit()).toBe(1);
+});
