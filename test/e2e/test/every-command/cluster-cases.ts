@@ -14,7 +14,11 @@ export interface StillCluster {
 
 /** The commands for regions, stores and the scheduler. */
 export const clusterCases: CommandCases<StillCluster> = {
-  async status(command, { node }) {
+  async status(command, { cluster, node }) {
+    await waitUntil('a status without trouble', async () => {
+      const { problems, tolerates } = JSON.parse((await cluster.run('status', '--json')).output.toString());
+      return problems.length === 0 && tolerates === 1;
+    });
     const text = await command.run('', /^cluster \d+: 4 stores, \d+ regions\n/);
     for (const cells of [[1, node, 'up'], ['\\(coordination\\)'], ['leader'], ['writes']]) {
       expect(text).toMatch(row(...cells));

@@ -81,6 +81,9 @@ function listOf(args: Arguments): readonly string[] {
 /** What follows the escape character in the sequences that the command may send: a style, and erasing the line or the screen. */
 const knownSequence = /^\[(\d{1,2}m|1G|2K|2J|1;1H)/;
 
+/** The sentences below the tables of `status` that tell of trouble, such as a node that was slow. The terminal may break them. */
+const troubleReport = /^(tolerates no loss|WARNING): /;
+
 /** Checks what holds for every command: no stack trace, no unknown or filtered escape sequence, and tables that fit and are aligned. */
 function expectCleanScreen({ received, text }: TerminalProcess): void {
   expect(text).not.toMatch(/^\s+at .*:\d+|\ufffd|\[object |\bundefined\b|\bNaN\b|\(node:\d+\)/m);
@@ -91,7 +94,7 @@ function expectCleanScreen({ received, text }: TerminalProcess): void {
   }
   if (!/^[├─]─+[─┼┤]*$/m.test(text)) return;
   expect(received).toContain('\u001b[1m');
-  expect(tooWide(text)).toEqual([]);
+  expect(tooWide(text).filter((line) => !troubleReport.test(line))).toEqual([]);
 }
 
 /** The lines that the terminal would break. Cases keep to characters that are one column wide. */
