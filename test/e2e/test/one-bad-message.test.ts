@@ -11,7 +11,7 @@ import {
 } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
-import { waitUntil } from '@flotilla/test-harness';
+import { type NodeStatus, waitUntil } from '@flotilla/test-harness';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandCluster } from '../src/command-cluster.ts';
@@ -70,9 +70,13 @@ describe.each([1, 3])('one bad message to a cluster of %i', (count) => {
   /** The replicas of the region of `k`, which every node has. */
   async function replicas(): Promise<readonly metapb.Peer[]> {
     const { region } = (await scheduler.getRegion(Buffer.from('rk')))!;
-    const reports = await cluster.processes.statuses();
-    expect(reports).toHaveLength(count);
-    for (const { status: node } of reports) expect(node.regions.map((one) => one.region.id)).toContain(region.id);
+    // `statuses` would leave out a node that is slow to answer.
+    for (const { http } of cluster.processes.plans) {
+      const response = await fetch(`http://${http}/status`);
+      expect(response.status).toBe(200);
+      const { regions } = (await response.json()) as NodeStatus;
+      expect(regions.map((one) => one.region.id)).toContain(region.id);
+    }
     return region.peers;
   }
 
