@@ -333,10 +333,10 @@ test('root restores a backup into a new cluster that has certificates', async ()
   const file = join(directory, 'whole.backup');
   await output('put', 'ada', '1', '--in', 'users');
   expect((await flotilla('backup', file)).code).toBe(0);
-  const [listen, http] = (await findFreePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+  const [listen = '', http = '', scheduler = ''] = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
   const successor = new ProcessUnderTest('successor', [
     ...[programs.node, '--certs', certs(), '--data-dir', join(directory, 'successor')],
-    ...['--listen', listen, '--http', http],
+    ...['--listen', listen, '--http', http, '--scheduler-listen', scheduler],
   ]);
   onTestFinished(async () => void (await successor.stop('SIGKILL')));
   const there = (...args: readonly string[]) => flotilla('--scheduler', listen, ...args);
