@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { open } from 'flotilla';
 
-const idleMs = 2_000;
+const idleMs = 30 * 60_000;
 const db = await open(process.argv[2]);
 const sessions = db.collection('sessions', { values: 'structured' });
 const say = (line) => process.stdout.write(`${line}\n`);
@@ -27,6 +27,8 @@ const changes = sessions.watch();
 const id = await logIn('ada');
 say(`logged in: ${await userOf(id)}`);
 say(`in the cart: ${[...(await addToCart(id, 'rope')).cart]}`);
+// So that nobody has to wait half an hour for the end of the session.
+await sessions.touch(id, 500);
 for await (const change of changes) if (change.type === 'expire') break;
-say(`after ${idleMs} ms without use: ${await userOf(id)}`);
+say(`after its expiry: ${await userOf(id)}`);
 await db.close();
