@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { findFreePorts } from '../../../packages/test-harness/src/processes/free-ports.ts';
 
 const bin = fileURLToPath(new URL('../bin/flotilla-discovery.js', import.meta.url));
 
@@ -56,17 +56,5 @@ export function startProcess(args: readonly string[], env: Readonly<Record<strin
 
 /** Addresses on this machine that nothing listens on. */
 export async function freeAddresses(count: number): Promise<string[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-      return server;
-    }),
-  );
-  const addresses = servers.map((server) => {
-    const address = server.address();
-    return `127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
-  });
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return addresses;
+  return (await findFreePorts(count)).map((port) => `127.0.0.1:${port}`);
 }

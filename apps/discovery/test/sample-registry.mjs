@@ -1,6 +1,5 @@
 // Two zones of two nodes with a few apps in them, for whoever looks at the page of a node.
 import { spawn } from 'node:child_process';
-import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
 const bin = fileURLToPath(new URL('../bin/flotilla-discovery.js', import.meta.url));
@@ -64,22 +63,6 @@ export async function write(address, name, form) {
     body: new URLSearchParams(form),
   });
   return response.json();
-}
-
-/** Ports that nothing listens on. */
-export async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise((resolve) => {
-          const server = createServer().listen(0, '127.0.0.1', () => resolve(server));
-        }),
-    ),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 /** Repeats a check until it holds, for 110 seconds at most. */

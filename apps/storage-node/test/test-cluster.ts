@@ -6,6 +6,7 @@ import { metapb } from '@flotilla/protocol';
 import { createMemoryLogger, createSystemRuntime } from '@flotilla/runtime';
 import { OperatorClient } from '@flotilla/scheduler-client';
 import { expect, onTestFinished } from 'vitest';
+import { findFreePorts } from '../../../packages/test-harness/src/processes/free-ports.ts';
 import { until } from '../../../packages/test-harness/test/until.ts';
 import { type StorageNodeConfig, testStorageNodeConfig } from '../src/config.ts';
 import { type StartOptions, startStorageNode } from '../src/start-storage-node.ts';
@@ -36,6 +37,12 @@ export async function contentsOf(directory: string): Promise<Record<string, stri
   return Object.fromEntries(await Promise.all(names.map(read)));
 }
 
+/** Addresses that the system gives to nobody else while their node is down. */
+async function freeAddresses(): Promise<Partial<StorageNodeConfig>> {
+  const [listen = '', http = '', schedulerListen = ''] = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
+  return { listen, http, schedulerListen };
+}
+
 /** Real nodes in this process, each with a member of the scheduler, and with some keys. They end with the test. */
 export class TestCluster {
   readonly logger = createMemoryLogger();
@@ -60,8 +67,8 @@ export class TestCluster {
     const cluster = new TestCluster(await mkdtemp(join(tmpdir(), 'flotilla-healing-')));
     for (let position = 0; position < count; position += 1) {
       const role = position === 0 ? {} : { join: cluster.node(0).addresses.grpc };
-      const { grpc, http, scheduler } = (await cluster.restart(position, role)).addresses;
-      cluster.#configs[position] = { ...role, listen: grpc, http, schedulerListen: scheduler };
+      cluster.#configs[position] = { ...role, ...(await freeAddresses()) };
+      await cluster.restart(position);
     }
     const endpoints = cluster.#nodes.map(({ addresses }) => addresses.grpc);
     cluster.admin = await OperatorClient.connect({ endpoints, runtime: cluster.runtime });
@@ -89,6 +96,7 @@ export class TestCluster {
     giveUp?: AbortSignal,
     more: StartOptions = {},
   ): Promise<StorageNode> {
+    this.#configs[position] ??= await freeAddresses();
     const own = { dataDir: this.path(position), shutdownTimeoutMs: 300, ...this.#configs[position] };
     const config = { ...testStorageNodeConfig, ...own, ...options };
     const signal = giveUp ?? this.#ending.signal;

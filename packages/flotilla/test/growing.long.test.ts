@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { readdir, rm } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { portOf, writeCheckedFile } from '@flotilla/runtime';
+import { findFreePorts } from '@flotilla/test-harness';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { connect, type Database, open } from '../src/index.ts';
@@ -11,10 +11,7 @@ import { closedAfterTest, temporaryDirectory } from './databases.ts';
 const anyPort = '127.0.0.1:0';
 
 async function freeAddress(): Promise<string> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
+  const [port] = await findFreePorts(1);
   return `127.0.0.1:${port}`;
 }
 

@@ -9,7 +9,8 @@ import { coordinatorOver } from '@flotilla/coordination';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { GrpcSchedulerClient } from '@flotilla/scheduler-client';
 import { createTransactionClient } from '@flotilla/transaction';
-import { freePorts, until } from '../../../discovery/test/sample-registry.mjs';
+import { findFreePorts } from '../../../../packages/test-harness/dist/processes/free-ports.js';
+import { until } from '../../../discovery/test/sample-registry.mjs';
 
 const binOf = (app) => fileURLToPath(new URL(`../../../${app}`, import.meta.url));
 const schedulerBin = binOf('scheduler/bin/flotilla-scheduler.js');
@@ -19,7 +20,7 @@ const stores = 3;
 /** Starts the cluster; resolves when every node is ready and every region has its replicas. */
 export async function startSampleCluster({ regionBytes = 64 * 1024 } = {}) {
   const directory = await mkdtemp(join(tmpdir(), 'flotilla-console-'));
-  const ports = await freePorts(2 + 2 * stores);
+  const ports = await findFreePorts(2 + 2 * stores);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const [scheduler, schedulerHttp] = addresses;
   const run = (bin, options) => {

@@ -2,8 +2,9 @@ import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
 import { eventually } from '../../../test-harness/test/until.ts';
-import { freePorts, InstalledProject } from './installed-project.ts';
+import { InstalledProject } from './installed-project.ts';
 import { callsUnderFakeTimers } from './ordinary-programs.ts';
 
 // Jest and Next.js take 500 MB together, so that they are installed into this test's project and not into the checkout.
@@ -55,7 +56,7 @@ test.each([{}, { shared: true }, { listen: '127.0.0.1:PORT' }])('values and erro
 
 test('Jest runs tests in its default mode, also with fake timers', async ({ skip }) => {
   if (obstacle !== undefined) skip(obstacle);
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   await project.write('jest/realm.test.js', jestTests.replace('PORT', String(port)));
   for (const when of ['before', 'after'])
     await project.write(`jest/${when}.test.js`, fakingTests('jest', when, 'require'));
@@ -83,7 +84,7 @@ export async function GET() {
 
 /** Runs Next.js while `use` asks it. */
 async function serving(command: string, use: (ask: () => Promise<unknown>) => Promise<void>): Promise<void> {
-  const [port] = await freePorts(1);
+  const [port] = await findFreePorts(1);
   const server = project.startFile('node_modules/next/dist/bin/next', command, '-H', '127.0.0.1', '-p', String(port));
   server.stdout?.resume();
   try {

@@ -1,7 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, realpath, rm, writeFile } from 'node:fs/promises';
-import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -160,18 +159,4 @@ function environment(): NodeJS.ProcessEnv {
     ([name]) => kept.test(name) || !/^(npm_|FLOTILLA_|NODE_|VITEST)/.test(name),
   );
   return { ...Object.fromEntries(own), NEXT_TELEMETRY_DISABLED: '1' };
-}
-
-/** Loopback ports that nobody uses now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from({ length: count }, () => {
-      return new Promise<Server>((resolve) => {
-        const server = createServer().listen(0, '127.0.0.1', () => resolve(server));
-      });
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as { port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

@@ -1,7 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { expect } from 'vitest';
+import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
 import { eventually, until } from '../../../test-harness/test/until.ts';
-import { freePorts, type InstalledProject } from './installed-project.ts';
+import type { InstalledProject } from './installed-project.ts';
 
 const program = `
 import { connect, open } from 'flotilla';
@@ -26,7 +27,7 @@ open().then(async (db) => {
 
 /** What people do first: a node by a script of their own, put and get, a lock held past its ttl, stop, start, and the data are there. */
 export async function doMainJob(project: InstalledProject): Promise<void> {
-  const [grpc, http, scheduler] = await freePorts(3);
+  const [grpc, http, scheduler] = await findFreePorts(3);
   const node = `flotilla-node --data-dir data --listen 127.0.0.1:${grpc} --http 127.0.0.1:${http} --scheduler-listen 127.0.0.1:${scheduler}`;
   await project.write(
     'package.json',
