@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { metapb, raft_cmdpb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../../../packages/test-harness/test/until.ts';
+import { eventually, until } from '../../../../packages/test-harness/test/until.ts';
 import { testStorageNodeConfig } from '../../src/config.ts';
 import { startStorageNode } from '../../src/start-storage-node.ts';
 import type { StorageNode } from '../../src/storage-node.ts';
@@ -28,11 +28,14 @@ async function call(node: StorageNode, route: string, body = {}): Promise<Answer
   return (await fetch(`http://${node.addresses.grpc}/v3/${route}`, request)).json() as Promise<Answer>;
 }
 
-/** The stores that vote in each region, as a node knows them. */
-function votersAt({ store }: StorageNode): Set<string> {
+/** The stores that vote in each region, after the latest change that any of the nodes has applied. */
+function votersAt(...nodes: readonly StorageNode[]): Set<string> {
   const isVoter = ({ role }: metapb.Peer) => role === metapb.PeerRole.Voter;
   const storeIdsOf = (peers: readonly metapb.Peer[] = []) => peers.filter(isVoter).map(({ storeId }) => storeId);
-  return new Set(store.status().map(({ region }) => String(storeIdsOf(region?.peers).sort((a, b) => a - b))));
+  const regions = nodes.flatMap(({ store }) => store.status().flatMap(({ region }) => region ?? []));
+  regions.sort((a, b) => (a.regionEpoch?.confVer ?? 0) - (b.regionEpoch?.confVer ?? 0));
+  const latest = new Map(regions.map(({ id, peers }) => [id, peers] as const));
+  return new Set([...latest.values()].map((peers) => String(storeIdsOf(peers).sort((a, b) => a - b))));
 }
 
 test("etcd's runbooks replace a dead member by way of a learner, and remove the leader", async () => {
@@ -52,7 +55,10 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
     return node;
   };
   const [a, b, lost] = [await start('a'), await start('b'), await start('c')];
-  expect(votersAt(lost)).toEqual(new Set([String([a.storeId, b.storeId, lost.storeId])]));
+  // A member is healthy once the regions' leaders have applied its votes. Its own replicas may do so later.
+  const founders = new Set([String([a.storeId, b.storeId, lost.storeId])]);
+  expect(votersAt(a, b, lost)).toEqual(founders);
+  await eventually(() => expect(votersAt(lost)).toEqual(founders));
 
   const listen = lost.addresses.grpc;
   await lost.close();
@@ -64,7 +70,8 @@ test("etcd's runbooks replace a dead member by way of a learner, and remove the 
   const c = await start('c', { listen });
   expect(await call(c, 'maintenance/status')).toMatchObject({ header: { member_id: ID }, isLearner: true });
   expect(await (await page(c, '/readyz')).text()).toContain('[-]non_learner failed');
-  expect(votersAt(c)).toEqual(new Set([String([a.storeId, b.storeId])]));
+  expect(votersAt(a, b, c)).toEqual(new Set([String([a.storeId, b.storeId])]));
+  await eventually(() => expect(votersAt(c)).toEqual(votersAt(a, b)));
   expect((await call(a, 'cluster/member/promote', { ID })).members.filter(({ isLearner }) => isLearner)).toEqual([]);
   await until(async () => (await page(c, '/readyz')).ok);
 
