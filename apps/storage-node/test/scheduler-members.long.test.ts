@@ -1,5 +1,5 @@
-import { readdir } from 'node:fs/promises';
-import { schedulerpb } from '@flotilla/protocol';
+import { existsSync } from 'node:fs';
+import { metapb, schedulerpb } from '@flotilla/protocol';
 import { expect, test } from 'vitest';
 import { eventually, until } from '../../../packages/test-harness/test/until.ts';
 import { TestCluster } from './test-cluster.ts';
@@ -16,9 +16,15 @@ test('five nodes run three members of the scheduler or five, and any three of th
   };
   await setReplicas(5);
   await setReplicas(3);
-  await until(async () => !(await readdir(cluster.path(4, 'scheduler'))).includes('CURRENT'));
+  // Which members go depends on which one leads.
+  const hasDatabase = (position: number) => existsSync(cluster.path(position, 'scheduler', 'CURRENT'));
+  await until(() => [0, 1, 2, 3, 4].filter(hasDatabase).length === 3);
   await setReplicas(5);
-  await until(() => [2, 3, 4].every((position) => cluster.node(position).store.status().length === 3));
+  // Three are a majority only if they know of all five votes, which they learn later than the leaders do.
+  const isVoter = ({ role }: metapb.Peer) => role === metapb.PeerRole.Voter;
+  for (const { store } of [2, 3, 4].map((position) => cluster.node(position))) {
+    await until(() => store.status().filter(({ region }) => region?.peers.filter(isVoter).length === 5).length === 3);
+  }
   await until(async () => (await admin.listRegions()).every(({ region }) => region?.peers.length === 5));
   await until(async () =>
     (await admin.listOperators()).every(({ status }) => status !== schedulerpb.OperatorStatus.RUNNING),
