@@ -23,12 +23,14 @@ test('a member without a leader is alive but not ready, says so in its status an
   expect(await (await ask('/readyz')).text()).toContain('[-]linearizable_read failed');
   expect(await (await ask('/v3/maintenance/status', '{}')).json()).toMatchObject({ errors: ['etcdserver: no leader'] });
 
+  // An election may have failed the first put.
+  const failed = await metric('proposals_failed_total');
   const patience = new AbortController();
   const put = ask('/v3/kv/put', '{"key":"YQ=="}', patience.signal).catch(() => {});
-  await until(async () => (await metric('proposals_pending')) + (await metric('proposals_failed_total')) > 0);
+  await until(async () => (await metric('proposals_pending')) + (await metric('proposals_failed_total')) > failed);
   patience.abort();
   await put;
-  await until(async () => (await metric('proposals_failed_total')) === 1);
+  await until(async () => (await metric('proposals_failed_total')) === failed + 1);
 
   for (const method of ['snapshot', 'hashkv', 'defragment']) {
     expect((await (await ask(`/v3/maintenance/${method}`, '{}')).text()).slice(0, 200)).not.toContain('"error"');
