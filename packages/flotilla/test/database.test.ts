@@ -50,8 +50,9 @@ test('data, configuration and what a lock guards are there after a close', async
     await using second = await open(directory);
     expect(await second.get('ship')).toBe('Endurance');
     expect((await second.config.get('limits'))?.value).toBe('10');
-    const again = await second.locks.acquire('nightly', { timeoutMs: 2_000 });
-    await again.release();
+    const again = await second.locks.tryAcquire('nightly');
+    expect(again?.isHeld).toBe(true);
+    await again?.release();
     await expect(open(directory)).rejects.toMatchObject({ code: 'engineLocked' });
   } finally {
     await rm(directory, { recursive: true, force: true });
