@@ -8,8 +8,8 @@ const program = `
 import { connect, open } from 'flotilla';
 const db = process.argv[2] === 'open' ? await open('./inside') : await connect(process.argv[2]);
 await db.put('from', 'a program');
-const lock = await db.locks.acquire('job', { ttlMs: 1500 });
-await new Promise((resolve) => setTimeout(resolve, 4000));
+const lock = await db.locks.acquire('job', { ttlMs: 5000 });
+await new Promise((resolve) => setTimeout(resolve, 7000));
 console.log(await db.get('from'), String(lock.isHeld));
 await lock.release();
 await db.close();
