@@ -1,4 +1,4 @@
-import net from 'node:net';
+import type net from 'node:net';
 import { createRawClient, type RawClient, type RawClientConfig } from '@flotilla/client';
 import { MemoryEngine } from '@flotilla/engine';
 import { metapb as meta, type metapb } from '@flotilla/protocol';
@@ -12,6 +12,7 @@ import {
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { MockScheduler } from '@flotilla/scheduler-client';
 import { onTestFinished } from 'vitest';
+import { findFreePorts } from '../../test-harness/src/processes/free-ports.ts';
 import { until } from '../../test-harness/test/until.ts';
 import {
   createAdminService,
@@ -67,7 +68,7 @@ export class RealCluster {
     });
     for (let index = 0; index < size; index += 1) {
       const node: RealNode = {
-        address: `127.0.0.1:${await freePort()}`,
+        address: `127.0.0.1:${(await findFreePorts(1))[0]}`,
         kvEngine: new MemoryEngine(),
         raftEngine: new MemoryEngine(),
         snapshotDirectory: new MemorySnapshotDirectory(cluster.runtime.clock),
@@ -161,12 +162,4 @@ export class RealCluster {
     await until(() => find() !== undefined);
     return find() as T;
   }
-}
-
-async function freePort(): Promise<number> {
-  const probe = net.createServer();
-  await new Promise<void>((resolve) => probe.listen(0, '127.0.0.1', resolve));
-  const { port } = probe.address() as net.AddressInfo;
-  await new Promise((resolve) => probe.close(resolve));
-  return port;
 }

@@ -20,6 +20,7 @@ import {
 import { schedulerClientCompliance } from '@flotilla/scheduler-client/compliance';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { findFreePorts } from '../../test-harness/src/processes/free-ports.ts';
 import { until } from '../../test-harness/test/until.ts';
 import { testServerConfig } from '../src/config.ts';
 import { type GrpcServer, startGrpcServer } from '../src/grpc-server.ts';
@@ -36,7 +37,7 @@ let core: SchedulerCore;
 let server: GrpcServer;
 let clients: { close(): unknown }[];
 
-async function serve(listen = '127.0.0.1:0'): Promise<void> {
+async function serve(listen: string): Promise<void> {
   core = await SchedulerCore.open({ engine: new MemoryEngine(disk), runtime, config: testSchedulerConfig });
   const nowMs = () => runtime.clock.monotonicMs();
   const context = { logger: silentLogger, maxRequestBytes: 65_536, nowMs, observe: () => {} };
@@ -79,7 +80,8 @@ beforeEach(async () => {
   runtime = createSystemRuntime({ logger, seed: 1 });
   disk = new MemoryDisk();
   clients = [];
-  await serve();
+  // Some tests come back to this port, so it must be none that the system hands out meanwhile.
+  await serve(`127.0.0.1:${(await findFreePorts(1))[0]}`);
 });
 
 afterEach(async () => {

@@ -1,6 +1,7 @@
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
 import { eventually } from '../../../test-harness/test/until.ts';
 import {
   type CoordinationBackend,
@@ -10,7 +11,7 @@ import {
   type Watch,
   type WatchUpdate,
 } from '../../src/index.ts';
-import { type EtcdProcess, freePorts, isEtcdInstalled, startEtcd, startEtcdCluster } from './etcd-process.ts';
+import { type EtcdProcess, isEtcdInstalled, startEtcd, startEtcdCluster } from './etcd-process.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
@@ -244,7 +245,7 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
   });
 
   test('an endpoint that refuses, and one that takes connections and says nothing, are passed over', async () => {
-    const [refusing] = await freePorts(1);
+    const [refusing] = await findFreePorts(1);
     const silent = await TcpProxy.open(etcd.endpoint);
     onTestFinished(() => silent.close());
     silent.mode = 'silent';

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
 import { eventually, until } from '../../../test-harness/test/until.ts';
 
 /** How an etcd process is to be. */
@@ -127,7 +127,7 @@ export async function startEtcdCluster(
   size: number,
   options: EtcdProcessOptions = {},
 ): Promise<readonly EtcdProcess[]> {
-  const ports = await freePorts(size * 2);
+  const ports = await findFreePorts(size * 2);
   const members = Array.from({ length: size }, (_, index) => ({
     name: `etcd-${index + 1}`,
     clientPort: ports[index * 2] as number,
@@ -172,22 +172,4 @@ function commandOf(member: Member, cluster: string, directory: string, options: 
     ...['--initial-cluster', cluster],
     ...(options.args ?? []),
   ];
-}
-
-/** Ports that nobody listens on just now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(
-    Array.from(
-      { length: count },
-      () =>
-        new Promise<ReturnType<typeof createServer>>((resolve, reject) => {
-          const server = createServer();
-          server.once('error', reject);
-          server.listen(0, '127.0.0.1', () => resolve(server));
-        }),
-    ),
-  );
-  const ports = servers.map((server) => (server.address() as { readonly port: number }).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
