@@ -6,6 +6,7 @@ import {
   Server,
   ServerCredentials,
   type ServiceDefinition,
+  status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
@@ -17,8 +18,8 @@ export const clusterId = 77;
 export const okHeader: schedulerpb.ResponseHeader = { clusterId, error: undefined };
 export const runtime = createSystemRuntime({ logger: silentLogger, seed: 1 });
 
-/** Answers one request, or never when it returns undefined. */
-export type Answer<Request, Response> = (request: Request) => Partial<Response> | undefined;
+/** Answers one request, or never when it returns undefined. With `timeIsOver` the call ends at once as it would at its deadline. */
+export type Answer<Request, Response> = (request: Request) => Partial<Response> | 'timeIsOver' | undefined;
 
 /** What a fake scheduler does when called; it knows its cluster's id, and whatever a test teaches it. */
 export class FakeScheduler {
@@ -41,7 +42,8 @@ export class FakeScheduler {
   ): this {
     const handler: handleUnaryCall<Request, Response> = (call, callback) => {
       const response = answer(call.request);
-      if (response !== undefined) callback(null, withDefaults(name, response) as Response);
+      if (response === 'timeIsOver') callback({ code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' });
+      else if (response !== undefined) callback(null, withDefaults(name, response) as Response);
     };
     this.#implementation[name] = handler;
     return this;

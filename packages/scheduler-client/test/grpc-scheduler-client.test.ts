@@ -79,15 +79,21 @@ describe('the way to a scheduler', () => {
 });
 
 describe('a call', () => {
-  test('that is not answered ends with its deadline, each attempt counted', async () => {
+  test('that is not answered ends with its deadline', async () => {
+    const fake = await new FakeScheduler().on(Scheduler.allocID, 'allocID', () => undefined).start();
+    const client = await connectTo([fake.address], { requestTimeoutMs: 40, maxAttempts: 3 });
+    await expect(client.allocId()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  test('counts each attempt that ends with its deadline', async () => {
     let attempts = 0;
     const fake = await new FakeScheduler()
       .on(Scheduler.allocID, 'allocID', () => {
         attempts += 1;
-        return undefined;
+        return 'timeIsOver';
       })
       .start();
-    const client = await connectTo([fake.address], { requestTimeoutMs: 40, maxAttempts: 3 });
+    const client = await connectTo([fake.address], { requestTimeoutMs: 60_000, maxAttempts: 3 });
     await expect(client.allocId()).rejects.toMatchObject({ code: 'unavailable' });
     expect(attempts).toBe(3);
   });
@@ -168,14 +174,14 @@ describe('a bootstrap that takes effect without an answer', () => {
     const fake = await new FakeScheduler()
       .on(Scheduler.bootstrap, 'bootstrap', () => {
         requests += 1;
-        return undefined;
+        return 'timeIsOver';
       })
       .on(Scheduler.isBootstrapped, 'isBootstrapped', () => ({ bootstrapped: requests > 0 }))
       .on(Scheduler.getRegionByID, 'getRegionByID', ({ regionId }) => ({
         region: regionId === firstRegionId ? region : undefined,
       }))
       .start();
-    const client = await connectTo([fake.address], { requestTimeoutMs: 60 });
+    const client = await connectTo([fake.address], { requestTimeoutMs: 60_000 });
     expect(await client.bootstrap(store, region)).toBe(outcome);
     expect(requests).toBe(1);
   });
@@ -185,11 +191,11 @@ describe('a bootstrap that takes effect without an answer', () => {
     const fake = await new FakeScheduler()
       .on(Scheduler.bootstrap, 'bootstrap', () => {
         requests += 1;
-        return requests === 1 ? undefined : {};
+        return requests === 1 ? 'timeIsOver' : {};
       })
       .on(Scheduler.isBootstrapped, 'isBootstrapped', () => ({ bootstrapped: false }))
       .start();
-    const client = await connectTo([fake.address], { requestTimeoutMs: 60 });
+    const client = await connectTo([fake.address], { requestTimeoutMs: 60_000 });
     expect(await client.bootstrap(store, region)).toBe('bootstrapped');
     expect(requests).toBe(2);
   });
