@@ -1,5 +1,5 @@
 import net from 'node:net';
-import { createSystemRuntime, silentLogger, type Timers } from '@flotilla/runtime';
+import { createSystemRuntime, SimulatedWorld, silentLogger, type Timers } from '@flotilla/runtime';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
@@ -119,11 +119,21 @@ describe('what a failure means', () => {
   });
 
   it('names the last failure and the time, also in the stack that Node prints', async () => {
-    const { client, cluster } = await startTestCluster();
+    const system = createSystemRuntime({ logger: silentLogger, seed: 1 });
+    // Time limits pass when the test says so; the pauses between attempts are real.
+    const world = new SimulatedWorld(1);
+    const { timers } = world.createRuntime('client');
+    const after: Timers['after'] = (delayMs, callback) => timers.after(delayMs, callback);
+    const { client, cluster } = await startTestCluster({}, { ...system, timers: { ...system.timers, after } });
     await client.put(bytes('a'), bytes('1'));
     cluster.moveLeader(1, undefined);
+    cluster.arrivals.length = 0;
+    const failure = client.get(bytes('a'), { timeoutMs: 500 }).catch((error: unknown) => error);
+    // A second attempt shows that the client has heard the first refusal.
+    await until(() => cluster.arrivals.length >= 2);
+    await world.advance(500);
     const stack = expect.stringMatching(/notLeader; .* within 500 ms/);
-    await expect(client.get(bytes('a'), { timeoutMs: 500 })).rejects.toMatchObject({ code: 'regionError', stack });
+    expect(await failure).toMatchObject({ code: 'regionError', stack });
   });
 
   it('says no for certain when the scheduler cannot be asked', async () => {
