@@ -245,7 +245,13 @@ describe('retryUnknownWrites', () => {
 
 describe('half-dead stores', () => {
   it('gives up on a connection that is never answered, for certain', async () => {
-    const { client, cluster } = await startTestCluster({ connectTimeoutMs: 30, maxAttempts: 6 });
+    const system = createSystemRuntime({ logger: silentLogger, seed: 1 });
+    let isLiveStoreAsked = (): boolean => false;
+    // The short limit is meant for the mute store, and must not end the connecting to the one that lives.
+    const after: Timers['after'] = (delayMs, callback) =>
+      system.timers.after(delayMs === 30 && isLiveStoreAsked() ? 60_000 : delayMs, callback);
+    const runtime = { ...system, timers: { ...system.timers, after } };
+    const { client, cluster } = await startTestCluster({ connectTimeoutMs: 30, maxAttempts: 6 }, runtime);
     const sockets: net.Socket[] = [];
     const mute = net.createServer((socket) => sockets.push(socket));
     await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve));
@@ -259,6 +265,7 @@ describe('half-dead stores', () => {
       code: 'unavailable',
     });
     await cluster.startStore(2);
+    isLiveStoreAsked = () => cluster.lookups.findLast((what) => what.startsWith('store ')) === 'store 2';
     cluster.moveLeader(1, 2);
     await client.put(bytes('a'), bytes('2'));
     expect(cluster.data.get('61')).toEqual(bytes('2'));
