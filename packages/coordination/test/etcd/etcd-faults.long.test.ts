@@ -1,4 +1,4 @@
-import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import { createSystemRuntime, type Runtime, SimulatedWorld, silentLogger, type Timers } from '@flotilla/runtime';
 import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { findFreePorts } from '../../../test-harness/src/processes/free-ports.ts';
@@ -18,10 +18,17 @@ const runtime = createSystemRuntime({ logger: silentLogger });
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array | undefined): string => new TextDecoder().decode(bytes);
 
-function open(options: EtcdLocation): CoordinationBackend {
-  const backend = openEtcdBackend({ ...options, runtime });
+function open(options: EtcdLocation, over: Runtime = runtime): CoordinationBackend {
+  const backend = openEtcdBackend({ ...options, runtime: over });
   onTestFinished(() => backend.close());
   return backend;
+}
+
+/** A runtime whose time limits pass only when `world` is advanced. The pauses between attempts are real. */
+function limitedBy(world: SimulatedWorld): Runtime {
+  const { clock, timers } = world.createRuntime('client');
+  const after: Timers['after'] = (delayMs, callback) => timers.after(delayMs, callback);
+  return { ...runtime, clock, timers: { ...runtime.timers, after } };
 }
 
 /** The next update, or a failure after a while. */
@@ -82,11 +89,14 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
   });
 
   test('a write whose answer is lost has an unknown outcome, and is not sent twice', async () => {
-    const backend = open({ endpoints: [proxy.endpoint], requestTimeoutMs: 1000 });
+    const world = new SimulatedWorld(1);
+    const backend = open({ endpoints: [proxy.endpoint], requestTimeoutMs: 1000 }, limitedBy(world));
     await backend.ping();
     proxy.mode = 'deaf';
-    const late = backend.put({ key: utf8('a'), value: utf8('1') });
-    await expect(late).rejects.toMatchObject({ code: 'outcomeUnknown' });
+    const late = backend.put({ key: utf8('a'), value: utf8('1') }).catch((error: unknown) => error);
+    await eventually(async () => expect((await direct.range({ key: utf8('a') })).count).toBe(1));
+    await world.advance(1000);
+    expect(await late).toMatchObject({ code: 'outcomeUnknown' });
     const broken = backend.put({ key: utf8('b'), value: utf8('1') }, { timeoutMs: 5000 });
     await eventually(async () => expect((await direct.range({ key: utf8('b') })).count).toBe(1));
     proxy.cut();
@@ -260,10 +270,14 @@ describe.skipIf(!isEtcdInstalled())('the etcd backend, behind a network that fai
   });
 
   test('an endpoint that falls silent is left for another in the middle of a read', async () => {
-    const backend = open({ endpoints: [proxy.endpoint, etcd.endpoint], requestTimeoutMs: 4000 });
+    const world = new SimulatedWorld(1);
+    const backend = open({ endpoints: [proxy.endpoint, etcd.endpoint], requestTimeoutMs: 4000 }, limitedBy(world));
     await backend.ping();
     proxy.mode = 'silent';
-    expect((await backend.range({ key: utf8('a') })).count).toBe(0);
+    const read = backend.range({ key: utf8('a') });
+    // The first attempt gets half of the time.
+    await world.advance(2000);
+    expect((await read).count).toBe(0);
     // A write is not repeated. It would fail on the silent connection, and have to wait on a new one.
     const { connections } = proxy;
     await backend.put({ key: utf8('a'), value: utf8('1') });
