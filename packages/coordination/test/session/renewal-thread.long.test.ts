@@ -1,7 +1,7 @@
 import type { Worker } from 'node:worker_threads';
 import { createMemoryLogger, createSystemRuntime, type MemoryLogger } from '@flotilla/runtime';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../../../test-harness/test/until.ts';
+import { eventually, until } from '../../../test-harness/test/until.ts';
 import { type CoordinationBackend, openEtcdBackend, openSession, SessionLostError } from '../../src/index.ts';
 import { type EtcdProcess, isEtcdInstalled, startEtcd } from '../etcd/etcd-process.ts';
 
@@ -90,10 +90,13 @@ describe.skipIf(!isEtcdInstalled())('the thread that renews leases', () => {
   });
 
   it('tells a loss to a main thread that is free to hear it', async () => {
-    const session = await openShort();
+    const runtime = createSystemRuntime({ logger });
+    const session = await openSession(backend, { ttlMs: longTtlMs, renewIntervalMs: 100, runtime });
+    await ready(0);
     await session.renew();
     await backend.revokeLease(session.leaseId);
-    await new Promise((resolve) => session.signal.addEventListener('abort', resolve));
+    // The thread may tell of the loss before the revocation is answered.
+    await until(() => session.signal.aborted);
     expect(session.signal.reason).toMatchObject({ message: 'the server has let the lease go' });
   });
 
