@@ -80,7 +80,8 @@ it('ends a connection that brings something else', async () => {
 });
 
 it('answers what it has taken in when the caller sends nothing more, or when it shuts down', async () => {
-  const { answers, batches, connection, ends, send, server, store } = await start();
+  const config = { ...testServerConfig, shutdownTimeoutMs: 60_000 };
+  const { answers, batches, connection, ends, send, server, store } = await start(7, config);
   let open = (): void => {};
   store.gate = new Promise((resolve) => {
     open = resolve;

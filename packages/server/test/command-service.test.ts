@@ -155,7 +155,7 @@ it('takes as many real commands as a message has room for', async () => {
 });
 
 it('answers what is under way when it shuts down, and refuses what comes later as not begun', async () => {
-  const bench = await StreamBench.start();
+  const bench = await StreamBench.start({ shutdownTimeoutMs: 60_000 });
   let open: () => void = () => {};
   bench.store.gate = new Promise((resolve) => {
     open = resolve;

@@ -89,7 +89,7 @@ it('reads addresses', () => {
 });
 
 it('lets calls under way end when it closes', async () => {
-  const { store, server, call } = await startTestServer();
+  const { store, server, call } = await startTestServer({ shutdownTimeoutMs: 60_000 });
   let open = (): void => {};
   store.gate = new Promise((resolve) => {
     open = resolve;
@@ -109,7 +109,7 @@ it('lets calls under way end when it closes', async () => {
 });
 
 it('ends endless streams of raft messages when it closes', async () => {
-  const { server, openStream, store } = await startTestServer();
+  const { server, openStream, store } = await startTestServer({ shutdownTimeoutMs: 60_000 });
   const { call, answer } = openStream(TinyKv.raft);
   call.write(raft_serverpb.RaftMessage.create({ regionId: 1 }));
   await until(() => store.delivered.length === 1);

@@ -22,9 +22,9 @@ function createTransport(options: Partial<GrpcTransportOptions> & Pick<GrpcTrans
   return { transport, unreachable };
 }
 
-/** The store that messages are for. */
+/** The store that messages are for. Only a test that asks for it has a silent sender given up. */
 function startStore(config: Partial<ServerConfig> = {}, storeId = 2): Promise<TestServer> {
-  return startTestServer(config, storeId);
+  return startTestServer({ snapshotIdleTimeoutMs: 240_000, ...config }, storeId);
 }
 
 function messageTo(storeId: number, regionId: number, entryBytes = 0): raft_serverpb.RaftMessage {
