@@ -1,8 +1,11 @@
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { expect, test } from 'vitest';
+import { LogEngine } from '@flotilla/engine';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { until } from '../../test-harness/test/until.ts';
 import { open } from '../src/index.ts';
 import { closedAfterTest, temporaryDirectory } from './databases.ts';
 
@@ -39,6 +42,25 @@ test('calls, watches and locks go on when the holder of a directory with a long 
   }
   await Promise.all([one.close(), other.close()]);
   expect((await readdir(directory)).filter((name) => name.startsWith('shared'))).toEqual([]);
+});
+
+test('a holder that closes still answers a write that waits for a stalled disk', async () => {
+  const directory = await temporaryDirectory();
+  const [holder, guest] = [await share(directory), await share(directory)];
+  await guest.put('a', 'before');
+  const { write } = LogEngine.prototype;
+  const stalled = vi.spyOn(LogEngine.prototype, 'write').mockImplementationOnce(async function (
+    this: LogEngine,
+    ...args
+  ) {
+    await sleep(3_000);
+    return write.apply(this, args);
+  });
+  onTestFinished(() => stalled.mockRestore());
+  const put = guest.put('a', 'during', { timeoutMs: 60_000 });
+  await until(() => stalled.mock.calls.length > 0);
+  await Promise.all([put, holder.close()]);
+  expect(await guest.get('a')).toBe('during');
 });
 
 test('of two that start at once one holds the directory, and an opener without the option is told of it', async () => {

@@ -10,7 +10,9 @@ import { ServedGuest } from './served-guest.ts';
 import { listenIn } from './socket-file.ts';
 import { type SchedulerCall, schedulerCalls } from './socket-message.ts';
 
-/** The longest that a holder which leaves waits for the calls under way, and then for its guests to go. */
+/** The longest that a holder which leaves waits for the calls under way. Only a stalled disk takes long, and closing waits for that anyway. */
+const answeringMs = 20_000;
+/** The longest that the holder then waits for its guests to go. */
 const partingMs = 2_000;
 
 /** The way to a shared directory for the process that has it open, and serves the others. */
@@ -83,11 +85,11 @@ export class HolderWay implements DirectoryWay {
     try {
       this.#server.close();
       for (const guest of this.#guests) guest.stopListening();
-      await this.#briefly(Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
+      await this.#atMost(answeringMs, Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
       // The answers are sent by now.
       await nextTurn(this.#runtime.timers);
       for (const guest of this.#guests) guest.sayFarewell();
-      await this.#briefly(Promise.all([...this.#guests].map(({ gone }) => gone)));
+      await this.#atMost(partingMs, Promise.all([...this.#guests].map(({ gone }) => gone)));
       for (const guest of this.#guests) guest.cutOff();
       await this.#removeSocket?.();
     } finally {
@@ -95,8 +97,8 @@ export class HolderWay implements DirectoryWay {
     }
   }
 
-  async #briefly(work: Promise<unknown>): Promise<void> {
-    using deadline = new Deadline(this.#runtime, { timeoutMs: partingMs });
+  async #atMost(timeoutMs: number, work: Promise<unknown>): Promise<void> {
+    using deadline = new Deadline(this.#runtime, { timeoutMs });
     await untilAborted(work, deadline.signal).catch(() => {});
   }
 }
