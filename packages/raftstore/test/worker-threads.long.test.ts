@@ -11,15 +11,17 @@ import {
   putRegionState,
 } from '@flotilla/engine';
 import { metapb, raft_serverpb } from '@flotilla/protocol';
-import { createMemoryLogger, createSystemRuntime, type MemoryLogger } from '@flotilla/runtime';
+import { createMemoryLogger, createSystemRuntime, type MemoryLogger, type Timers } from '@flotilla/runtime';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '../../test-harness/test/until.ts';
 import { spawnRegionWorker } from '../src/region-worker/spawn.ts';
 import { spawnSplitCheckWorker } from '../src/split-check-worker/spawn.ts';
 
 const threads: Worker[] = [];
+const online = new WeakSet<Worker>();
 const note = (thread: Worker): void => {
   threads.push(thread);
+  thread.once('online', () => online.add(thread));
 };
 let directory: string;
 let engine: ClassicLevelEngine;
@@ -50,17 +52,24 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** A worker's options, and what comes of its tasks, in order. */
-function observed<Task, Result>(name: string, deadlineMs = 30_000) {
-  const runtime = createSystemRuntime({ logger, seed: 1 });
+const deadlineMs = 200_000;
+
+/** A worker's options, and what comes of its tasks, in order. `expire` ends each attempt at the first task in place of its deadline. */
+function observed<Task, Result>(name: string, expire?: (callback: () => void) => void) {
+  const { timers } = createSystemRuntime({ logger, seed: 1 });
   const results: Result[] = [];
   const failures: TaskFailure<Task>[] = [];
+  const after: Timers['after'] = (delayMs, callback) => {
+    if (expire === undefined || delayMs !== deadlineMs || failures.length > 0) return timers.after(delayMs, callback);
+    expire(callback);
+    return { cancel() {} };
+  };
   const options = {
     name,
     capacity: 8,
     deadlineMs,
     restartBackoffMs: 1,
-    timers: runtime.timers,
+    timers: { ...timers, after },
     logger,
     onResult: (result: Result) => void results.push(result),
     onFailure: (failure: TaskFailure<Task>) => void failures.push(failure),
@@ -75,10 +84,10 @@ function kept<Task>(worker: TaskWorker<Task>): TaskWorker<Task> {
 
 const path = (): string => join(directory, 'db');
 
-function regionWorker(maxSnapshotBytesPerSecond: number, deadlineMs?: number) {
+function regionWorker(maxSnapshotBytesPerSecond: number, expire?: (callback: () => void) => void) {
   type Task = Parameters<ReturnType<typeof spawnRegionWorker>['schedule']>[0];
   type Result = { readonly type: string };
-  const seen = observed<Task, Result>('region', deadlineMs);
+  const seen = observed<Task, Result>('region', expire);
   const snapshotPath = join(directory, 'snapshots');
   const place = { type: 'thread', kvPath: path(), snapshotPath, maxSnapshotBytesPerSecond } as const;
   return { ...seen, worker: kept(spawnRegionWorker(place, seen.options)) };
@@ -93,8 +102,7 @@ describe('the region worker on its thread', () => {
     worker.schedule({ type: 'generate', regionId });
     worker.schedule(destroy);
     // At that rate the task takes a second.
-    await until(() => threads.length === 1);
-    await new Promise((resolve) => threads[0]!.once('online', resolve));
+    await until(() => online.has(threads[0]!));
     await createSystemRuntime({ logger }).timers.sleep(300);
     expect(results).toEqual([]);
     await threads[0]!.terminate();
@@ -117,7 +125,7 @@ describe('the region worker on its thread', () => {
   });
 
   it('fails by name a task that hangs past its deadline, and goes on with the next', async () => {
-    const { worker, results, failures } = regionWorker(1, 200);
+    const { worker, results, failures } = regionWorker(1, (callback) => setTimeout(callback, 200));
     worker.schedule({ type: 'generate', regionId });
     worker.schedule(destroy);
     await until(() => results.length === 1);
@@ -139,7 +147,8 @@ describe('the split-check worker on its thread', () => {
       splitBytes: 5,
       maxSplitKeys: 1,
     } as const;
-    const hanging = observed<unknown, unknown>('split-check', 1);
+    // Each deadline comes before the thread can answer.
+    const hanging = observed<unknown, unknown>('split-check', queueMicrotask);
     const slow = kept(spawnSplitCheckWorker({ type: 'thread', kvPath: path() }, hanging.options as never));
     slow.schedule(task);
     await until(() => hanging.failures.length === 1);

@@ -10,9 +10,9 @@ import {
   type ServiceWatch,
 } from '../../src/index.ts';
 
-/** Short, and no less than what an etcd grants. */
-const ttlMs = 2_000;
-const config = { ttlMs, backoffInitialMs: 20, backoffMaxMs: 200, probeIntervalMs: 500 };
+/** For the tests that wait for a ttl to pass. A stall of over half that time loses the lease, so the others take a long one. */
+const shortTtlMs = 4_000;
+const config = { backoffInitialMs: 20, backoffMaxMs: 200, probeIntervalMs: 500 };
 
 /** A server of coordination for a whole suite. */
 export interface SuiteServer {
@@ -28,10 +28,10 @@ export interface SuiteClient {
 }
 
 /** Opens a process's registry. */
-export async function openClient(server: SuiteServer): Promise<SuiteClient> {
+export async function openClient(server: SuiteServer, ttlMs = shortTtlMs): Promise<SuiteClient> {
   const backend = await server.connect();
   const runtime = createSystemRuntime({ logger: silentLogger });
-  return { backend, registry: createServiceRegistry({ backend, runtime, config }) };
+  return { backend, registry: createServiceRegistry({ backend, runtime, config: { ...config, ttlMs } }) };
 }
 
 /** Reads a watch until a list is as wanted. */
@@ -64,16 +64,18 @@ export function testRegistry(open: () => Promise<SuiteServer>): void {
   let server: SuiteServer;
   let one: SuiteClient;
   let other: SuiteClient;
+  let brief: SuiteClient;
   let services = 0;
 
   beforeAll(async () => {
     server = await open();
-    one = await openClient(server);
-    other = await openClient(server);
+    one = await openClient(server, 60_000);
+    other = await openClient(server, 60_000);
+    brief = await openClient(server);
   });
 
   afterAll(async () => {
-    for (const { registry, backend } of [one, other]) {
+    for (const { registry, backend } of [one, other, brief]) {
       await registry.close();
       await backend.close();
     }
@@ -118,17 +120,17 @@ export function testRegistry(open: () => Promise<SuiteServer>): void {
 
   test('stays registered for longer than its ttl, and tells when its lease was renewed', async () => {
     const name = freshName();
-    const registration = await register(one, name, 'a');
+    const registration = await register(brief, name, 'a');
     const registered = registration.info.registerTime.getTime();
     const renewed = async (): Promise<Date> => (await other.registry.lastHeartbeatOf(name, 'a')) as Date;
-    await until(async () => (await renewed()).getTime() >= registered + 2 * ttlMs);
+    await until(async () => (await renewed()).getTime() >= registered + 1.5 * shortTtlMs);
     expect(registration.isRegistered).toBe(true);
     expect(idsOf(await other.registry.discover(name))).toEqual(['a']);
   });
 
   test('registers again when its lease is revoked, and watchers see it go and come', async () => {
     const name = freshName();
-    const registration = await register(one, name, 'a');
+    const registration = await register(brief, name, 'a');
     const { leaseId } = registration;
     await using watch = other.registry.watch(name);
     await listWhere(watch, holds('a'));
