@@ -7,7 +7,7 @@ import {
   surveyQueues,
   type WholeTransactionClient,
 } from '@flotilla/transaction';
-import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
+import { type Command, type CommandContext, CommandError, printOk, withConnection } from '../command-context.ts';
 import { exitCode } from '../exit-code.ts';
 import { TextTable } from '../text-table.ts';
 
@@ -94,8 +94,7 @@ async function change(context: CommandContext, { id, name }: OfJob, call: 'retry
     await requireQueue(client, name, limits);
     throw new CommandError(`the queue has no ${kinds} job ${JSON.stringify(id)}`, exitCode.notFound);
   });
-  await context.terminal.write(context.options.json ? '{"ok":true}\n' : 'ok\n');
-  return exitCode.ok;
+  return printOk(context);
 }
 
 function withQueue<Result>(

@@ -27,7 +27,7 @@ test('commands count, add, list, retry and remove the jobs that programs see', a
   expect(await run('failed mails')).toMatch(/welcome\W+1\W+\d{4}-.*Z\W+no such mailbox/);
   expect(JSON.parse(await run('failed mails --json'))).toMatchObject({ id: 'welcome', value: '{"to":"ada"}' });
   for (const line of ['failed mials', 'list mials']) expect(await run(line, 1)).toContain('no queue "mials"');
-  await run('retry mails welcome');
+  expect(await run('retry mails welcome')).toBe('');
   expect(await run('retry mails welcome', 1)).toContain('no failed job "welcome"');
   await run('remove mails later');
   expect(JSON.parse(await run('list mails --json'))).toEqual({
