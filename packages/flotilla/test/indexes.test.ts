@@ -141,6 +141,15 @@ test('a transaction sees its own writes, and a snapshot sees none that came late
   await expect(serializable.commit()).rejects.toMatchObject({ code: 'conflict' });
 });
 
+test('an index exists by the first report of its progress', async () => {
+  const rows = db.collection<{ n: number }>('early');
+  await rows.put('a', { n: 1 });
+  const lookups: Promise<unknown>[] = [];
+  const onProgress = () => lookups.push(rows.indexes());
+  await rows.createIndex('n', { on: 'n', onProgress });
+  expect(await lookups[0]).toMatchObject([{ name: 'n' }]);
+});
+
 test('a build reports progress, and one that meets a duplicate names both keys and leaves no index', async () => {
   const rows = db.collection<{ n: number; at: Date }, [string, number]>('build', {
     values: 'structured',

@@ -23,6 +23,7 @@ export async function checkIndex<Key>(
   const reader = await parts.snapshotReader({ signal: options.signal, timeoutMs: options.timeoutMs });
   const rows = await readyIndex(reader, shape.name, name);
   const report = await reporterOf(parts, shape as CollectionShape<unknown, unknown>, options);
+  report(0);
   const found = { entries: 0, indexed: 0, missing: 0, stray: 0, faults: [] as IndexCheck<Key>['faults'][number][] };
   const note = (type: 'missing' | 'stray', rowValue: Uint8Array): void => {
     found[type] += 1;

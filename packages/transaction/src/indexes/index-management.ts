@@ -46,6 +46,7 @@ export async function createIndex(
     return { ...catalog, generation, indexes: [...catalog.indexes, index] };
   });
   const { id } = index as StoredIndex;
+  report(0);
   const catalog = await work.run((state) => {
     if (state.job?.filling?.id === id) report(state.job.filling.entries);
     return isSettled(state, id);
@@ -96,10 +97,9 @@ export async function reporterOf(
   if (onProgress === undefined) return () => {};
   if (typeof onProgress !== 'function') throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
   let last: IndexProgress = {
-    done: 0,
+    done: -1,
     total: await visitEntries(parts, shape.storedRange({}), false, { signal, timeoutMs }),
   };
-  onProgress(last);
   return (count) => {
     const done = count === 'all' ? last.total : count;
     if (done <= last.done) return;
