@@ -107,6 +107,46 @@ test('an update does not transform elements that it has only moved, and advises 
   await expect(capped.update('a', (old) => old)).rejects.toThrow('write the entry with put');
 });
 
+const cents = z.number().transform((euros) => Math.round(euros * 100));
+
+test('an update does not transform the stored elements of a Map or a Set again', async () => {
+  const hashed = z.string().transform((text) => `hash(${text})`);
+  const schema = z.object({ prices: z.map(hashed, z.object({ cents })), codes: z.set(hashed), fees: z.set(cents) });
+  const shops = db.collection('shops', { values: 'structured', schema });
+  await shops.put('a', { prices: new Map([['rope', { cents: 2 }]]), codes: new Set(['x']), fees: new Set([1]) });
+  await shops.update('a', (old) => {
+    old!.prices.get('hash(rope)')!.cents += 1;
+    return { prices: old!.prices.set('sail', { cents: 700 }), codes: old!.codes.add('y'), fees: old!.fees.add(7) };
+  });
+  expect(await shops.get('a')).toEqual({
+    prices: new Map(Object.entries({ 'hash(rope)': { cents: 201 }, 'hash(sail)': { cents: 700 } })),
+    codes: new Set(['hash(x)', 'hash(y)']),
+    fees: new Set([100, 7]),
+  });
+});
+
+test('an update adds a cent also where the schema refuses its own output for another field', async () => {
+  const pairs = db.collection('pairs', { values: z.object({ capped: z.number().max(500).pipe(cents), free: cents }) });
+  await pairs.put('a', { capped: 3, free: 2 });
+  expect(await pairs.update('a', (old) => ({ ...old!, free: old!.free + 1 }))).toEqual({ capped: 300, free: 201 });
+});
+
+test('an update is refused where it would leave a computed field stale, or transform a filtered array again', async () => {
+  let salt = 0;
+  const salted = z.string().transform((text) => `hash(${text}, ${++salt})`);
+  const line = z.object({ price: cents, count: z.number(), code: salted, total: z.number().optional() });
+  const lines = db.collection('lines', { values: line.transform((one) => ({ ...one, total: one.price * one.count })) });
+  await lines.put('a', { price: 2, count: 1, code: 'x' });
+  await expect(lines.update('a', (old) => ({ ...old!, count: 3 }))).rejects.toThrow('value.total: the schema computes');
+  const right = { price: 200, count: 3, code: 'hash(x, 1)', total: 600 };
+  expect(await lines.update('a', (old) => ({ ...old!, count: 3, total: 600 }))).toEqual(right);
+  expect(await lines.update('a', (old) => old)).toEqual(right);
+  const fees = db.collection('fees', { values: z.array(cents).transform((all) => all.filter((fee) => fee > 0)) });
+  await fees.put('a', [1]);
+  await expect(fees.update('a', (old) => [...old!, 0])).rejects.toThrow('adds or drops elements');
+  expect(await fees.get('a')).toEqual([100]);
+});
+
 test('increments keep to the schema, whose issues every write reports', async () => {
   const stock = db.collection('stock', { values: z.number().min(0) });
   await stock.put('rope', 10);

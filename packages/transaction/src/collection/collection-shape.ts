@@ -7,7 +7,8 @@ import { checkOptions, invalid, shown } from './call-options.ts';
 import type { Bound, Entry, KeyRange } from './collection-calls.ts';
 import { decodeTuple, encodeTuple } from './tuple-key.ts';
 import { bytesOfText, type ContentCodec, checkedBytes, contentCodecOf, textOf, type ValueKind } from './value-codec.ts';
-import { isSchema, outputOf, revisedOutput, type ValueSchema } from './value-schema.ts';
+import { revisedOutput } from './value-revision.ts';
+import { isSchema, outputOf, type ValueSchema } from './value-schema.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 
