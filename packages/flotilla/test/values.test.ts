@@ -125,10 +125,33 @@ test('an update does not transform the stored elements of a Map or a Set again',
   });
 });
 
-test('an update adds a cent also where the schema refuses its own output for another field', async () => {
+test('an update does not guess about a number where the schema refuses its own output for another field', async () => {
   const pairs = db.collection('pairs', { values: z.object({ capped: z.number().max(500).pipe(cents), free: cents }) });
   await pairs.put('a', { capped: 3, free: 2 });
-  expect(await pairs.update('a', (old) => ({ ...old!, free: old!.free + 1 }))).toEqual({ capped: 300, free: 201 });
+  expect(await pairs.update('a', (old) => ({ ...old!, capped: old!.capped + 1 }))).toEqual({ capped: 301, free: 200 });
+  await expect(pairs.update('a', (old) => ({ ...old!, free: 201 }))).rejects.toThrow('value.free: the schema changes');
+});
+
+test('an update is refused where the schema would move or rename converted numbers', async () => {
+  const byName = (one: { name: string }, other: { name: string }) => one.name.localeCompare(other.name);
+  const sorted = z.array(z.object({ name: z.string(), price: cents })).transform((lines) => lines.sort(byName));
+  const orders = db.collection('sorted', { values: sorted });
+  await orders.put('a', [{ name: 'rope', price: 2 }]);
+  const sail = { name: 'sail', price: 900 };
+  await expect(orders.update('a', (old) => [sail, ...old!])).rejects.toThrow('the schema moves');
+  expect(await orders.update('a', (old) => [...old!, sail])).toEqual([{ name: 'rope', price: 200 }, sail]);
+  const prices = db.collection('renamed', { values: z.record(z.string().toLowerCase(), cents) });
+  await prices.put('a', { Rope: 2 });
+  await expect(prices.update('a', (old) => ({ ...old, Sail: 300 }))).rejects.toThrow('value.sail');
+  expect(await prices.update('a', (old) => ({ ...old, sail: 300 }))).toEqual({ rope: 200, sail: 300 });
+});
+
+test('an update renews a time that the schema sets', async () => {
+  let now = 0;
+  const stamped = z.object({ price: cents }).transform((item) => ({ ...item, at: ++now }));
+  const items = db.collection('stamped', { values: stamped });
+  await items.put('a', { price: 2 });
+  expect(await items.update('a', (old) => old)).toEqual({ price: 200, at: 2 });
 });
 
 test('an update is refused where it would leave a computed field stale, or transform a filtered array again', async () => {
@@ -137,7 +160,9 @@ test('an update is refused where it would leave a computed field stale, or trans
   const line = z.object({ price: cents, count: z.number(), code: salted, total: z.number().optional() });
   const lines = db.collection('lines', { values: line.transform((one) => ({ ...one, total: one.price * one.count })) });
   await lines.put('a', { price: 2, count: 1, code: 'x' });
-  await expect(lines.update('a', (old) => ({ ...old!, count: 3 }))).rejects.toThrow('value.total: the schema computes');
+  await expect(lines.update('a', (old) => ({ ...old!, count: 3 }))).rejects.toThrow(
+    'value.total: the schema moves or computes',
+  );
   const right = { price: 200, count: 3, code: 'hash(x, 1)', total: 600 };
   expect(await lines.update('a', (old) => ({ ...old!, count: 3, total: 600 }))).toEqual(right);
   expect(await lines.update('a', (old) => old)).toEqual(right);
@@ -160,6 +185,18 @@ test('increments keep to the schema, whose issues every write reports', async ()
     const error: unknown = await write().catch((failure: unknown) => failure);
     expect(error instanceof TransactionError && error.issues).toMatchObject([{ code: 'too_small' }]);
   }
+});
+
+test('a transaction refuses a write that an earlier increment would undo', async () => {
+  const counters = db.collection<number>('overtaken');
+  await db.transaction(async (tx) => {
+    const counting = tx.in(counters).increment('n');
+    expect(() => tx.in(counters).put('n', 100)).toThrow('await it first');
+    expect(() => tx.in(counters).delete('n')).toThrow('await it first');
+    await counting;
+    tx.in(counters).put('n', 100);
+  });
+  expect(await counters.get('n')).toBe(100);
 });
 
 test("a transaction's increments, updates and counts see its own writes, awaited or not", async () => {

@@ -15,6 +15,11 @@ export class ChangeTurns {
     return this.#open.size === 0;
   }
 
+  /** Whether a change of the key has begun, or waits for its turn. */
+  isOpen(key: Uint8Array): boolean {
+    return !this.isIdle && this.#last.has(keyText(key));
+  }
+
   run<Result>(key: Uint8Array, change: () => Promise<Result>): Promise<Result> {
     const name = keyText(key);
     const before = this.#last.get(name)?.catch(() => {});

@@ -116,7 +116,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   /** Writes a key when the transaction commits; `ttlMs` counts from then. */
   put(key: Key, value: Input, options?: ExpiryOptions): void {
     checkOptions('put', options, expiryOptions);
-    const storedKey = this.#shape.storedKey(key);
+    const storedKey = this.#writableKey('put', key);
     const expiry = expiryOfWrite('put', options);
     const stored = this.#shape.storedValue(value, expiry);
     if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
@@ -149,7 +149,14 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   /** Deletes a key when the transaction commits. */
   delete(key: Key, options?: Record<string, never>): void {
     checkOptions('delete', options, {});
-    this.#writer.write(this.#shape.storedKey(key), undefined);
+    this.#writer.write(this.#writableKey('delete', key), undefined);
+  }
+
+  /** An earlier change that ended after this write would undo it. */
+  #writableKey(call: string, key: Key): Uint8Array {
+    const storedKey = this.#shape.storedKey(key);
+    if (!this.#turns().isOpen(storedKey)) return storedKey;
+    throw invalid(`${call}: an update or increment of ${this.#shape.describe(storedKey)} is under way; await it first`);
   }
 
   /** Runs a change in its turn. This is not `async`, because the commit has to wait for the very promise that the caller gets. */

@@ -1,67 +1,102 @@
 // What `update` stores under a schema. Its function makes a value from a stored one, which has been through the schema's transforms already.
 //
-// A standard schema cannot check without transforming. So it runs twice, which tells its transforms apart. One that leaves its own
+// A standard schema cannot check without transforming. So it runs on its own output, which tells its transforms apart. One that leaves its own
 // output alone (a default, trimming) is applied. One that changes its output again (euros to cents, a hash) is applied only
 // to a changed part that is no number. A new number is usually computed from the stored one, whereas a new password must never be stored as it is.
+// Further runs find the cases in which a part's output depends on other parts. Those are refused.
 import { isDeepStrictEqual, types } from 'node:util';
 import type { SchemaIssue } from '../client/transaction-error.ts';
 import { invalid } from './call-options.ts';
 import { isPlainObject, pathOf } from './value-flaw.ts';
-import { outputOf, stepsOf, type ValueSchema } from './value-schema.ts';
+import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
 
 type Path = readonly PropertyKey[];
 
 // The function cannot simply return input, since a number would be taken for a stored one.
 const usePut = 'write the entry with put, and with ifVersion if others change it';
 
+/** A part of the function's result that the schema changes, and would change again. */
+interface ConvertedPart {
+  readonly path: Path;
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
 /** @throws {TransactionError} with code `invalidArgument` if the schema refuses the value, or no right value can be told. */
 export async function revisedOutput(schema: ValueSchema, stored: unknown, given: unknown): Promise<unknown> {
-  // A schema may change its argument.
-  const run = async (value: unknown) => schema['~standard'].validate(copyOf(value));
-  /** A transform may refuse its own output, or throw at it. */
-  const tryRun = (value: unknown) =>
-    run(value).then(
-      (result) => (result.issues === undefined ? opened(result.value) : undefined),
-      () => undefined,
-    );
-  const first = await run(given);
-  const [old, wanted] = [opened(stored), opened(given)];
+  const old = opened(stored);
   const isStored = storedPartsOf(old);
+  const first = await schema['~standard'].validate(copyOf(given));
+  const wanted = opened(given);
   const isOfStored = (issue: SchemaIssue): boolean => isStored(stepsOf(issue), partAt(wanted, stepsOf(issue)));
   const hint = first.issues?.some(isOfStored) ? ` (the schema refuses this part as it is stored; ${usePut})` : '';
   const once = outputOf(first, hint);
   if (isDeepStrictEqual(once, given)) return once;
-  const twice = await tryRun(once);
-  /** The parts that the function has left as they were, with what the schema would make of them. */
-  const untouched: { readonly path: Path; readonly made: unknown }[] = [];
-  const value = merged([], given, once, (path, before, after) => {
-    const [part, made] = [opened(before), opened(after)];
-    if (isDeepStrictEqual(part, made)) return after;
-    if (twice !== undefined && isDeepStrictEqual(made, partAt(twice, path))) return after;
-    if (isStored(path, part)) {
-      if (isDeepStrictEqual(part, partAt(old, path))) untouched.push({ path, made });
-      return before;
-    }
-    if (twice !== undefined && Array.isArray(part) && Array.isArray(made) && partAt(old, path) !== undefined) {
-      throw invalid(
-        `value${pathOf(path)}: the schema adds or drops elements here, and would transform the stored ones again; ${usePut}`,
-      );
-    }
-    return typeof before === typeof after && (typeof after === 'number' || typeof after === 'bigint') ? before : after;
+  const second = await trial(schema, once);
+  const converted: ConvertedPart[] = [];
+  /** What the function's result is after the transforms that leave their output alone. */
+  const tidied = merged([], given, once, (path, before, after) => {
+    if (isDeepStrictEqual(before, after) || second.gives(path, after)) return after;
+    converted.push({ path, before, after });
+    return before;
   });
-  // If the schema makes something else of an untouched part than it does in the stored value, it computes that part from a changed one.
-  const ofStored = untouched.length > 0 ? await tryRun(stored) : undefined;
-  if (ofStored === undefined) return value;
-  const differing = untouched.filter(({ made, path }) => !isDeepStrictEqual(made, partAt(ofStored, path)));
-  if (differing.length === 0) return value;
-  // A salt or a clock makes them differ too, but gives no result a second time.
-  const repeated = await tryRun(given);
-  const stale = differing.find(({ made, path }) => isDeepStrictEqual(made, partAt(repeated, path)));
-  if (stale === undefined) return value;
-  throw invalid(
-    `value${pathOf(stale.path)}: the schema computes this part from others that it transforms, which update cannot repeat; ` +
-      `set the part in the function, or ${usePut}`,
-  );
+  if (converted.length === 0) return once;
+  // Only a salt or a clock makes these runs differ.
+  const [ofStored, ofTidied, again] = [
+    await trial(schema, stored),
+    await trial(schema, tidied),
+    await trial(schema, given),
+  ];
+  merged([], given, once, (path, _, after) => {
+    const isMisplaced = ofTidied.isValid && again.gives(path, after) && !ofTidied.gives(path, after);
+    if (isMisplaced) throw undecidable(path, 'moves or combines');
+  });
+  const isApplied = ({ after, before, path }: ConvertedPart): boolean => {
+    const isSteady = again.gives(path, after);
+    if (!isSteady && (isNumber(after) || types.isDate(after))) return true;
+    if (isStored(path, opened(before))) {
+      // An unchanged part of which the schema now makes something else is computed from changed ones.
+      const isStale = isSteady && ofStored.isValid && !ofStored.gives(path, after);
+      if (isStale && isDeepStrictEqual(opened(before), partAt(old, path))) throw undecidable(path, 'moves or computes');
+      return false;
+    }
+    const isRefusedAgain = second.refuses(path);
+    if (isNumber(after) && typeof before === typeof after) {
+      if (!second.isValid && !isRefusedAgain) throw undecidable(path, 'changes');
+      return false;
+    }
+    if (isNumber(after) && before === undefined && second.isValid) throw undecidable(path, 'adds or renames');
+    const isResized = elementsOf(before) !== undefined && elementsOf(after) !== undefined;
+    if (isResized && !isRefusedAgain && partAt(old, path) !== undefined)
+      throw undecidable(path, 'adds or drops elements of');
+    return true;
+  };
+  const kept = new Set(converted.filter((part) => !isApplied(part)).map(({ path }) => pathOf(path)));
+  return merged([], given, once, (path, before, after) => (kept.has(pathOf(path)) ? before : after));
+}
+
+/** Runs the schema to learn what it does. A transform may refuse its own output, or throw at it. */
+async function trial(schema: ValueSchema, value: unknown) {
+  // A schema may change its argument.
+  const run = async () => schema['~standard'].validate(copyOf(value));
+  const result = await run().catch((): SchemaResult<unknown> => ({ issues: [{ message: '' }] }));
+  const output = result.issues === undefined ? opened(result.value) : undefined;
+  const refused = result.issues?.map(stepsOf) ?? [];
+  return {
+    isValid: result.issues === undefined,
+    gives: (path: Path, part: unknown) =>
+      result.issues === undefined && isDeepStrictEqual(opened(part), partAt(output, path)),
+    refuses: (path: Path) => refused.some((other) => other.every((step, at) => at >= path.length || step === path[at])),
+  };
+}
+
+function undecidable(path: Path, action: string): Error {
+  const cause = `the schema ${action} this part and also converts values, so update cannot tell what to store`;
+  return invalid(`value${pathOf(path)}: ${cause}; return the part as it is to be stored, or ${usePut}`);
+}
+
+function isNumber(part: unknown): boolean {
+  return typeof part === 'number' || typeof part === 'bigint';
 }
 
 /** Walks a value and the schema's output for it side by side, and has `choose` decide on each part in which they cannot be followed further. */
