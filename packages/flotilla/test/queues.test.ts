@@ -96,6 +96,20 @@ test('jobs that were added together keep their ids, values and order, however th
   expect(await db.collection('queue:mails').count({ prefix: 'bundle/' })).toBe(0);
 });
 
+test('one worker keeps the order when a handler blocks the process', async () => {
+  const queue = closedAfterTest(await open()).queue<number>('blocked');
+  const values = Array.from({ length: 600 }, (_, value) => value);
+  await queue.addMany(values.map((value) => ({ value })));
+  const seen: number[] = [];
+  await new Promise((resolve) => {
+    const worker = queue.work(({ value }) => {
+      if (value === 30) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+      if (seen.push(value) === values.length) resolve(worker.close());
+    });
+  });
+  expect(seen).toEqual(values);
+});
+
 test('closing the database lets running jobs end, and the other jobs are there when it opens again', async () => {
   const directory = await temporaryDirectory();
   const db = await open(directory);

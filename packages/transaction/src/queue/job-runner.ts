@@ -51,6 +51,11 @@ export class JobRunner<Value> {
     return this.#running.size + this.#waiting.length > 0;
   }
 
+  /** Whether the next round has jobs to put back that have not run. */
+  get givesBack(): boolean {
+    return [...this.outcomes.values()].includes(givenBack);
+  }
+
   get hasHandlers(): boolean {
     return this.#busySlots > 0;
   }

@@ -113,7 +113,9 @@ export class LeasingWorker<Value> implements QueueWorker {
       }
       try {
         // The lease must not wait for a worker that keeps losing the race for new jobs.
-        await this.#round(!this.#isClosing && !(this.#mustWrite && failures % 3 === 2));
+        const onlyWrites = this.#isClosing || (this.#mustWrite && failures % 3 === 2);
+        // A round reads the head of the queue before it puts jobs back, and would take later jobs ahead of those.
+        await this.#round(!onlyWrites && !this.#runner.givesBack);
         failures = 0;
         this.#hasWarned = false;
       } catch (error) {
