@@ -35,7 +35,7 @@ import {
   WholeTransaction,
 } from './collection/collection-readers.ts';
 import { CollectionShape, type WholeCollectionOptions } from './collection/collection-shape.ts';
-import { listCollections } from './collection/entry-ranges.ts';
+import { listCollections, listIndexedCollections } from './collection/entry-ranges.ts';
 import { RoutedCollection } from './collection/routed-collection.ts';
 import { IndexKeeper } from './indexes/index-keeper.ts';
 import { QueueActivity } from './queue/queue-activity.ts';
@@ -114,6 +114,8 @@ export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
   ): Promise<Result>;
   begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls>;
   readonly collection: WholeCollectionFactory;
+  /** The names of the collections that have or had an index, whether or not they hold keys. */
+  indexedCollections(options?: CollectionCallOptions): Promise<string[]>;
 }
 
 /**
@@ -251,6 +253,10 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
     return listCollections(this.#entries, options);
+  }
+
+  indexedCollections(options?: CollectionCallOptions): Promise<string[]> {
+    return listIndexedCollections(this.#entries, options);
   }
 
   transaction<Result>(

@@ -150,7 +150,7 @@ function printEntries(context: CommandContext, args: LookupArguments): Promise<n
 
 async function indexesIn(client: Client, args: InCollection, limits: Limits): Promise<Listed[]> {
   const listed: Listed[] = [];
-  for (const collection of args.in === undefined ? await client.collections(limits) : [args.in]) {
+  for (const collection of args.in === undefined ? await client.indexedCollections(limits) : [args.in]) {
     for (const index of await client.collection(collection).indexes(limits)) listed.push({ collection, ...index });
   }
   return listed;

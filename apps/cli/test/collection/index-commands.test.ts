@@ -31,6 +31,16 @@ test('the commands create, keep, read, check and drop an index', async () => {
   await run('index check place', 1);
 });
 
+test('the index of a collection without keys is listed and checked', async () => {
+  const transactions = await openMemoryTransactions();
+  onTestFinished(() => transactions.close());
+  const bench = new CommandBench();
+  bench.cluster.transactionClient = transactions.client;
+  await transactions.client.collection('users').createIndex('email', { on: 'email' });
+  expect([await bench.run('index', 'list'), await bench.run('index', 'check', 'email')]).toEqual([0, 0]);
+  expect(bench.terminal.output).toMatch(/users.+email.+ready.*index email of users is whole/s);
+});
+
 test('load names the one line that a unique index refuses, and skips no other', async () => {
   const transactions = await openMemoryTransactions();
   onTestFinished(() => transactions.close());

@@ -1,6 +1,14 @@
 // Calls on ranges of a collection, which go from region to region.
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
-import { collectionPrefix, compareKeys, entriesPrefix, prefixEnd, splitEntryKey, successorOf } from '@flotilla/region';
+import {
+  collectionOfIndexRange,
+  collectionPrefix,
+  compareKeys,
+  entriesPrefix,
+  prefixEnd,
+  splitEntryKey,
+  successorOf,
+} from '@flotilla/region';
 import { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import { byTransaction } from '../client/lock-resolver.ts';
@@ -87,15 +95,29 @@ export async function visitEntries(
 /** A commit under way ends within this time. One user's lock must not fail the listing for all. */
 const maxLockWaitMs = 1_000;
 
-/** The names of the collections that hold keys, or a key that stays locked. Each costs one scan for its first key. */
+/** The names of the collections that hold keys, or a key that stays locked. */
 export async function listCollections(
   parts: ClientParts,
   options: CollectionCallOptions = {},
   namePrefix = '',
 ): Promise<string[]> {
+  return (await findCollections(parts, options, namePrefix)).names.sort();
+}
+
+/** The names of the collections that have or had an index, whether or not they hold keys. */
+export async function listIndexedCollections(
+  parts: ClientParts,
+  options: CollectionCallOptions = {},
+): Promise<string[]> {
+  return (await findCollections(parts, options, '')).indexed.sort();
+}
+
+/** Each collection costs one scan for its first key, and one for its catalog of indexes. */
+async function findCollections(parts: ClientParts, options: CollectionCallOptions, namePrefix: string) {
   checkOptions('collections', options, callOptions);
   const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
   const names: string[] = [];
+  const indexed: string[] = [];
   const first = Buffer.concat([entriesPrefix, Buffer.from(namePrefix)]);
   for (let start: Uint8Array | undefined = first; start !== undefined; ) {
     const range: ByteRange = { start, end: prefixEnd(first), isReverse: false, keysOnly: true, maxLockWaitMs };
@@ -105,10 +127,12 @@ export async function listCollections(
       const behind = name === undefined ? key : prefixEnd(collectionPrefix(name));
       const isEntry = name !== undefined && compareKeys(behind, key) > 0;
       if (isEntry) names.push(name);
+      const ofCatalog = name === undefined ? collectionOfIndexRange(key, successorOf(key)) : undefined;
+      if (ofCatalog !== undefined) indexed.push(ofCatalog);
       start = isEntry ? behind : successorOf(key);
     }
   }
-  return names.sort();
+  return { names, indexed };
 }
 
 /** The first key of the next region; `undefined` behind the last one. */
