@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { type Collection, type Database, DuplicateError, type IndexedCollection, open } from '../src/index.ts';
 import { FlotillaLevel } from '../src/level.ts';
 
@@ -140,6 +140,34 @@ test('a transaction sees its own writes, and a snapshot sees none that came late
   await users.put('rival', { team: 'green', profile: { joined: 2 } });
   await expect(serializable.commit()).rejects.toMatchObject({ code: 'conflict' });
 });
+
+test.each([false, true])(
+  'lookups among many own writes agree with those after the commit (unique: %s)',
+  async (unique) => {
+    const rows = db.collection<{ n: number }>(`own ${unique}`);
+    const nOf = (at: number) => (unique ? at : at % 7);
+    await rows.batch(
+      Array.from({ length: 100 }, (_, at) => ({ type: 'put', key: `k${at}`, value: { n: nOf(2 * at) } })),
+    );
+    await rows.createIndex('n', { on: 'n', unique });
+    const ranges = [{}, { start: 3, end: 150 }, { after: 2, limit: 40 }, { prefix: [5] }, { end: 5, limit: 3 }];
+    const all = ranges.flatMap((range) => [range, { ...range, reverse: true }]);
+    const parse = vi.spyOn(JSON, 'parse');
+    onTestFinished(() => parse.mockRestore());
+    const inside = await db.transaction(async (tx) => {
+      for (let at = 0; at < 300; at += 1) {
+        tx.in(rows).put(at % 3 === 0 ? `k${at / 3}` : `k${at % 50}\0${at}`, { n: nOf(2 * at + 1) });
+        if (at % 10 === 9) tx.in(rows).delete(`k${at % 100}`);
+        await tx.in(rows).by('n').get(-1);
+      }
+      // Each lookup reads the catalog, and each write is decoded once.
+      expect(parse.mock.calls.length).toBeLessThan(1_500);
+      return Promise.all(all.map((range) => keysOf(tx.in(rows).by('n').scan(range))));
+    });
+    expect(inside[0]?.length).toBeGreaterThan(250);
+    expect(inside).toEqual(await Promise.all(all.map((range) => keysOf(rows.by('n').scan(range)))));
+  },
+);
 
 test('an index exists by the first report of its progress', async () => {
   const rows = db.collection<{ n: number }>('early');

@@ -120,9 +120,9 @@ export class ViewReader<Data> implements ReadView<Data> {
     progress.isWhole = true;
   }
 
-  /** The reader's own writes in a range of stored keys. */
-  ownWrites(range: ByteRange): readonly BufferedWrite[] {
-    return [...(this.#options.writes?.within(range) ?? [])];
+  /** The reader's own writes; a snapshot has none. */
+  get ownWrites(): WriteBuffer | undefined {
+    return this.#options.writes;
   }
 
   /** Reads keys as they are stored. */

@@ -18,6 +18,8 @@ export class WriteBuffer {
   readonly #writes = new Map<string, BufferedWrite>();
   /** Made at the first scan. */
   #sorted: SortedNames | undefined;
+  /** Made when it is first asked for. */
+  #journal: string[] | undefined;
   #bytes = 0;
 
   constructor(limits: Limits) {
@@ -36,6 +38,12 @@ export class WriteBuffer {
   /** The writes by the `keyText` of their keys. */
   get byKey(): ReadonlyMap<string, BufferedWrite> {
     return this.#writes;
+  }
+
+  /** The `keyText` of written keys. It only grows, so that a reader who keeps its place finds the keys that were written since. */
+  get journal(): readonly string[] {
+    this.#journal ??= [...this.#writes.keys()];
+    return this.#journal;
   }
 
   /**
@@ -60,6 +68,7 @@ export class WriteBuffer {
     }
     this.#bytes = bytes;
     this.#writes.set(name, write);
+    this.#journal?.push(name);
     if (before === undefined) this.#sorted?.add(name);
   }
 

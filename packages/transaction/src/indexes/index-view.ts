@@ -1,8 +1,7 @@
-import { compareKeys, indexCatalogKey, keyText, successorOf } from '@flotilla/region';
+import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import type { PairReader } from '../client/transaction.ts';
 import { TransactionError } from '../client/transaction-error.ts';
-import type { BufferedWrite } from '../client/write-buffer.ts';
 import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { Entry } from '../collection/collection-calls.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../collection/collection-shape.ts';
@@ -12,6 +11,7 @@ import { decodeCatalog } from './index-catalog.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange } from './index-range.ts';
 import { IndexRows, indexedEntry } from './index-row.ts';
+import { ownRowsOf } from './own-rows.ts';
 
 /** Where the lookups of an index read. */
 export interface LookupSource {
@@ -167,7 +167,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     if (unique) uniqueIndexes?.set(knownAs, rows);
     else uniqueIndexes?.delete(knownAs);
     if (rows.index.id === known?.index.id || !rows.fits({ key: range.start })) return undefined;
-    if (unique && this.#ownWrites(reader).length === 0) return uniqueEntry(reader, rows, call, fields);
+    if (unique && ownRowsOf(reader.ownWrites, rows) === undefined) return uniqueEntry(reader, rows, call, fields);
     for await (const pair of this.#entries(reader, rows, range, 1)) return pair;
     return undefined;
   }
@@ -201,27 +201,28 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     }
   }
 
-  /** The rows of a range. A transaction's own writes get their rows only at the commit, so those are put in here. */
+  /** The rows of a range, with those of a transaction's own writes in their places. */
   async *#rowPages(reader: PairReader, rows: IndexRows, range: StoredRange, first: number, most: number) {
-    const writes = this.#ownWrites(reader);
-    const written = new Set(writes.map(({ key }) => keyText(key)));
+    const own = ownRowsOf(reader.ownWrites, rows);
+    if (own === undefined) return yield* pagesOf(reader, range, first, most);
     const order = (left: FoundRow, right: FoundRow) => compareKeys(left.key, right.key) * (range.isReverse ? -1 : 1);
-    const own: FoundRow[] = writes
-      .flatMap(({ key, value }) => rows.rowOf(value && indexedEntry({ key, value })) ?? [])
-      .filter(({ key }) => compareKeys(range.start, key) <= 0 && compareKeys(key, range.end) < 0)
-      .sort(order);
-    for await (const page of pagesOf(reader, range, first, most)) {
-      const last = page.at(-1);
-      if (last === undefined) break;
-      const others =
-        written.size === 0 ? page : page.filter(({ value }) => !written.has(keyText(rows.entryKeyOf(value))));
-      const behind = own.findIndex((row) => order(row, last) > 0);
-      yield [...others, ...own.splice(0, behind < 0 ? own.length : behind)].sort(order);
+    const ownRows = own.within(range);
+    let next = ownRows.next().value;
+    const merged: FoundRow[] = [];
+    /** Yields the full pages that the own rows before `bound` make. */
+    function* upTo(bound: FoundRow | undefined): Generator<FoundRow[]> {
+      for (; next !== undefined && (bound === undefined || order(next, bound) < 0); next = ownRows.next().value) {
+        if (merged.push(next) >= first) yield merged.splice(0);
+      }
     }
-    if (own.length > 0) yield own;
-  }
-
-  #ownWrites(reader: PairReader): readonly BufferedWrite[] {
-    return reader.ownWrites(this.#shape.storedRange({}));
+    for await (const page of pagesOf(reader, range, first, most)) {
+      for (const row of page) {
+        yield* upTo(row);
+        if (!own.hasWritten(rows.entryKeyOf(row.value))) merged.push(row);
+      }
+      yield merged.splice(0);
+    }
+    yield* upTo(undefined);
+    yield merged;
   }
 }
