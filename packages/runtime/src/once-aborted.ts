@@ -10,6 +10,29 @@ export function onceAborted(signal: AbortSignal | undefined, listener: () => voi
   signal.addEventListener('abort', listener, { once: true });
 }
 
+const joined = new WeakMap<AbortSignal, { readonly listeners: Set<() => void>; readonly callAll: () => void }>();
+
+/**
+ * As `onceAborted`, for a signal that thousands may share: Node passes all listeners of a signal to add or remove one. The returned function
+ * removes the listener.
+ */
+export function joinAbort(signal: AbortSignal, listener: () => void): () => void {
+  const listeners = joined.get(signal)?.listeners ?? new Set();
+  const callAll =
+    joined.get(signal)?.callAll ??
+    ((): void => {
+      for (const each of listeners) each();
+    });
+  if (listeners.size === 0) {
+    joined.set(signal, { listeners, callAll });
+    onceAborted(signal, callAll);
+  }
+  listeners.add(listener);
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0) signal.removeEventListener('abort', callAll);
+  };
+}
+
 /** Calls `listener` once the signal has aborted, at once if it has already. The returned function removes the listener. */
 export function whenAborted(signal: AbortSignal | undefined, listener: () => void): () => void {
   if (signal?.aborted === true) listener();

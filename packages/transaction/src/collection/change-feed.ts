@@ -36,11 +36,11 @@ export class ChangeFeed {
     this.#pushed = new PushedRange(parts, range, streams, (batch) => this.#keep(batch));
   }
 
-  /** Resolves when the leaders of the range have accepted the watch. */
-  async open(position: bigint): Promise<void> {
+  /** Resolves when the leaders of the range have accepted the watch. `watcher` aborts when the watch ends. */
+  async open(position: bigint, watcher: AbortSignal): Promise<void> {
     while (true) {
-      this.#closing.signal.throwIfAborted();
-      const opening = this.#pushed.open(position);
+      watcher.throwIfAborted();
+      const opening = this.#pushed.open(position, watcher);
       if (opening === undefined) return;
       await opening;
     }
@@ -58,16 +58,21 @@ export class ChangeFeed {
   }
 
   /** A batch that reaches beyond `position`; it may begin earlier. Waits while the range has no changes. */
-  async next(position: bigint): Promise<ChangeBatch> {
+  async next(position: bigint, watcher: AbortSignal): Promise<ChangeBatch> {
     if (this.watchers === 1) this.#kept = this.#kept.filter(({ upTo }) => upTo > position);
     while (true) {
-      this.#closing.signal.throwIfAborted();
+      watcher.throwIfAborted();
       const kept = this.#kept.findLast(({ after, upTo }) => after <= position && position < upTo);
       if (kept !== undefined) return kept;
-      const step = this.#pushed.advance(position);
+      const step = this.#pushed.advance(position, watcher);
       const batch = await (step === 'read' ? this.#readOnce(position) : step);
       if (batch !== undefined && batch.upTo > position) return batch;
     }
+  }
+
+  /** Ends the wait of a watcher that has ended. */
+  release(watcher: AbortSignal): void {
+    this.#pushed.release(watcher);
   }
 
   close(): void {

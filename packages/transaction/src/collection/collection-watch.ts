@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
-import { nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import { joinAbort, nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import { CallTime } from '../client/call-time.ts';
 import type { ClientParts } from '../client/client-parts.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
@@ -52,11 +52,12 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     const { feed, leave } = feeds.join(range);
     this.#feed = feed;
     const end = (): void => this.#ending.abort();
+    const unlisten = [signal, feeds.closed].map((other) => other && joinAbort(other, end));
     onceAborted(this.#ending.signal, () => {
-      for (const other of [signal, feeds.closed]) other?.removeEventListener('abort', end);
+      for (const remove of unlisten) remove?.();
+      feed.release(this.#ending.signal);
       leave();
     });
-    for (const other of [signal, feeds.closed]) onceAborted(other, end);
     if (signal?.aborted === true) end();
     // Asked for now, so that the watch sees every write that this client begins after the call.
     const begun = this.#persist((time) => time.timestamp(parts.timestamps));
@@ -104,6 +105,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   }
 
   async *#follow(resumed: Timestamps | undefined, now: bigint, withEntries: boolean): Pages<Value, Key> {
+    const { signal } = this.#ending;
     if (withEntries) yield* this.#entries(now);
     const { commit: behind, start } = resumed ?? { commit: now, start: maxTimestamp };
     // Other transactions may have been committed at the same timestamp as the last one that the watcher has seen.
@@ -112,12 +114,17 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     if (isCurrent) {
       // The watcher's permission is checked before the watch reports anything.
       if (!withEntries)
-        await this.#persist((time) => time.waitFor('the leaders of its range', () => this.#feed.open(position)));
+        await this.#persist((time) =>
+          time.waitFor('the leaders of its range', () => this.#feed.open(position, signal)),
+        );
       yield [{ type: 'current', version: versionBehind(now) }];
     }
     while (true) {
       const after = position;
-      const batch = await this.#persist(() => (isCurrent ? this.#feed.next(after) : this.#feed.read(after)), true);
+      const batch = await this.#persist(
+        () => (isCurrent ? this.#feed.next(after, signal) : this.#feed.read(after)),
+        true,
+      );
       const first = batch.changes.findIndex(({ change }) => {
         return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       });

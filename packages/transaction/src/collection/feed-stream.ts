@@ -2,6 +2,7 @@ import type { StoreChannels, StoreStream } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import type { TimerHandle, Timers } from '@flotilla/runtime';
 import { laterOf } from '../timestamp.ts';
+import { SubscriptionTurns } from './subscription-turns.ts';
 
 /** Hears what a store says about one subscription. */
 export interface Subscriber {
@@ -277,6 +278,7 @@ function sourceOf(id: number): Source {
 
 /** The streams of one client, by store. */
 export class FeedStreams {
+  readonly turns = new SubscriptionTurns();
   readonly #channels: StoreChannels;
   readonly #timers: Timers;
   readonly #streams = new Map<number, FeedStream>();

@@ -25,6 +25,12 @@ interface FollowedTile {
   isPolled: boolean;
 }
 
+interface Waiter {
+  readonly woken: Promise<void>;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
 /** The changes that may gather before their watermark comes, or while the reader works. */
 const maxPendingBytes = 16 * 1024 * 1024;
 /** A reader that has not asked for this long holds only a few changes, and reads the others when it is back. */
@@ -39,6 +45,8 @@ const pollGapMs = 10;
 const idleReadMs = 120_000;
 /** A store's notice of a subscription has this long to follow its answer. */
 const noticeMs = 5_000;
+const unknownRegion = 0;
+const neverAborted = new AbortController().signal;
 
 /**
  * Gathers the changes that the leaders of a range push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
@@ -61,7 +69,8 @@ export class PushedRange implements Subscriber {
   #askedAtMs = 0;
   #readAtMs = 0;
   #hold: { readonly timer: TimerHandle; readonly waitMs: number } | undefined;
-  #waiting: { readonly woken: Promise<void>; resolve(): void; reject(error: unknown): void } | undefined;
+  /** By the signals that end their watchers. With one promise for all, a quiet range would keep its ended watchers in memory. */
+  readonly #waiting = new Map<AbortSignal, Waiter>();
 
   /** `keep` is given each batch that is cut. */
   constructor(parts: ClientParts, range: StoredRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
@@ -75,7 +84,7 @@ export class PushedRange implements Subscriber {
    * Takes a step towards the changes after `position`. Returns `read` if the caller has to read them. Otherwise the caller looks for a batch
    * when the promise resolves, and calls again if there is none.
    */
-  advance(position: bigint): 'read' | Promise<void> {
+  advance(position: bigint, watcher: AbortSignal): 'read' | Promise<void> {
     this.#follow(position);
     if (position < this.#floor) return 'read';
     const upTo = this.#upTo;
@@ -88,13 +97,13 @@ export class PushedRange implements Subscriber {
     const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), 0n);
     for (const tile of this.#tiles) if (this.#upToOf(tile) < latest) tile.subscription?.awaitWatermark();
     if (this.#isHeld) this.#limitHold(latest > 0n ? heldChangesMs : heldMs);
-    return this.#wait();
+    return this.#wait(watcher);
   }
 
   /** Follows the range from `position` on. Returns `undefined` once each leader has answered; until then the caller waits and calls again. */
-  open(position: bigint): Promise<void> | undefined {
+  open(position: bigint, watcher: AbortSignal): Promise<void> | undefined {
     this.#follow(position);
-    return this.#isOpen ? undefined : this.#wait();
+    return this.#isOpen ? undefined : this.#wait(watcher);
   }
 
   /** Takes in that the caller has read the changes up to a timestamp. */
@@ -137,10 +146,16 @@ export class PushedRange implements Subscriber {
   }
 
   wake(): void {
-    if (this.#waiting === undefined) return;
+    if (this.#waiting.size === 0) return;
     this.#askedAtMs = this.#nowMs;
-    this.#waiting.resolve();
-    this.#waiting = undefined;
+    for (const { resolve } of this.#waiting.values()) resolve();
+    this.#waiting.clear();
+  }
+
+  /** Ends the wait of a watcher that has ended. */
+  release(watcher: AbortSignal): void {
+    this.#waiting.get(watcher)?.resolve();
+    this.#waiting.delete(watcher);
   }
 
   get #nowMs(): number {
@@ -203,7 +218,7 @@ export class PushedRange implements Subscriber {
   }
 
   /** Asks for the subscriptions that are missing, and waits for news. Rejects with the failure of such a request. */
-  #wait(): Promise<void> {
+  #wait(watcher: AbortSignal): Promise<void> {
     for (const tile of this.#tiles) {
       if (tile.isAsking || tile.subscription?.isEnded === false) continue;
       tile.isAsking = true;
@@ -212,21 +227,16 @@ export class PushedRange implements Subscriber {
           this.#leave(tile);
           if (!this.#tiles.includes(tile)) return;
           this.#hasFailed = true;
-          this.#waiting?.reject(error);
+          for (const { reject } of this.#waiting.values()) reject(error);
         })
         .then(() => {
           tile.isAsking = false;
           this.wake();
         });
     }
-    if (this.#waiting === undefined) {
-      let [resolve, reject] = [(): void => {}, (_error: unknown): void => {}];
-      const woken = new Promise<void>((...settle) => {
-        [resolve, reject] = settle;
-      });
-      this.#waiting = { woken, resolve, reject };
-    }
-    return this.#waiting.woken;
+    const waiter = this.#waiting.get(watcher) ?? newWaiter();
+    this.#waiting.set(watcher, waiter);
+    return waiter.woken;
   }
 
   async #ask(tile: FollowedTile): Promise<void> {
@@ -248,7 +258,9 @@ export class PushedRange implements Subscriber {
     };
     this.miss(await time.waitFor("the scheduler's safe point", historyStart));
     const { kvAwaitChange } = flotillapb.Transactions;
-    const { response } = await requests.byClusterKey('watch', tile.from, kvAwaitChange, build, time.options);
+    const send = () => requests.byClusterKey('watch', tile.from, kvAwaitChange, build, time.options);
+    // A poll waits in the store, and would keep its turn all that time.
+    const { response } = await (tile.isPolled ? send() : this.#inTurn(tile, time, send));
     if (tile.subscription === undefined) return;
     tile.isPolled = response.isSubscribed !== true;
     if (!tile.isPolled) return this.#awaitNotice(tile.subscription);
@@ -256,6 +268,14 @@ export class PushedRange implements Subscriber {
     if (response.latest <= this.#floor && !this.#hasFailed && this.#nowMs - this.#readAtMs < idleReadMs) return;
     await runtime.timers.sleep(pollGapMs);
     this.#isReadDue ||= this.#tiles.includes(tile);
+  }
+
+  async #inTurn<Answer>({ from }: FollowedTile, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
+    const [{ requests }, { turns }] = [this.#parts, this.#streams];
+    // The request itself reports why a region cannot be found.
+    const lookUp = () => time.waitFor('its region', () => requests.regionOf(from, neverAborted)).catch(() => undefined);
+    const regionId = requests.leaderOf({ clusterKey: from })?.regionId ?? (await turns.run(unknownRegion, lookUp))?.id;
+    return turns.run(regionId ?? unknownRegion, send);
   }
 
   async #awaitNotice(subscription: Subscription): Promise<void> {
@@ -298,4 +318,12 @@ function tileOf(
   watermark: kvrpcpb.Watermark | undefined,
 ): FollowedTile {
   return { from, to, upTo, watermark, subscription: undefined, isAsking: false, isPolled: false };
+}
+
+function newWaiter(): Waiter {
+  let [resolve, reject] = [(): void => {}, (_error: unknown): void => {}];
+  const woken = new Promise<void>((...settle) => {
+    [resolve, reject] = settle;
+  });
+  return { woken, resolve, reject };
 }

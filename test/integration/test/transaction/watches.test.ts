@@ -1,3 +1,7 @@
+import { getEventListeners } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { StoreChannels } from '@flotilla/client';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix } from '@flotilla/region';
@@ -59,6 +63,57 @@ test('quiet watches share one stream and send nothing, and each hears of its own
   await cluster.run(items.delete('user/7'));
   expect(await take(watches[7]!, 1, 20)).toEqual(['user/7']);
   expect(sent).toEqual([]);
+});
+
+test('watches that share a signal are one listener of it, and all end with it', async () => {
+  await using scene = await start(1);
+  const ending = new AbortController();
+  const watches = Array.from({ length: 20 }, () => scene.watched.watch({}, { signal: ending.signal }));
+  await scene.cluster.run(Promise.all(watches.map((watch) => watch.next())));
+  await watches[0]!.return!();
+  expect(getEventListeners(ending.signal, 'abort')).toHaveLength(1);
+  const waiting = Promise.all(watches.map((watch) => watch.next()));
+  ending.abort();
+  expect((await scene.cluster.run(waiting)).filter(({ done }) => done !== true)).toEqual([]);
+  expect(getEventListeners(ending.signal, 'abort')).toHaveLength(0);
+});
+
+test('a quiet range does not keep a watch that has ended while it waited', async () => {
+  await using scene = await start(1);
+  const { cluster, take, watched } = scene;
+  const standing = watched.watch();
+  await take(standing, 1);
+  void standing.next();
+  const waitAndEnd = async (): Promise<WeakRef<object>> => {
+    const watch = watched.watch();
+    await take(watch, 1);
+    const waiting = watch.next();
+    await cluster.sleep(100);
+    await cluster.run(Promise.all([watch.return!(), waiting]));
+    return new WeakRef(watch);
+  };
+  const ended = await waitAndEnd();
+  await cluster.sleep(20_000);
+  await setImmediate();
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  expect(ended.deref()).toBeUndefined();
+});
+
+test('while a region has no leader, only a few of its watches ask again', async () => {
+  await using scene = await start(3);
+  const { cluster, items, sent, watched } = scene;
+  const watches = Array.from({ length: 1_000 }, (_, at) => watched.watch({ key: `user/${at}` }));
+  await cluster.run(Promise.all(watches.map((watch) => watch.next())));
+  const heard = watches[999]!.next();
+  for (const watch of watches.slice(0, -1)) void watch.next();
+  sent.length = 0;
+  for (const node of cluster.nodes) cluster.crash(node);
+  await cluster.sleep(4_000);
+  for (const node of cluster.nodes) await cluster.restart(node);
+  await cluster.run(items.put('user/999', 1));
+  expect((await cluster.run(heard)).value).toMatchObject({ type: 'put', key: 'user/999' });
+  expect(sent.filter((name) => name === 'KvAwaitChange').length).toBeLessThan(10_000);
 });
 
 test('the leader of a watched region does nothing once the writes have ended', async () => {
