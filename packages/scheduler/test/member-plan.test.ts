@@ -1,9 +1,9 @@
 import { MemoryEngine } from '@flotilla/engine';
-import { schedulerpb } from '@flotilla/protocol';
+import { metapb, schedulerpb } from '@flotilla/protocol';
 import { type SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { memberAddress } from '@flotilla/scheduler-client';
 import { expect, test } from 'vitest';
-import { nodeMemberName, volunteerEveryMs } from '../src/member/member-plan.ts';
+import { hasVacancy, nextStep, nodeMemberName, volunteerEveryMs } from '../src/member/member-plan.ts';
 import { type Invitation, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { volunteerOnce } from '../src/member/volunteer.ts';
 import type { SchedulerCore } from '../src/scheduler-core.ts';
@@ -255,4 +255,18 @@ test('a repeated request for a place gets the same member, until that member has
   await nodes.pass(5);
   await ask();
   expect(invitations[2]!.memberId).not.toBe(invitations[0]!.memberId);
+});
+
+test("the member on a learner of etcd gets no vote and takes nobody's place until its node is promoted", () => {
+  const memberOn = (id: number, rosterRole: string) => ({
+    ...{ id, isLeader: id === 1, isVoter: id === 1, isAlive: true, isCaughtUp: true, silentMs: 0, isInNode: true },
+    ...{ store: { id, state: metapb.StoreState.Up, rosterRole }, isStoreEmptied: false },
+  });
+  const factsWith = (role: string) =>
+    ({
+      members: [memberOn(1, 'voter'), memberOn(2, 'voter'), memberOn(3, role)],
+      settings: { maxReplicas: 2 },
+    }) as never;
+  expect([nextStep(factsWith('learner'), false), hasVacancy(factsWith('learner'))]).toEqual([undefined, true]);
+  expect(nextStep(factsWith('voter'), false)).toEqual({ type: 'promote', ids: [2, 3] });
 });

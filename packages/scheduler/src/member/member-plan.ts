@@ -70,7 +70,7 @@ export function hasVacancy(facts: MemberFacts): boolean {
 export function isWelcome(store: StoreFigures | undefined, facts: MemberFacts): boolean {
   if (hasVacancy(facts)) return true;
   const { members, settings } = facts;
-  if (store?.state !== Up || !settings.locationReplacement) return false;
+  if (store?.state !== Up || store.rosterRole === 'learner' || !settings.locationReplacement) return false;
   if (members.length !== wantedMemberCount(settings.maxReplicas)) return false;
   if (!members.every((member) => member.isAlive && member.isInNode && member.store !== undefined)) return false;
   return members.some((member) => {
@@ -92,7 +92,7 @@ export function nextStep(facts: MemberFacts, expectsVolunteer: boolean): MemberS
   if (goingLearner !== undefined) return removalOf(goingLearner);
 
   const voters = members.filter(({ isVoter }) => isVoter);
-  const learners = members.filter(({ isVoter }) => !isVoter);
+  const learners = members.filter((member) => !member.isVoter && !awaitsPromotion(member));
   const wantedLosses = lossesSurvivedBy(wantedMemberCount(settings.maxReplicas));
   const wantedVoters = 2 * wantedLosses + 1;
   // An even number of voters survives no more than one fewer does, so it is only a step on the way to a removal.
@@ -128,8 +128,13 @@ function reasonToLeave(member: PlannedMember, { settings }: MemberFacts): string
   return isDead && member.isInNode && settings.removeDownReplica ? 'it does not answer' : undefined;
 }
 
+/** Whether the member's node is a learner of etcd. Its loss must cost nothing, so the member neither votes nor takes another's place yet. */
+function awaitsPromotion({ isVoter, store }: PlannedMember): boolean {
+  return !isVoter && store?.rosterRole === 'learner';
+}
+
 function stayingOf(facts: MemberFacts): PlannedMember[] {
-  return facts.members.filter((member) => reasonToLeave(member, facts) === undefined);
+  return facts.members.filter((member) => reasonToLeave(member, facts) === undefined && !awaitsPromotion(member));
 }
 
 /** The members that have a reason to leave, and the worst of those that are too many. The leader comes last, as it has to hand over first. */
@@ -139,7 +144,7 @@ function goingOf(facts: MemberFacts): PlannedMember[] {
   const mayTrim = settings.removeExtraReplica && members.every(({ isInNode }) => isInNode);
   while (mayTrim && kept.length > wantedMemberCount(settings.maxReplicas)) kept = withoutWorst(kept, facts);
   return members
-    .filter((member) => !kept.includes(member))
+    .filter((member) => (awaitsPromotion(member) ? reasonToLeave(member, facts) !== undefined : !kept.includes(member)))
     .sort((left, right) => Number(left.isLeader) - Number(right.isLeader));
 }
 
