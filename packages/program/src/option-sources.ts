@@ -39,7 +39,8 @@ export function configFromSources<Config extends object>(
   const origins = new Map(Object.keys(given).map((key) => [key, `${key} in ${sources.file?.path}`]));
   for (const option of program.options) {
     const flag = sources.flags[option.key];
-    const variable = sources.environment[option.environment];
+    // A shell keeps the carriage returns of a file of variables that was saved on Windows.
+    const variable = sources.environment[option.environment]?.replace(/\r$/, '');
     if (flag !== undefined) {
       given[option.key] = typedValue(option, flag);
       origins.set(option.key, sources.origins?.[option.key] ?? option.flag);

@@ -39,3 +39,8 @@ test('passes on what is no violation', () => {
   };
   expect(() => configFromSources(failing, { flags: {}, environment: {} })).toThrow(TypeError);
 });
+
+test('takes a variable from a file with the line ends of Windows', () => {
+  const environment = { FLOTILLA_ECHO_LISTEN: '127.0.0.1:7000\r' };
+  expect(configFromSources(echoProgram, { flags: {}, environment })).toMatchObject({ listen: '127.0.0.1:7000' });
+});

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { OptionsError } from '@flotilla/program';
 import { parseDocument } from 'yaml';
 import { etcdFlags } from './etcd-flags.ts';
+import { judgeOtherFlag } from './other-flags.ts';
 
 /** One option, from any source, with its value as the flag would have it. */
 export interface Setting {
@@ -24,6 +25,9 @@ const sharedKeys = [
   'client-key-file',
   'ca-file',
 ];
+
+/** Parts of the names of keys that protect a port. */
+const securityWords = /cert|tls|cipher|trusted|allowed|transport|secur|verif|auth|(^|[-_])(ca|crl)([-_]|$)/;
 
 /** For each section, the flag of each of its keys. */
 const sections = new Map<string, ReadonlyMap<string, string>>([
@@ -65,7 +69,14 @@ export function readConfigFile(path: string): { readonly settings: Setting[]; re
   for (const [key, value] of entriesOf(parse(path))) {
     const section = sections.get(key);
     const home = [...sections].find(([, flags]) => [...flags.values()].includes(key))?.[0];
+    const isUnknown = section === undefined && !etcdFlags.some(({ flag }) => flag === `--${key}`);
     if (home !== undefined) refuse(`${key} in ${path}`, value, `belongs into the section ${home}`);
+    else if (isUnknown && securityWords.test(key) && judgeOtherFlag(key, '').type === 'unknown')
+      refuse(
+        `${key} in ${path}`,
+        value,
+        'there is no such key here, and to ignore it could leave a port less protected',
+      );
     else if (section === undefined) take(key, value, `${key} in ${path}`);
     else if (!isMapping(value)) refuse(`${key} in ${path}`, value, 'expected a section with keys such as cert-file');
     else {

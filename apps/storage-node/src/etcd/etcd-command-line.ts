@@ -96,7 +96,8 @@ function variablesOf(environment: Environment): Setting[] {
   return Object.entries(environment).flatMap(([variable, value]) => {
     if (!variable.startsWith('ETCD_') || !value) return [];
     const name = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
-    const setting = { name, value, origin: `environment variable ${variable}` };
+    // A shell keeps the carriage returns of a file of variables that was saved on Windows.
+    const setting = { name, value: value.replace(/\r$/, ''), origin: `environment variable ${variable}` };
     // No variable of etcd's sets one of Flotilla's own options.
     return isOwn(setting) ? { ...setting, name: variable } : setting;
   });

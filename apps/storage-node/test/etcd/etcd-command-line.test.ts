@@ -217,12 +217,20 @@ test.each([
   ['peer-transport-security:\n  alowed-cn: a', /^peer-transport-security.alowed-cn in .*: there is no such key/],
   ['peer-transport-security:\n  auto-tls: true', /^peer-transport-security.auto-tls in .*etcd.yml is true/],
   ['client-transport-security:\n  allowed-cn: [a]', /^client-transport-security.allowed-cn in .*cannot honour/],
+  ['allowed-cn: a', /^allowed-cn in .*: there is no such key here/],
+  ['trusted_ca_file: ca.crt', /^trusted_ca_file in .*: there is no such key here/],
+  ['client-transport-securty:\n  client-cert-auth: true', /^client-transport-securty in .*: there is no such key here/],
   ['client-transport-security: on', /expected a section/],
   ['election-timeout: soon', /^election-timeout in .*etcd.yml is "soon": expected a whole number/],
   ['name: a\n\tdata-dir: b', /etcd.yml: .* at line \d, column \d+$/],
   ['ETCD_NAME=a', /etcd.yml: expected YAML/],
 ])('the configuration %j is refused', (content, reason) => {
   expect(linesOf(`--config-file ${fileWith(content)}`)[0]).toMatch(reason);
+});
+
+test('variables from a file with the line ends of Windows mean the same', () => {
+  const { config } = read('', { ETCD_NAME: 'a\r', ETCD_DATA_DIR: '/data\r' }) as { config: object };
+  expect(config).toMatchObject({ etcdName: 'a', dataDir: '/data' });
 });
 
 test("an etcd's data directory is refused, with the way to import it", () => {
