@@ -73,7 +73,8 @@ export class Life {
 
   #mortal(inner: StoreChannels): StoreChannels {
     const never = new Promise<never>(() => {});
-    let repeatLastPrewrite = (): void => {};
+    /** By start timestamp, since a process may run two transactions at once. */
+    const repeatLastPrewrite = new Map<bigint, () => void>();
     return {
       attempt: async <Request, Response>(
         storeId: number,
@@ -90,18 +91,20 @@ export class Life {
           if (outcome.type === 'answered') judge(outcome.response);
           return outcome;
         };
+        const { startVersion = 0n } = request as Partial<kvrpcpb.PrewriteRequest>;
         let hasCopy = false;
         if (method.path === tinykvpb.TinyKv.kvPrewrite.path) {
           const dice = this.#random.fraction();
           const lateMs = this.#random.fraction() * 2 * this.#lockTtlMs;
           if (dice < 0.05) await timers.sleep(lateMs / 2);
-          repeatLastPrewrite = () => void send(new AbortController().signal);
+          const repeat = (): void => void send(new AbortController().signal);
+          repeatLastPrewrite.set(startVersion, repeat);
           hasCopy = dice > 0.9;
-          if (hasCopy) timers.after(lateMs, repeatLastPrewrite);
+          if (hasCopy) timers.after(lateMs, repeat);
         }
         const outcome = await send();
         // The worst moment for a copy: no other transaction has taken the keys yet.
-        if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite();
+        if (method.path === tinykvpb.TinyKv.kvBatchRollback.path) repeatLastPrewrite.get(startVersion)?.();
         if (!this.#step()) return never;
         // Connections duplicate nothing: a refused request can take effect later only if its sender has not heard the refusal.
         return hasCopy && !isAccepted(outcome) ? { type: 'broken', cause: new Error('the answer is lost') } : outcome;
