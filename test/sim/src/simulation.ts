@@ -275,7 +275,10 @@ class Simulation {
       maxAttempts: 10_000,
     };
     const client = cluster.createClient('probe', patience);
-    const transactions = cluster.createTransactionClient('transactional probe', { routing: patience });
+    const transactions = cluster.createTransactionClient('transactional probe', {
+      routing: patience,
+      config: { timeoutMs: limitMs },
+    });
     const starts = cluster.scheduler.regions().map(({ region }) => Buffer.from(region.startKey));
     const probes = starts.map(async (start) => {
       // Raw calls do not reach the keys of transactions. A region may also begin at the record of a safe point.
