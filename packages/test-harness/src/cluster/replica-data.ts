@@ -31,7 +31,8 @@ export async function replicaHashes(
 
 /**
  * Waits until the regions that the scheduler knows tile the key space, and every replica of each has applied the same and
- * holds the same; the last verdict when that takes too long.
+ * holds the same; the last verdict when that takes too long. Each region may get there at a moment of its own, because stores that compare
+ * their replicas keep adding to the logs.
  */
 export async function awaitEqualReplicas(
   cluster: TestCluster,
@@ -39,10 +40,19 @@ export async function awaitEqualReplicas(
   scheduler: RegionSource = cluster.scheduler,
 ): Promise<Verdict> {
   const endMs = cluster.world.nowMs + limitMs;
+  const equalOnce = new Set<number>();
   for (;;) {
     const tiling = checkKnownRegions(scheduler);
     const hashes = isPassed(tiling) ? await replicaHashes(cluster, scheduler) : [];
-    const verdict = isPassed(tiling) ? checkReplicaHashes(hashes, { isConverged: true }) : tiling;
+    const judge = (isJudged: (regionId: number) => boolean): Verdict =>
+      checkReplicaHashes(
+        hashes.filter(({ regionId }) => isJudged(regionId)),
+        { isConverged: true },
+      );
+    for (const id of new Set(hashes.map(({ regionId }) => regionId))) {
+      if (isPassed(judge((regionId) => regionId === id))) equalOnce.add(id);
+    }
+    const verdict = isPassed(tiling) ? judge((regionId) => !equalOnce.has(regionId)) : tiling;
     if (isPassed(verdict) || cluster.world.nowMs >= endMs) return verdict;
     await cluster.sleep(100);
   }
