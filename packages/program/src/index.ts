@@ -43,4 +43,5 @@ export {
 } from './stop-requests.ts';
 export { type SiteOptions, siteRows, siteSchema, trustedSitesOf } from './trusted-sites.ts';
 export { undecodedArgument } from './undecoded-argument.ts';
+export { variableValue } from './variable-value.ts';
 export { keepPrivate, makeWritable, type RefuseDirectory } from './writable-directory.ts';

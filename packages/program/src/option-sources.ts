@@ -1,6 +1,7 @@
 import type { ForeignOption } from './option.ts';
 import { OptionsConfigError, type OptionViolation } from './options-config-error.ts';
 import type { ProgramDescription } from './program-description.ts';
+import { variableValue } from './variable-value.ts';
 
 /** The option values of each source. Texts are as typed; a file's values are as parsed from its JSON. */
 export interface OptionSources {
@@ -39,12 +40,11 @@ export function configFromSources<Config extends object>(
   const origins = new Map(Object.keys(given).map((key) => [key, `${key} in ${sources.file?.path}`]));
   for (const option of program.options) {
     const flag = sources.flags[option.key];
-    // A shell keeps the carriage returns of a file of variables that was saved on Windows.
-    const variable = sources.environment[option.environment]?.replace(/\r$/, '');
+    const variable = variableValue(sources.environment[option.environment] ?? '');
     if (flag !== undefined) {
       given[option.key] = typedValue(option, flag);
       origins.set(option.key, sources.origins?.[option.key] ?? option.flag);
-    } else if (variable !== undefined && variable !== '') {
+    } else if (variable !== '') {
       given[option.key] = typedValue(option, variable);
       origins.set(option.key, `environment variable ${option.environment}`);
     }

@@ -1,5 +1,5 @@
 import { defaultEtcdVersion } from '@flotilla/etcd-server';
-import { configFromSources, OptionsError, undecodedArgument } from '@flotilla/program';
+import { configFromSources, OptionsError, undecodedArgument, variableValue } from '@flotilla/program';
 import { readConfigFile, type Setting } from './config-file.ts';
 import { type EtcdFlag, etcdFlags, shortfallsOf, switchOf } from './etcd-flags.ts';
 import { type EtcdMemberPlan, planMember } from './member-plan.ts';
@@ -96,8 +96,7 @@ function variablesOf(environment: Environment): Setting[] {
   return Object.entries(environment).flatMap(([variable, value]) => {
     if (!variable.startsWith('ETCD_') || !value) return [];
     const name = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
-    // A shell keeps the carriage returns of a file of variables that was saved on Windows.
-    const setting = { name, value: value.replace(/\r$/, ''), origin: `environment variable ${variable}` };
+    const setting = { name, value: variableValue(value), origin: `environment variable ${variable}` };
     // No variable of etcd's sets one of Flotilla's own options.
     return isOwn(setting) ? { ...setting, name: variable } : setting;
   });

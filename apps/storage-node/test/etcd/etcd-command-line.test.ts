@@ -233,6 +233,17 @@ test('variables from a file with the line ends of Windows mean the same', () => 
   expect(config).toMatchObject({ etcdName: 'a', dataDir: '/data' });
 });
 
+test.skipIf(process.platform === 'win32')(
+  'a data directory that was made with a carriage return in its name is kept',
+  () => {
+    const parent = mkdtempSync(join(tmpdir(), 'flotilla-etcd-data-'));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    const dataDir = join(parent, 'data\r');
+    mkdirSync(dataDir);
+    expect(read('', { ETCD_DATA_DIR: dataDir })).toMatchObject({ config: { dataDir } });
+  },
+);
+
 test("an etcd's data directory is refused, with the way to import it", () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-etcd-data-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
