@@ -24,13 +24,8 @@ interface ConvertedPart {
 
 /** @throws {TransactionError} with code `invalidArgument` if the schema refuses the value, or no right value can be told. */
 export async function revisedOutput(schema: ValueSchema, stored: unknown, given: unknown): Promise<unknown> {
-  const old = opened(stored);
-  const isStored = storedPartsOf(old);
   const first = await schema['~standard'].validate(copyOf(given));
-  const wanted = opened(given);
-  const isOfStored = (issue: SchemaIssue): boolean => isStored(stepsOf(issue), partAt(wanted, stepsOf(issue)));
-  const hint = first.issues?.some(isOfStored) ? ` (the schema refuses this part as it is stored; ${usePut})` : '';
-  const once = outputOf(first, hint);
+  const once = outputOf(first, first.issues && hintAt(first.issues, stored, given));
   if (isDeepStrictEqual(once, given)) return once;
   const second = await trial(schema, once);
   const converted: ConvertedPart[] = [];
@@ -51,6 +46,8 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
     const isMisplaced = ofTidied.isValid && again.gives(path, after) && !ofTidied.gives(path, after);
     if (isMisplaced) throw undecidable(path, 'moves or combines');
   });
+  const old = opened(stored);
+  const isStored = storedPartsOf(old);
   const isApplied = ({ after, before, path }: ConvertedPart): boolean => {
     const isSteady = again.gives(path, after);
     if (!isSteady && (isNumber(after) || types.isDate(after))) return true;
@@ -73,6 +70,13 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
   };
   const kept = new Set(converted.filter((part) => !isApplied(part)).map(({ path }) => pathOf(path)));
   return merged([], given, once, (path, before, after) => (kept.has(pathOf(path)) ? before : after));
+}
+
+/** Advice for a refusal of a part that the function has only taken over from the stored value. */
+function hintAt(issues: readonly SchemaIssue[], stored: unknown, given: unknown): string {
+  const [isStored, wanted] = [storedPartsOf(opened(stored)), opened(given)];
+  const isOfStored = issues.map(stepsOf).some((path) => isStored(path, partAt(wanted, path)));
+  return isOfStored ? ` (the schema refuses this part as it is stored; ${usePut})` : '';
 }
 
 /** Runs the schema to learn what it does. A transform may refuse its own output, or throw at it. */
