@@ -121,7 +121,7 @@ export class RegionRequests {
   }
 
   /** The region of a key of the cluster, as far as the client knows. */
-  async regionOf(key: Uint8Array, signal: AbortSignal): Promise<metapb.Region | undefined> {
+  async regionOf(key: Uint8Array, signal: AbortSignal = neverAborted): Promise<metapb.Region | undefined> {
     return (await this.#directory.locate(key, signal))?.region;
   }
 

@@ -46,7 +46,6 @@ const idleReadMs = 120_000;
 /** A store's notice of a subscription has this long to follow its answer. */
 const noticeMs = 5_000;
 const unknownRegion = 0;
-const neverAborted = new AbortController().signal;
 
 /**
  * Gathers the changes that the leaders of a range push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
@@ -273,7 +272,7 @@ export class PushedRange implements Subscriber {
   async #inTurn<Answer>({ from }: FollowedTile, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
     const [{ requests }, { turns }] = [this.#parts, this.#streams];
     // The request itself reports why a region cannot be found.
-    const lookUp = () => time.waitFor('its region', () => requests.regionOf(from, neverAborted)).catch(() => undefined);
+    const lookUp = () => time.waitFor('its region', () => requests.regionOf(from)).catch(() => undefined);
     const regionId = requests.leaderOf({ clusterKey: from })?.regionId ?? (await turns.run(unknownRegion, lookUp))?.id;
     return turns.run(regionId ?? unknownRegion, send);
   }

@@ -14,7 +14,7 @@ interface Line {
 export class SubscriptionTurns {
   readonly #lines = new Map<number, Line>();
 
-  /** Runs a request in its turn. The requests before it began earlier, so their time ends before its own does. */
+  /** Runs a request in its turn. The wait needs no time limit, because the requests ahead have earlier deadlines. */
   async run<Result>(regionId: number, request: () => Promise<Result>): Promise<Result> {
     const line = this.#lines.get(regionId) ?? { underWay: 0, waiting: new Set() };
     this.#lines.set(regionId, line);
