@@ -4,7 +4,7 @@ import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
 import { type BeginOptions, checkBeginOptions, checkMs } from './client/begin-options.ts';
 import { CallTime } from './client/call-time.ts';
-import type { ClientParts } from './client/client-parts.ts';
+import type { ClientDependencies } from './client/client-dependencies.ts';
 import { collectionSupport } from './client/collection-support.ts';
 import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './client/config.ts';
 import { Contention } from './client/contention.ts';
@@ -26,7 +26,7 @@ import { collectVersions, type GarbageCollectionResult } from './client/version-
 import type { CollectionCallOptions } from './collection/call-options.ts';
 import { ChangeFeeds } from './collection/change-feed.ts';
 import type { CollectionFactory, WholeCollectionFactory } from './collection/collection-calls.ts';
-import type { CollectionParts } from './collection/collection-parts.ts';
+import type { CollectionDependencies } from './collection/collection-dependencies.ts';
 import {
   type CollectionCalls,
   type Snapshot,
@@ -41,7 +41,7 @@ import { IndexKeeper } from './indexes/index-keeper.ts';
 import { QueueActivity } from './queue/queue-activity.ts';
 import type { QueueCalls, QueueFactory } from './queue/queue-calls.ts';
 import { queueCollectionPrefix } from './queue/queue-records.ts';
-import type { QueueOptions, QueueParts } from './queue/queue-store.ts';
+import type { QueueDependencies, QueueOptions } from './queue/queue-store.ts';
 import { StoredQueue } from './queue/stored-queue.ts';
 import { physicalOf, timestampOf } from './timestamp.ts';
 import { TimestampSource } from './timestamp-source.ts';
@@ -131,7 +131,7 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
 
 /** A client as the layers over collections use it. */
 export interface CollectionClient {
-  readonly parts: CollectionParts;
+  readonly deps: CollectionDependencies;
   close(): Promise<void>;
 }
 
@@ -156,9 +156,9 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
   }) as WholeCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
     new StoredQueue(name, options, this.#queues)) as QueueFactory;
-  readonly #entries: CollectionParts;
-  readonly #queues: QueueParts;
-  readonly #parts: ClientParts;
+  readonly #entries: CollectionDependencies;
+  readonly #queues: QueueDependencies;
+  readonly #deps: ClientDependencies;
   readonly #codec: DataCodec<Data>;
   readonly #routing: Routing;
   readonly #schedulerClient: SchedulerClient;
@@ -182,14 +182,14 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
-    const indexes = new IndexKeeper(() => this.#parts);
+    const indexes = new IndexKeeper(() => this.#deps);
     const asideQueue = new RetryQueue(runtime.timers, maxTurnMs);
     this.#codec = codec;
     this.#retryQueue = new RetryQueue(runtime.timers, maxTurnMs);
     this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
-    this.#parts = {
+    this.#deps = {
       config,
       // Half of the time after which an attempt is given up.
       maxWaitMs: Math.min(1_000, Math.floor(routingConfig.attemptTimeoutMs / 2)),
@@ -213,15 +213,15 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
       onEnd: (transaction) => this.#hold.forget(transaction),
       inBackground: (work) => this.#follow(work()),
     };
-    this.#hold = new SnapshotHold(this.#parts);
+    this.#hold = new SnapshotHold(this.#deps);
     this.#entries = {
-      ...this.#parts,
+      ...this.#deps,
       home: {
         clusterId: schedulerClient.clusterId,
         soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
       },
       turns: this.#retryQueue,
-      feeds: new ChangeFeeds(this.#parts, routing.channels),
+      feeds: new ChangeFeeds(this.#deps, routing.channels),
       transact: (body, options) => this.#run(body, options),
       transactAside: (body, options) => this.#run(body, options, asideQueue),
       snapshotReader: (options) => this.snapshot(options),
@@ -248,7 +248,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
 
   static forCollections(options: TransactionClientOptions): CollectionClient {
     const client = new RoutingTransactionClient(options, codecOf('bytes'));
-    return { parts: client.#entries, close: () => client.close() };
+    return { deps: client.#entries, close: () => client.close() };
   }
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
@@ -277,13 +277,13 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     if (typeof body !== 'function') {
       throw new TransactionError('invalidArgument', `body: must be a function, got ${typeof body}`);
     }
-    const attempts = options.attempts ?? this.#parts.config.maxAttempts;
+    const attempts = options.attempts ?? this.#deps.config.maxAttempts;
     if (!Number.isSafeInteger(attempts) || attempts < 1) {
       throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
     }
     const { isolation, signal, timeoutMs } = options;
-    const time = new CallTime(this.#parts, { signal, timeoutMs });
-    const reservation = new Reservation(this.#contention, this.#parts);
+    const time = new CallTime(this.#deps, { signal, timeoutMs });
+    const reservation = new Reservation(this.#contention, this.#deps);
     let retries: Retries | undefined;
     try {
       for (let attempt = 1; ; attempt += 1) {
@@ -305,7 +305,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(retryQueue.ticket(), this.#parts, time, isolation !== 'serializable');
+          retries ??= new Retries(retryQueue.ticket(), this.#deps, time, isolation !== 'serializable');
           const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
           if (!isOver() && !reservation.claimRun()) await retries.after(tx);
           time.heldUpBy(() => failure);
@@ -335,23 +335,23 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     if (!Number.isFinite(agoMs) || agoMs < 0) {
       throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
     }
-    const { config, timestamps } = this.#parts;
+    const { config, timestamps } = this.#deps;
     const limits = { signal, timeoutMs };
-    const now = await new CallTime(this.#parts, limits).timestamp(timestamps).catch(rethrow);
+    const now = await new CallTime(this.#deps, limits).timestamp(timestamps).catch(rethrow);
     const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
     const noteUse = this.#hold.followUse(version);
-    return new WholeSnapshot(this.#entries.home, new SnapshotReader(version, this.#parts), this.#codec, {
+    return new WholeSnapshot(this.#entries.home, new SnapshotReader(version, this.#deps), this.#codec, {
       config,
       time: () => {
         noteUse();
-        return new CallTime(this.#parts, limits);
+        return new CallTime(this.#deps, limits);
       },
       guard: (work) => work().catch(rethrow),
     });
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
-    return collectVersions(this.#parts, this.#schedulerClient, lifetimeMs, signal).catch(rethrow);
+    return collectVersions(this.#deps, this.#schedulerClient, lifetimeMs, signal).catch(rethrow);
   }
 
   async close(): Promise<void> {
@@ -360,7 +360,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     this.#isClosed = true;
     this.#entries.feeds.close();
     this.#hold.close();
-    this.#parts.heartBeats.close();
+    this.#deps.heartBeats.close();
     while (this.#background.size > 0) await Promise.allSettled(this.#background.values());
     this.#routing.close();
   }
@@ -377,19 +377,19 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     call?: CallTime,
     reservation?: Reservation,
   ): Promise<WholeTransaction<Data>> {
-    const parts = this.#parts;
-    const startMs = parts.runtime.clock.monotonicMs();
-    const time = call ?? new CallTime(parts, options);
+    const deps = this.#deps;
+    const startMs = deps.runtime.clock.monotonicMs();
+    const time = call ?? new CallTime(deps, options);
     try {
       const beginning = {
-        start: await time.timestamp(parts.timestamps),
+        start: await time.timestamp(deps.timestamps),
         startMs,
         attempt,
         call,
         isRepeatable,
         reservation,
       };
-      const transaction = new WholeTransaction(this.#entries.home, beginning, options, this.#codec, parts);
+      const transaction = new WholeTransaction(this.#entries.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);
       return transaction;
     } catch (cause) {
@@ -403,7 +403,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     this.#background.set(work, work);
     work.then(forget, (error: unknown) => {
       forget();
-      this.#parts.runtime.logger.debug('a transaction is left for others to clean up', { error });
+      this.#deps.runtime.logger.debug('a transaction is left for others to clean up', { error });
     });
   }
 }

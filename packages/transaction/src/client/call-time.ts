@@ -6,7 +6,7 @@ import type { TimestampSource } from '../timestamp-source.ts';
 import type { TransactionConfig } from './config.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
-interface TimeParts {
+interface TimeDependencies {
   readonly config: Pick<TransactionConfig, 'timeoutMs'>;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
 }
@@ -30,7 +30,7 @@ export class CallTime extends Deadline<TransactionError> {
   readonly isGiven: boolean;
   /** The options of the call's requests. */
   readonly options: RegionCallOptions;
-  readonly #parts: TimeParts;
+  readonly #deps: TimeDependencies;
   readonly #limits: CallOptions;
   readonly #waitMs: number;
   #met: Set<bigint> | undefined;
@@ -38,17 +38,17 @@ export class CallTime extends Deadline<TransactionError> {
 
   /** `waitMs` limits the wait for locks alone. A `timeoutMs` of 0 waits for no lock, and leaves the requests the default time. */
   constructor(
-    parts: TimeParts,
+    deps: TimeDependencies,
     limits: CallOptions = {},
     waitMs?: number,
-    startMs = parts.runtime.clock.monotonicMs(),
+    startMs = deps.runtime.clock.monotonicMs(),
   ) {
     const { signal, timeoutMs: givenMs } = limits;
-    const timeoutMs = Math.max(givenMs || parts.config.timeoutMs, waitMs ?? 0);
-    super(parts.runtime, { signal, startMs, timeoutMs }, errors);
+    const timeoutMs = Math.max(givenMs || deps.config.timeoutMs, waitMs ?? 0);
+    super(deps.runtime, { signal, startMs, timeoutMs }, errors);
     this.isGiven = Boolean(givenMs);
     this.options = { signal, timeoutMs, sinceMs: startMs };
-    this.#parts = parts;
+    this.#deps = deps;
     this.#limits = limits;
     this.#waitMs = waitMs ?? givenMs ?? timeoutMs;
   }
@@ -65,12 +65,12 @@ export class CallTime extends Deadline<TransactionError> {
 
   /** The time for the next step of a call that may be long: the rest of a given time, or the whole default time. */
   renewed(): CallTime {
-    return this.isGiven ? this : new CallTime(this.#parts, this.#limits);
+    return this.isGiven ? this : new CallTime(this.#deps, this.#limits);
   }
 
   /** The same deadline, with at most `waitMs` from now on for locks. */
   waitingFor(waitMs: number): CallTime {
-    return new CallTime(this.#parts, this.#limits, Math.min(this.limitMs, this.spentMs + waitMs), this.options.sinceMs);
+    return new CallTime(this.#deps, this.#limits, Math.min(this.limitMs, this.spentMs + waitMs), this.options.sinceMs);
   }
 
   /** Notes that another transaction is in the way; returns whether this is the first time in this call. */
@@ -109,7 +109,7 @@ export class CallTime extends Deadline<TransactionError> {
       const fail = (error: unknown): void => {
         if (isSchedulerError(error, 'unavailable') || isSchedulerError(error, 'notBootstrapped')) {
           failure = error as Error;
-          this.#parts.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
+          this.#deps.runtime.timers.after(askAgainMs, () => this.ended ?? work().then(succeed, fail));
           return;
         }
         leave();

@@ -1,9 +1,9 @@
 import { RegionRefusalError } from '@flotilla/client';
 import { isBusyBy, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { batchLimitOf } from './batching.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
-import { partLimitOf } from './parting.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import {
   type CommitPlan,
   type LeftByConflict,
@@ -22,7 +22,7 @@ import { TransactionError, toTransactionError } from './transaction-error.ts';
 /** Checks, as of a commit timestamp, what the transaction has read. `round` counts the timestamps, from 1. */
 export type Validation = (commit: bigint, round: number, time: CallTime) => Promise<void>;
 
-/** The mutations of a transaction, in parts that each fit into a request. */
+/** The mutations of a transaction, in batches that each fit into a request. */
 type Groups = readonly (readonly PlacedMutation[])[];
 
 const { TinyKv } = tinykvpb;
@@ -37,12 +37,12 @@ export class Committer {
   /** The commit timestamp, once `run` has resolved. */
   committedAt = 0n;
   readonly #plan: CommitPlan;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #validate: Validation | undefined;
 
-  constructor(plan: CommitPlan, parts: ClientParts, validate: Validation | undefined) {
+  constructor(plan: CommitPlan, deps: ClientDependencies, validate: Validation | undefined) {
     this.#plan = plan;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#validate = validate;
   }
 
@@ -53,11 +53,11 @@ export class Committer {
    *   will be. After `lockTimeout` it may be run again, and else has to be rolled back.
    */
   async run(time: CallTime): Promise<void> {
-    const { requests, timestamps } = this.#parts;
+    const { requests, timestamps } = this.#deps;
     const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
-    const maxItems = partLimitOf(mutations, this.#parts.areStoresUpgraded);
-    const parting = requests.partByRegion(mutations, sizeOf, time, maxItems);
-    const groups = parting instanceof Promise ? await parting : parting;
+    const maxItems = batchLimitOf(mutations, this.#deps.areStoresUpgraded);
+    const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
+    const groups = batching instanceof Promise ? await batching : batching;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);
     const reservation = this.#reservationFor(groups);
     const reserving = reservation?.beforePrewrite(groups, start, time);
@@ -71,7 +71,7 @@ export class Committer {
     // With an earliest commit, however early, readers may push the transaction ahead instead of waiting for it.
     const isComputed = isAsync || mayCommitAtOnce;
     const minCommitTs = isComputed && !commitsAtStart ? await time.timestamp(timestamps) : start + 1n;
-    const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#parts, time);
+    const prewriter = new Prewriter(this.#plan, { isAsync, mayCommitAtOnce, minCommitTs }, this.#deps, time);
     try {
       await prewriter.run(groups);
       reservation?.afterPrewrite(false);
@@ -106,7 +106,7 @@ export class Committer {
   }
 
   #shortcuts(groups: number): Omit<PrewriteMode, 'minCommitTs'> {
-    const { config } = this.#parts;
+    const { config } = this.#deps;
     const { mutations } = this.#plan;
     const mayCompute = this.#validate === undefined;
     const keyBytes = mutations.reduce((sum, { mutation }) => sum + mutation.key.length, 0);
@@ -116,11 +116,11 @@ export class Committer {
   }
 
   /**
-   * Commits the part with the primary key, which decides, and then the others in the background. With `mayBeCommitted`, a prewrite whose
+   * Commits the batch with the primary key, which decides, and then the others in the background. With `mayBeCommitted`, a prewrite whose
    * answer was lost may have done so at another timestamp, which the answer to a commit does not tell.
    */
   async #commitPrimary(groups: Groups, time: CallTime, mayBeCommitted: boolean): Promise<void> {
-    const { requests, timestamps } = this.#parts;
+    const { requests, timestamps } = this.#deps;
     const { primary, start } = this.#plan;
     const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
     const first = groups.find((group) => group.some(isPrimary)) as readonly PlacedMutation[];
@@ -168,7 +168,7 @@ export class Committer {
    * resolves them.
    */
   #commitRest(groups: Groups, commit: bigint): void {
-    const { inBackground, secondaries } = this.#parts;
+    const { inBackground, secondaries } = this.#deps;
     const { start } = this.#plan;
     this.committedAt = commit;
     const keys: CommittedKey[] = [];
@@ -186,9 +186,9 @@ export class Committer {
    * could be asked or the record of the commit may have been collected.
    */
   async #findOut(groups: Groups, cause: unknown): Promise<void> {
-    const { config, resolver } = this.#parts;
+    const { config, resolver } = this.#deps;
     const { primary, start } = this.#plan;
-    const time = new CallTime(this.#parts, { timeoutMs: config.requestTimeoutMs });
+    const time = new CallTime(this.#deps, { timeoutMs: config.requestTimeoutMs });
     const reason = cause instanceof Error ? ` (${cause.message})` : '';
     let fate: Awaited<ReturnType<typeof resolver.finish>>;
     try {
@@ -214,7 +214,7 @@ export class Committer {
   async #checkNotCollected(time: CallTime): Promise<void> {
     const { primary: key, start: version } = this.#plan;
     const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version });
-    const { error } = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, time.options);
+    const { error } = await this.#deps.requests.single('get', key, TinyKv.kvGet, build, time.options);
     if (error !== undefined && error.abort !== '') throw refusalOf(error);
   }
 }

@@ -1,31 +1,31 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 
 /** Keeps a transaction that holds locks alive for others, until it is stopped. */
 export class HeartBeat {
   readonly #start: bigint;
   readonly #primary: Uint8Array;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #ttlMs: () => number;
   #isUnderWay = false;
 
   /** `ttlMs` tells how long the transaction is to live from its start, as of now. */
-  constructor(start: bigint, primary: Uint8Array, parts: ClientParts, ttlMs: () => number) {
+  constructor(start: bigint, primary: Uint8Array, deps: ClientDependencies, ttlMs: () => number) {
     this.#start = start;
     this.#primary = primary;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#ttlMs = ttlMs;
-    parts.heartBeats.add(this);
+    deps.heartBeats.add(this);
   }
 
   stop(): void {
-    this.#parts.heartBeats.delete(this);
+    this.#deps.heartBeats.delete(this);
   }
 
   async beat(): Promise<void> {
     if (this.#isUnderWay) return;
     this.#isUnderWay = true;
-    const { config, requests } = this.#parts;
+    const { config, requests } = this.#deps;
     const build = (context: kvrpcpb.Context) => {
       const request = { context, primaryLock: this.#primary, startVersion: this.#start, adviseLockTtl: this.#ttlMs() };
       return kvrpcpb.TxnHeartBeatRequest.create(request);
@@ -44,7 +44,7 @@ export class HeartBeat {
   }
 
   async #tellAlive(): Promise<void> {
-    const { config, requests } = this.#parts;
+    const { config, requests } = this.#deps;
     const waiter = { startVersion: this.#start, primaryLock: this.#primary };
     const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter, isAlive: true });
     const options = { timeoutMs: config.lockTtlMs };

@@ -1,6 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { yieldTo } from './lock-wait.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
@@ -18,10 +18,10 @@ export interface EarlyLocker {
 export async function lockAhead(
   keys: readonly Uint8Array[],
   { start, ttlMs }: EarlyLocker,
-  parts: ClientParts,
+  deps: ClientDependencies,
   time: CallTime,
 ): Promise<void> {
-  const { requests, timestamps } = parts;
+  const { requests, timestamps } = deps;
   const [primaryLock] = keys as readonly [Uint8Array];
   let open: readonly PlacedKey[] = keys.map((key) => placed({ key }));
   while (open.length > 0) {
@@ -46,7 +46,7 @@ export async function lockAhead(
       open = without(open, items);
     } else if (error.locked !== undefined) {
       const primary = open.length < keys.length ? primaryLock : undefined;
-      await yieldTo([error.locked], { start, primary }, parts, time);
+      await yieldTo([error.locked], { start, primary }, deps, time);
     } else if (error.conflict === undefined) {
       throw refusalOf(error);
     }

@@ -4,7 +4,7 @@ import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
 import type { TimestampSource } from '../timestamp-source.ts';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
-import { eachPart } from './side-by-side.ts';
+import { eachBatch } from './side-by-side.ts';
 
 /** The status of a transaction; a commit or a rollback is final. */
 export type TransactionFate =
@@ -105,8 +105,8 @@ export class LockResolver {
       });
     };
     const request = { name: 'resolve lock', method: TinyKv.kvResolveLock, build };
-    const parts = await this.#requests.partByRegion(locks.map(placed), ({ key }) => key.length, time);
-    await eachPart(parts, (part) => this.#requests.sendAll(part, request, time.options));
+    const batches = await this.#requests.batchByRegion(locks.map(placed), ({ key }) => key.length, time);
+    await eachBatch(batches, (batch) => this.#requests.sendAll(batch, request, time.options));
   }
 
   async #isAlive(lock: kvrpcpb.LockInfo, time: CallTime): Promise<boolean> {

@@ -2,7 +2,7 @@ import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { isShortlyBefore } from '../timestamp.ts';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import type { Locks } from './lock-resolver.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -26,9 +26,9 @@ export interface WaitingTransaction {
 /** Waits until a lock goes, or a little while; tells whether to look at the key again, or at the lock's transaction. */
 export async function awaitUnlock(
   lock: kvrpcpb.LockInfo,
-  parts: ClientParts,
+  deps: ClientDependencies,
   time: CallTime,
-  mostMs = parts.maxWaitMs,
+  mostMs = deps.maxWaitMs,
 ): Promise<boolean> {
   const { key, lockVersion } = lock;
   const waitMs = Math.ceil(Math.min(mostMs, time.waitLeftMs));
@@ -36,10 +36,10 @@ export async function awaitUnlock(
   const build = (context: kvrpcpb.Context) => {
     return kvrpcpb.AwaitUnlockRequest.create({ context, key, lockVersion, waitMs });
   };
-  const { clock } = parts.runtime;
+  const { clock } = deps.runtime;
   const beganMs = clock.monotonicMs();
   // Whether or not it was told, the caller looks again.
-  await parts.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, time.options).catch(() => {});
+  await deps.requests.single('await unlock', key, Transactions.kvAwaitUnlock, build, time.options).catch(() => {});
   time.throwIfCancelled();
   return clock.monotonicMs() - beganMs < waitMs;
 }
@@ -50,22 +50,32 @@ export async function awaitUnlock(
  * @throws {TransactionError} with code `lockTimeout` when the time to wait is over, `deadlock` when the holder, or one
  * that it waits for, waits for this transaction.
  */
-export function yieldTo(locks: Locks, waiter: WaitingTransaction, parts: ClientParts, time: CallTime): Promise<void> {
-  return asLockWait(locks[0], parts, time, makeWay(locks, waiter, parts, time));
+export function yieldTo(
+  locks: Locks,
+  waiter: WaitingTransaction,
+  deps: ClientDependencies,
+  time: CallTime,
+): Promise<void> {
+  return asLockWait(locks[0], deps, time, makeWay(locks, waiter, deps, time));
 }
 
 /** Makes a wait for a lock the reason of a timeout, and ends the call if the wait leaves no time for its next request. */
 export async function asLockWait(
   lock: kvrpcpb.LockInfo,
-  parts: ClientParts,
+  deps: ClientDependencies,
   time: CallTime,
   wait: Promise<void>,
 ): Promise<void> {
-  await wait.finally(() => time.heldUpBy(() => lockTimeout(lock, parts, time)));
-  if (time.isTooLateToAsk) throw lockTimeout(lock, parts, time);
+  await wait.finally(() => time.heldUpBy(() => lockTimeout(lock, deps, time)));
+  if (time.isTooLateToAsk) throw lockTimeout(lock, deps, time);
 }
 
-async function makeWay(locks: Locks, waiter: WaitingTransaction, parts: ClientParts, time: CallTime): Promise<void> {
+async function makeWay(
+  locks: Locks,
+  waiter: WaitingTransaction,
+  deps: ClientDependencies,
+  time: CallTime,
+): Promise<void> {
   const [lock] = locks;
   const { primary, start } = waiter;
   const { key, lockVersion: other } = lock;
@@ -76,40 +86,40 @@ async function makeWay(locks: Locks, waiter: WaitingTransaction, parts: ClientPa
   const isInCircle = async (): Promise<boolean> => {
     if (primary === undefined) return false;
     isNoted = true;
-    await noteWait({ start, primary }, holder, parts, time.options);
-    return waitsFor(holder, start, parts, time);
+    await noteWait({ start, primary }, holder, deps, time.options);
+    return waitsFor(holder, start, deps, time);
   };
   try {
-    const mayGoSoon = (other >= start || isShortlyBefore(other, start)) && !parts.resolver.hasEnded(other);
+    const mayGoSoon = (other >= start || isShortlyBefore(other, start)) && !deps.resolver.hasEnded(other);
     if (mayGoSoon && time.meetsFirst(other) && !(await isInCircle())) {
-      if (await awaitUnlock(lock, parts, time, Math.min(briefMs, parts.maxWaitMs))) return;
+      if (await awaitUnlock(lock, deps, time, Math.min(briefMs, deps.maxWaitMs))) return;
       isOurs = false;
     }
     do {
       if (waiter.hasLost?.() === true) return;
       time.throwIfCancelled();
-      const fate = await parts.resolver.fateOf(lock, 0n, time);
-      if (fate.type !== 'alive') return await parts.resolver.resolve(locks, fate, time);
-      if (time.waitLeftMs === 0) throw lockTimeout(lock, parts, time);
+      const fate = await deps.resolver.fateOf(lock, 0n, time);
+      if (fate.type !== 'alive') return await deps.resolver.resolve(locks, fate, time);
+      if (time.waitLeftMs === 0) throw lockTimeout(lock, deps, time);
       const isCircle = await isInCircle();
       if (isCircle && isOurs) {
         throw new TransactionError('deadlock', 'transactions wait for each other in a circle', { key, other });
       }
       isOurs = isCircle;
-    } while (!(await awaitUnlock(lock, parts, time)));
+    } while (!(await awaitUnlock(lock, deps, time)));
   } finally {
     // A wait that stays noted would look like a deadlock, so the request may outlast the call.
-    const options = { timeoutMs: parts.config.requestTimeoutMs };
-    const endWait = () => noteWait({ start, primary: primary as Uint8Array }, nobody, parts, options);
+    const options = { timeoutMs: deps.config.requestTimeoutMs };
+    const endWait = () => noteWait({ start, primary: primary as Uint8Array }, nobody, deps, options);
     if (isNoted) await time.waitFor('a store', endWait).catch(() => {});
   }
 }
 
 /** The error of a call that has waited for a lock as long as it may. */
-export function lockTimeout(lock: kvrpcpb.LockInfo, parts: ClientParts, time: CallTime): TransactionError {
+export function lockTimeout(lock: kvrpcpb.LockInfo, deps: ClientDependencies, time: CallTime): TransactionError {
   const { key, lockVersion: other } = lock;
   const waitedMs = time.spentMs;
-  const who = parts.isOwn(other)
+  const who = deps.isOwn(other)
     ? 'another transaction of this client, which goes on (was one begun inside the closure of the other?)'
     : 'a transaction that goes on';
   const text = `a key is locked by ${who}; waited for ${Math.round(waitedMs)} ms`;
@@ -117,14 +127,19 @@ export function lockTimeout(lock: kvrpcpb.LockInfo, parts: ClientParts, time: Ca
 }
 
 /** Whether a transaction waits for another, over any number of others. */
-async function waitsFor(from: kvrpcpb.TxnName, start: bigint, parts: ClientParts, time: CallTime): Promise<boolean> {
+async function waitsFor(
+  from: kvrpcpb.TxnName,
+  start: bigint,
+  deps: ClientDependencies,
+  time: CallTime,
+): Promise<boolean> {
   let current: kvrpcpb.TxnName | undefined = from;
   for (let length = 0; current !== undefined && length < maxChainLength; length += 1) {
     if (current.startVersion === start) return true;
     const waiter: kvrpcpb.TxnName = current;
     const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter });
     const { kvTxnWait } = Transactions;
-    current = (await parts.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, time.options)).holder;
+    current = (await deps.requests.single('txn wait', waiter.primaryLock, kvTxnWait, build, time.options)).holder;
   }
   return false;
 }
@@ -132,12 +147,12 @@ async function waitsFor(from: kvrpcpb.TxnName, start: bigint, parts: ClientParts
 async function noteWait(
   { primary, start }: { readonly start: bigint; readonly primary: Uint8Array },
   holder: kvrpcpb.TxnName,
-  parts: ClientParts,
+  deps: ClientDependencies,
   options: CallOptions,
 ): Promise<void> {
   const waiter = { startVersion: start, primaryLock: primary };
   const build = (context: kvrpcpb.Context) => kvrpcpb.TxnWaitRequest.create({ context, waiter, holder });
-  await parts.requests.single('txn wait', primary, Transactions.kvTxnWait, build, options);
+  await deps.requests.single('txn wait', primary, Transactions.kvTxnWait, build, options);
 }
 
 const nobody: kvrpcpb.TxnName = kvrpcpb.TxnName.create();

@@ -2,13 +2,13 @@ import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { isShortlyBefore, laterOf, timestampOf } from '../timestamp.ts';
+import { BatchWaits } from './batch-waits.ts';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction } from './lock-resolver.ts';
-import { PartWaits } from './part-waits.ts';
 import { type GroupAnswer, type Placed, without } from './region-requests.ts';
 import type { Reservation } from './reservation.ts';
-import { eachPart } from './side-by-side.ts';
+import { eachBatch } from './side-by-side.ts';
 import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
 /** A mutation with its place in the cluster. */
@@ -70,32 +70,32 @@ export class Prewriter {
   leftByConflict: LeftByConflict | undefined;
   /** Whether the answer to a prewrite was lost. That prewrite may have locked or committed its keys, or may yet. */
   hasLostAnswer = false;
-  /** The time of the next part. A large transaction may outlast the default time while its parts succeed. */
+  /** The time of the next batch. A large transaction may outlast the default time while its batches succeed. */
   time: CallTime;
   readonly #plan: CommitPlan;
   readonly #mode: PrewriteMode;
-  readonly #parts: ClientParts;
-  readonly #waits: PartWaits;
+  readonly #deps: ClientDependencies;
+  readonly #waits: BatchWaits;
   #latest = 0n;
   #isAllAsync = true;
   #committedAt: bigint | undefined;
 
-  constructor(plan: CommitPlan, mode: PrewriteMode, parts: ClientParts, time: CallTime) {
+  constructor(plan: CommitPlan, mode: PrewriteMode, deps: ClientDependencies, time: CallTime) {
     this.time = time;
     this.#plan = plan;
     this.#mode = mode;
-    this.#parts = parts;
-    this.#waits = new PartWaits(parts);
+    this.#deps = deps;
+    this.#waits = new BatchWaits(deps);
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
   run(groups: readonly (readonly PlacedMutation[])[]): Promise<void> {
     if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[]);
-    const prewritePart = async (group: readonly PlacedMutation[]): Promise<void> => {
+    const prewriteBatch = async (group: readonly PlacedMutation[]): Promise<void> => {
       await this.#prewrite(group);
       this.time = this.time.renewed();
     };
-    return eachPart(groups, prewritePart, { choose: mostCertain, sizeOf });
+    return eachBatch(groups, prewriteBatch, { choose: mostCertain, sizeOf });
   }
 
   /** The outcome, once `run` has resolved. */
@@ -107,7 +107,7 @@ export class Prewriter {
 
   async #prewrite(group: readonly PlacedMutation[]): Promise<void> {
     const { time } = this;
-    const { requests } = this.#parts;
+    const { requests } = this.#deps;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
     const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context, time);
     const onUnknownOutcome = (): void => {
@@ -162,7 +162,7 @@ export class Prewriter {
       secondaries,
       tryOnePc: mayCommitAtOnce && items.length === mutations.length,
       // A wait until the deadline would leave the outcome unknown.
-      waitMs: commitsAtStart ? Math.floor(Math.min(this.#parts.maxWaitMs, time.waitLeftMs / 2)) : 0,
+      waitMs: commitsAtStart ? Math.floor(Math.min(this.#deps.maxWaitMs, time.waitLeftMs / 2)) : 0,
     });
   }
 

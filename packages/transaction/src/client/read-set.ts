@@ -3,10 +3,10 @@ import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { refusalOf } from './prewriter.ts';
 import { type PlacedKey, placed, without } from './region-requests.ts';
-import { eachPart } from './side-by-side.ts';
+import { eachBatch } from './side-by-side.ts';
 import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
 
@@ -51,10 +51,10 @@ export class ReadSet {
   async validate(
     start: bigint,
     { commit, round }: { readonly commit: bigint; readonly round: number },
-    parts: ClientParts,
+    deps: ClientDependencies,
     time: CallTime,
   ): Promise<void> {
-    const reader = new SnapshotReader(commit, parts);
+    const reader = new SnapshotReader(commit, deps);
     const check = async (error: kvrpcpb.KeyError | undefined, step: CallTime): Promise<boolean> => {
       if (error === undefined) return true;
       const { locked } = error;
@@ -70,7 +70,7 @@ export class ReadSet {
       return false;
     };
     const keys = [...this.#keys.values()].map(placed);
-    const groups = await parts.requests.partByRegion(keys, ({ key }) => key.length, time);
+    const groups = await deps.requests.batchByRegion(keys, ({ key }) => key.length, time);
     const base = { startVersion: start, version: commit };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {
       const step = time.renewed();
@@ -85,7 +85,7 @@ export class ReadSet {
           });
         };
         const request = { name: 'validate reads', method: Transactions.kvValidateReads, build };
-        const { items, response } = await parts.requests.group(open, request, step.options);
+        const { items, response } = await deps.requests.group(open, request, step.options);
         if (await check(response.error, step)) open = without(open, items);
       }
     };
@@ -98,7 +98,7 @@ export class ReadSet {
           return kvrpcpb.ValidateReadsRequest.create({ ...base, context, passLocks: reader.passLocks, ranges });
         };
         const { kvValidateReads } = Transactions;
-        const { requests } = parts;
+        const { requests } = deps;
         const answer = await requests.byClusterKey('validate reads', from, kvValidateReads, build, step.options);
         if (!(await check(answer.response.error, step))) continue;
         if (answer.region.endKey.length === 0) return;
@@ -107,7 +107,7 @@ export class ReadSet {
       }
     };
     const scanned = this.#scans.flatMap((scan) => readRangeOf(scan) ?? []);
-    await Promise.all([eachPart(groups, checkKeys), runBounded(scanned, maxRangesUnderWay, checkRange)]);
+    await Promise.all([eachBatch(groups, checkKeys), runBounded(scanned, maxRangesUnderWay, checkRange)]);
   }
 }
 

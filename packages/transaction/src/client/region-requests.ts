@@ -3,8 +3,8 @@ import type { CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
 import { clusterKeyOf } from '../key-encoding.ts';
+import { Batching } from './batching.ts';
 import type { CallTime } from './call-time.ts';
-import { Parting } from './parting.ts';
 
 /** A request for the regions of some items' keys. */
 export interface GroupRequest<Item, Request, Response> {
@@ -100,13 +100,13 @@ export class RegionRequests {
     );
   }
 
-  /** Sends a request for all items of a part, to several regions in a row if the part's region has split. Answers are not looked at. */
+  /** Sends a request for all items of a batch, to several regions in a row if the batch's region has split. Answers are not looked at. */
   async sendAll<Item extends Placed, Request, Response extends RegionResponse>(
-    part: readonly Item[],
+    batch: readonly Item[],
     request: GroupRequest<Item, Request, Response>,
     options: CallOptions,
   ): Promise<void> {
-    for (let open = part; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
+    for (let open = batch; open.length > 0; ) open = without(open, (await this.group(open, request, options)).items);
   }
 
   /** The context of a request to the leader of an item's region, if the client knows that leader. */
@@ -125,21 +125,21 @@ export class RegionRequests {
     return (await this.#directory.locate(key, signal))?.region;
   }
 
-  /** Parts items by the regions that hold them, so that each part fits into a request. Waits only for regions that are not cached. */
-  partByRegion<Item extends Placed>(
+  /** Groups items by the regions that hold them, so that each batch fits into a request. Waits only for regions that are not cached. */
+  batchByRegion<Item extends Placed>(
     items: readonly Item[],
     sizeOf: (item: Item) => number,
     time?: CallTime,
     maxItems?: number,
   ): Item[][] | Promise<Item[][]> {
-    const parting = new Parting(sizeOf, maxItems);
-    if (this.#partKnown(items, 0, parting) === items.length) return parting.parts;
-    const part = () => this.#partAll(items, new Parting(sizeOf, maxItems));
-    return time?.waitFor('the scheduler to tell the regions', part) ?? part();
+    const batching = new Batching(sizeOf, maxItems);
+    if (this.#batchKnown(items, 0, batching) === items.length) return batching.batches;
+    const batch = () => this.#batchAll(items, new Batching(sizeOf, maxItems));
+    return time?.waitFor('the scheduler to tell the regions', batch) ?? batch();
   }
 
   /** Returns the position of the first item whose region is not cached. */
-  #partKnown<Item extends Placed>(items: readonly Item[], from: number, parting: Parting<Item>): number {
+  #batchKnown<Item extends Placed>(items: readonly Item[], from: number, batching: Batching<Item>): number {
     let known: CachedRegion | undefined;
     for (let at = from; at < items.length; at += 1) {
       const item = items[at] as Item;
@@ -147,17 +147,21 @@ export class RegionRequests {
       if (known === undefined || !isKeyInRegion(clusterKey, known.region))
         known = this.#directory.cache.find(clusterKey);
       if (known === undefined) return at;
-      parting.add(item, known.region.id);
+      batching.add(item, known.region.id);
     }
     return items.length;
   }
 
-  async #partAll<Item extends Placed>(items: readonly Item[], parting: Parting<Item>): Promise<Item[][]> {
-    for (let at = this.#partKnown(items, 0, parting); at < items.length; at = this.#partKnown(items, at + 1, parting)) {
+  async #batchAll<Item extends Placed>(items: readonly Item[], batching: Batching<Item>): Promise<Item[][]> {
+    for (
+      let at = this.#batchKnown(items, 0, batching);
+      at < items.length;
+      at = this.#batchKnown(items, at + 1, batching)
+    ) {
       const item = items[at] as Item;
-      parting.add(item, (await this.#directory.locate(item.clusterKey, neverAborted))?.region.id ?? 0);
+      batching.add(item, (await this.#directory.locate(item.clusterKey, neverAborted))?.region.id ?? 0);
     }
-    return parting.parts;
+    return batching.batches;
   }
 }
 

@@ -1,7 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import type { Admission, Contention } from './contention.ts';
 import { type GroupAnswer, type Placed, without } from './region-requests.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
@@ -26,7 +26,7 @@ export const maxReservedKeys = 64;
  */
 export class Reservation {
   readonly #contention: Contention;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   /** The keys that are reserved, and the reservation's name. */
   #held: readonly WrittenKey[] = [];
   #start = 0n;
@@ -37,9 +37,9 @@ export class Reservation {
   #isWaitingForRun = false;
   #isCounted = false;
 
-  constructor(contention: Contention, parts: ClientParts) {
+  constructor(contention: Contention, deps: ClientDependencies) {
     this.#contention = contention;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Whether the client's transactions reserve their keys at present. */
@@ -85,7 +85,7 @@ export class Reservation {
     this.#endUnreserved?.();
     this.#endUnreserved = undefined;
     if (this.#held.length === 0) return;
-    const { config, requests } = this.#parts;
+    const { config, requests } = this.#deps;
     const startVersion = this.#start;
     const build = (items: Group, context: kvrpcpb.Context) =>
       kvrpcpb.ReserveKeysRequest.create({ context, keys: keysOf(items), startVersion, releases: true });
@@ -102,7 +102,7 @@ export class Reservation {
 
   /** A failure of a request leaves the rest to the prewrite. */
   async #reserve(all: Group, groups: Groups, start: bigint, time: CallTime): Promise<TransactionError | undefined> {
-    const { maxWaitMs } = this.#parts;
+    const { maxWaitMs } = this.#deps;
     const waitMs = (): number => Math.floor(Math.min(maxWaitMs, time.waitLeftMs / 2));
     if (waitMs() === 0) return undefined;
     const admission = this.#contention.admit(keysOf(all));
@@ -143,7 +143,7 @@ export class Reservation {
   }
 
   #inOrderOfStores(groups: Groups): Groups {
-    const storeOf = ([first]: Group) => this.#parts.requests.leaderOf(first as WrittenKey)?.peer?.storeId ?? 0;
+    const storeOf = ([first]: Group) => this.#deps.requests.leaderOf(first as WrittenKey)?.peer?.storeId ?? 0;
     const placed = groups.map((group) => ({ group, storeId: storeOf(group) }));
     return placed.sort((one, other) => one.storeId - other.storeId).map(({ group }) => group);
   }
@@ -154,7 +154,7 @@ export class Reservation {
     waitMs: number,
     time: CallTime,
   ): Promise<GroupAnswer<WrittenKey, kvrpcpb.ReserveKeysResponse>> {
-    const { requests } = this.#parts;
+    const { requests } = this.#deps;
     let asked: WrittenKey[] = [];
     const build = (items: Group, context: kvrpcpb.Context): kvrpcpb.ReserveKeysRequest => {
       const further: kvrpcpb.RegionKeys[] = [];

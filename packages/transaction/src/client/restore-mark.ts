@@ -1,13 +1,13 @@
 import { restoreMarkKey } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 
 /** Whether a backup is being restored into the cluster. Until that has ended, a key may have only some of its records. */
-export async function isRestoring(parts: ClientParts, signal?: AbortSignal): Promise<boolean> {
+export async function isRestoring(deps: ClientDependencies, signal?: AbortSignal): Promise<boolean> {
   const build = (context: kvrpcpb.Context) =>
     kvrpcpb.RawGetRequest.create({ context, key: restoreMarkKey, cf: 'default' });
-  const { options } = new CallTime(parts, { signal });
-  const { response } = await parts.requests.byClusterKey('get', restoreMarkKey, tinykvpb.TinyKv.rawGet, build, options);
+  const { options } = new CallTime(deps, { signal });
+  const { response } = await deps.requests.byClusterKey('get', restoreMarkKey, tinykvpb.TinyKv.rawGet, build, options);
   return !response.notFound;
 }

@@ -1,6 +1,6 @@
 import { retryPauseMs } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import type { RetryTicket } from './retry-queue.ts';
 
 /** A run of a closure that has met a conflict or a deadlock. */
@@ -18,13 +18,13 @@ export class Retries {
   /** The keys that the next run locks before it reads. */
   keysAhead: readonly Uint8Array[] = [];
   readonly #ticket: RetryTicket;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #time: CallTime;
   readonly #mayLockAhead: boolean;
 
-  constructor(ticket: RetryTicket, parts: ClientParts, time: CallTime, mayLockAhead: boolean) {
+  constructor(ticket: RetryTicket, deps: ClientDependencies, time: CallTime, mayLockAhead: boolean) {
     this.#ticket = ticket;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#time = time;
     this.#mayLockAhead = mayLockAhead;
   }
@@ -36,7 +36,7 @@ export class Retries {
    */
   async after({ attempt, hasRead, ownKeys }: LostRun): Promise<void> {
     const keys = ownKeys.length <= maxContendedKeys ? ownKeys : [];
-    if (this.#mayLockAhead && attempt >= this.#parts.config.lockAheadAfter) this.keysAhead = keys;
+    if (this.#mayLockAhead && attempt >= this.#deps.config.lockAheadAfter) this.keysAhead = keys;
     if (attempt > 1) await this.#backOff(attempt - 1);
     // Without reads, the second run is too short to be likely to meet another writer.
     if (attempt > 1 || hasRead)
@@ -50,7 +50,7 @@ export class Retries {
 
   /** Waits longer each time and with jitter, so that transactions of different clients do not collide again. */
   async #backOff(count: number): Promise<void> {
-    const { config, runtime } = this.#parts;
+    const { config, runtime } = this.#deps;
     const { options, remainingMs } = this.#time;
     const delayMs = Math.min(remainingMs, retryPauseMs(count, config, runtime.random));
     await runtime.timers.sleep(delayMs, options.signal).catch(() => {});

@@ -1,7 +1,7 @@
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { nextTurn, type Timers } from '@flotilla/runtime';
 import { type PlacedKey, type RegionRequests, without } from './region-requests.ts';
-import { eachPart } from './side-by-side.ts';
+import { eachBatch } from './side-by-side.ts';
 
 /** A key that is still locked although its transaction is committed. */
 export interface CommittedKey extends PlacedKey {
@@ -41,18 +41,18 @@ export class SecondaryCommits {
   }
 
   async #send(keys: readonly CommittedKey[]): Promise<void> {
-    const parts = await this.#requests.partByRegion(keys, ({ key }) => key.length);
-    await eachPart(parts, (part) => this.#sendPart(part));
+    const batches = await this.#requests.batchByRegion(keys, ({ key }) => key.length);
+    await eachBatch(batches, (batch) => this.#sendBatch(batch));
   }
 
-  async #sendPart(part: readonly CommittedKey[]): Promise<void> {
-    for (let open = part; open.length > 0; ) {
+  async #sendBatch(batch: readonly CommittedKey[]): Promise<void> {
+    for (let open = batch; open.length > 0; ) {
       const { items, response } = await this.#requests.group(open, request, { timeoutMs: this.#timeoutMs });
       open = without(open, items);
       if (response.error === undefined || isOfOneTransaction(items)) continue;
       // A store of an earlier version takes one transaction in a request.
       const starts = [...new Set(items.map(({ start }) => start))];
-      await Promise.all(starts.map((start) => this.#sendPart(items.filter((item) => item.start === start))));
+      await Promise.all(starts.map((start) => this.#sendBatch(items.filter((item) => item.start === start))));
     }
   }
 }

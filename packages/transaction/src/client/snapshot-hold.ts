@@ -9,7 +9,7 @@ import {
 } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { physicalOf } from '../timestamp.ts';
-import type { ClientParts, Reader } from './client-parts.ts';
+import type { ClientDependencies, Reader } from './client-dependencies.ts';
 
 /**
  * The record of a client that keeps old versions from being collected: until when the client lives, and the oldest snapshot that it
@@ -34,17 +34,17 @@ const { TinyKv } = tinykvpb;
  * there are any. Short ones need none: versions live longer than they do.
  */
 export class SnapshotHold {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #key: Uint8Array;
   readonly #live = new TransientMap<Reader, Reader>();
   #timer: TimerHandle | undefined;
   #isHeld = false;
   #isClosed = false;
 
-  constructor(parts: ClientParts) {
-    this.#parts = parts;
+  constructor(deps: ClientDependencies) {
+    this.#deps = deps;
     const id = Buffer.allocUnsafe(8);
-    for (let index = 0; index < 8; index += 1) id[index] = parts.runtime.random.integer(0, 256);
+    for (let index = 0; index < 8; index += 1) id[index] = deps.runtime.random.integer(0, 256);
     this.#key = Buffer.concat([holdPrefix, id]);
   }
 
@@ -52,7 +52,7 @@ export class SnapshotHold {
   follow(transaction: Reader): void {
     if (this.#isClosed) return;
     this.#live.set(transaction, transaction);
-    const { config, inBackground, runtime } = this.#parts;
+    const { config, inBackground, runtime } = this.#deps;
     this.#timer ??= runtime.timers.every(config.holdAfterMs / 2, () => inBackground(() => this.#renew()));
     this.#timer.keepAlive?.(false);
   }
@@ -64,7 +64,7 @@ export class SnapshotHold {
 
   /** Follows a snapshot that has no end, for as long as it is used from time to time. The caller tells of each use. */
   followUse(version: bigint): () => void {
-    const { config, runtime } = this.#parts;
+    const { config, runtime } = this.#deps;
     const beganMs = runtime.clock.monotonicMs();
     let usedMs = beganMs;
     const view = {
@@ -95,7 +95,7 @@ export class SnapshotHold {
   }
 
   async #renew(): Promise<void> {
-    const { config, timestamps } = this.#parts;
+    const { config, timestamps } = this.#deps;
     let oldest: bigint | undefined;
     for (const one of this.#live.values()) {
       const version = one.snapshotVersion;
@@ -112,18 +112,18 @@ export class SnapshotHold {
     value.writeBigUInt64BE(BigInt(oldest === undefined ? 0 : now + Math.max(holdLifeMs, config.holdAfterMs)), 8);
     const key = this.#key;
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawPutRequest.create({ context, key, value });
-    await this.#parts.requests.byClusterKey('hold', key, TinyKv.rawPut, build, {});
+    await this.#deps.requests.byClusterKey('hold', key, TinyKv.rawPut, build, {});
   }
 }
 
 /** The holds of all clients, those of dead ones among them. */
-export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
+export async function readHolds(deps: ClientDependencies): Promise<readonly Hold[]> {
   const holds: Hold[] = [];
   const limit = 1_024;
   for (let startKey: Uint8Array = holdPrefix; ; ) {
     const from = startKey;
     const build = (context: kvrpcpb.Context) => kvrpcpb.RawScanRequest.create({ context, startKey: from, limit });
-    const { response } = await parts.requests.byClusterKey('holds', from, TinyKv.rawScan, build, {});
+    const { response } = await deps.requests.byClusterKey('holds', from, TinyKv.rawScan, build, {});
     const ours = response.kvs.filter(({ key }) => compareKeys(key, holdEnd) < 0);
     for (const { key, value } of ours.filter(isSnapshotHold)) holds.push({ key, ...readSnapshotHold(value) });
     const last = ours.at(-1)?.key;
@@ -133,7 +133,7 @@ export async function readHolds(parts: ClientParts): Promise<readonly Hold[]> {
 }
 
 /** Removes the hold of a client that has gone. */
-export async function removeHold({ key }: Hold, parts: ClientParts): Promise<void> {
+export async function removeHold({ key }: Hold, deps: ClientDependencies): Promise<void> {
   const build = (context: kvrpcpb.Context) => kvrpcpb.RawDeleteRequest.create({ context, key });
-  await parts.requests.byClusterKey('hold', key, TinyKv.rawDelete, build, {});
+  await deps.requests.byClusterKey('hold', key, TinyKv.rawDelete, build, {});
 }

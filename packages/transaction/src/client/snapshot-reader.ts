@@ -3,7 +3,7 @@ import { compareKeys, isReservedKey, isReservedRange, keyBefore, successorOf } f
 import { nextTurn } from '@flotilla/runtime';
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -55,12 +55,12 @@ const defaultScanAheadAfterPairs = 1_024;
  */
 export class SnapshotReader {
   readonly version: bigint;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #passLocks = new Set<bigint>();
 
-  constructor(version: bigint, parts: ClientParts) {
+  constructor(version: bigint, deps: ClientDependencies) {
     this.version = version;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** The value of a key; `undefined` when there is none. */
@@ -70,14 +70,14 @@ export class SnapshotReader {
 
   /** As `get`, with the timestamps of an entry. */
   async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
-    if (isReservedKey(key)) await this.#parts.requireCollections(time);
+    if (isReservedKey(key)) await this.#deps.requireCollections(time);
     let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...(passed ?? [])] });
     };
     try {
       while (true) {
-        const answer = await this.#parts.requests.single('get', key, TinyKv.kvGet, build, time.options);
+        const answer = await this.#deps.requests.single('get', key, TinyKv.kvGet, build, time.options);
         const { commitTs, error, notFound, startTs, value } = answer;
         if (error === undefined) return notFound ? undefined : { key, value, commitTs, startTs };
         passed ??= new Set();
@@ -94,13 +94,13 @@ export class SnapshotReader {
    */
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    if (isOfCollections) await this.#parts.requireCollections(timeOfPage());
+    if (isOfCollections) await this.#deps.requireCollections(timeOfPage());
     let start = clusterKeyOf(range.start);
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);
-    let limit = Math.min(firstPairs, this.#parts.config.scanPagePairs);
+    let limit = Math.min(firstPairs, this.#deps.config.scanPagePairs);
     const passed = new Set<bigint>();
-    const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#parts.config;
+    const { scanAheadAfterPairs = defaultScanAheadAfterPairs, scanPagePairs } = this.#deps.config;
     let taken = 0;
     let ahead: Promise<ScanAnswer | undefined> | undefined;
     while (compareKeys(start, end) < 0) {
@@ -118,8 +118,8 @@ export class SnapshotReader {
         // A failure is left to the request that is sent when the caller wants the page.
         ahead = this.#askForPage({ range, start, end, limit, passed }, time).catch(() => undefined);
         // The caller's loop will not let the event loop turn, and the request needs two turns to reach a socket or LevelDB.
-        await nextTurn(this.#parts.runtime.timers);
-        await nextTurn(this.#parts.runtime.timers);
+        await nextTurn(this.#deps.runtime.timers);
+        await nextTurn(this.#deps.runtime.timers);
       }
       yield pairs;
       taken += pairs.length;
@@ -143,7 +143,7 @@ export class SnapshotReader {
     }
     const locks = errors.flatMap(({ locked }) => locked ?? []);
     await Promise.all(
-      byTransaction(locks).map((own) => asLockWait(own[0], this.#parts, time, this.#pass(own, time, passed))),
+      byTransaction(locks).map((own) => asLockWait(own[0], this.#deps, time, this.#pass(own, time, passed))),
     );
   }
 
@@ -154,13 +154,13 @@ export class SnapshotReader {
 
   async #pass(locks: Locks, time: CallTime, passed: Set<bigint>): Promise<void> {
     const [lock] = locks;
-    const { inBackground, resolver } = this.#parts;
+    const { inBackground, resolver } = this.#deps;
     const { lockVersion: other } = lock;
     const fate = await resolver.fateOf(lock, this.version, time);
     if (fate.type === 'alive') {
       if (fate.mayPass) passed.add(other);
-      else if (time.waitLeftMs > 0) await awaitUnlock(lock, this.#parts, time);
-      else throw lockTimeout(lock, this.#parts, time);
+      else if (time.waitLeftMs > 0) await awaitUnlock(lock, this.#deps, time);
+      else throw lockTimeout(lock, this.#deps, time);
       return;
     }
     if (fate.type === 'committed' && fate.commit <= this.version) {
@@ -168,7 +168,7 @@ export class SnapshotReader {
       return;
     }
     passed.add(other);
-    inBackground(() => resolver.resolve(locks, fate, new CallTime(this.#parts)));
+    inBackground(() => resolver.resolve(locks, fate, new CallTime(this.#deps)));
   }
 
   /** `last` is the last key that the store has passed, unless it has reached the end of the range or of its region. */
@@ -223,7 +223,7 @@ export class SnapshotReader {
       });
     };
     for (let routed = reverse ? keyBefore(end) : start; ; ) {
-      const answer = await this.#parts.requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options);
+      const answer = await this.#deps.requests.byClusterKey('scan', routed, TinyKv.kvScan, build, time.options);
       routed = answer.region.endKey;
       if (!reverse || routed.length === 0 || compareKeys(routed, end) >= 0) return answer;
     }

@@ -4,7 +4,7 @@ import { assert, optionCheck } from '@flotilla/runtime';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientParts, KeptGenerations } from './client-parts.ts';
+import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
@@ -92,7 +92,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly attempt: number;
   /** Set once the transaction is committed. */
   committed: { readonly commit: bigint; readonly start: bigint } | undefined;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #codec: DataCodec<Data>;
   readonly #options: BeginOptions;
   readonly #writes: WriteBuffer;
@@ -131,7 +131,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   readonly #reservation: Reservation | undefined;
   #state: State = { type: 'active' };
 
-  constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, parts: ClientParts) {
+  constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
     this.attempt = begin.attempt;
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
@@ -141,8 +141,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#startMs = begin.startMs;
     this.#options = options;
     this.#codec = codec;
-    this.#parts = parts;
-    this.#writes = new WriteBuffer(parts.config);
+    this.#deps = deps;
+    this.#writes = new WriteBuffer(deps.config);
     this.#reads = options.isolation === 'serializable' ? new ReadSet() : undefined;
     this.#checked = this.#reads;
   }
@@ -222,12 +222,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const isFirst = this.#calls === 0;
     this.#use();
     this.#refuseFixed();
-    checkKeySize(key, this.#parts.config);
+    checkKeySize(key, this.#deps.config);
     checkMs('waitMs', waitMs);
     const time = this.#time(waitMs);
     let value: Uint8Array | undefined;
     const lockEntry = async () => {
-      await this.#parts.requireCollections(time);
+      await this.#deps.requireCollections(time);
       await this.#pendingWrites;
       return this.#lock(key, isFirst, time);
     };
@@ -253,9 +253,9 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#primary = keys[0] as Uint8Array;
     const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
     const time = this.#time();
-    await this.#guard(() => lockAhead(keys, locker, this.#parts, time), time);
+    await this.#guard(() => lockAhead(keys, locker, this.#deps, time), time);
     this.#keepAlive(this.#primary);
-    this.#version = await this.#guard(() => time.renewed().timestamp(this.#parts.timestamps), time);
+    this.#version = await this.#guard(() => time.renewed().timestamp(this.#deps.timestamps), time);
     this.#reader = undefined;
   }
 
@@ -271,7 +271,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       return;
     }
     if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
-    const commitsAtStart = this.#call !== undefined && this.#parts.timestamps.isJustGiven(this.#start);
+    const commitsAtStart = this.#call !== undefined && this.#deps.timestamps.isJustGiven(this.#start);
     this.#state = { type: 'committing' };
     const isSecondTry = this.#isFixed;
     const mayHaveLocks = isSecondTry || this.#locked.size > 0;
@@ -286,7 +286,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       reads === undefined && this.#lateRounds === 0
         ? undefined
         : async (commit: bigint, round: number, step: CallTime) =>
-            reads?.validate(start, { commit, round }, this.#parts, step);
+            reads?.validate(start, { commit, round }, this.#deps, step);
     const plan = {
       start,
       primary,
@@ -299,7 +299,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       keepAlive: () => this.#keepAlive(primary),
       ttlMs: () => this.#ttlMs(),
     };
-    const committer = new Committer(plan, this.#parts, validate);
+    const committer = new Committer(plan, this.#deps, validate);
     try {
       await committer.run(time);
       this.committed = { commit: committer.committedAt, start };
@@ -317,7 +317,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       this.#end({ type: 'failed', error });
       // Others need not wait for the rollback by hand. What may be committed is left alone.
       if (error.code === 'outcomeUnknown' || committer.leftByConflict === 'nothing') this.#isUndone = true;
-      else this.#parts.inBackground(() => this.#undo(committer.leftByConflict === 'locks'));
+      else this.#deps.inBackground(() => this.#undo(committer.leftByConflict === 'locks'));
       throw error;
     }
   }
@@ -332,7 +332,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     }
     if (type !== 'failed') this.#end({ type: 'rolledBack' });
     await this.#undo(false).catch((error: unknown) => {
-      this.#parts.runtime.logger.debug('locks of a transaction are left to their ttl', { error });
+      this.#deps.runtime.logger.debug('locks of a transaction are left to their ttl', { error });
     });
   }
 
@@ -357,8 +357,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   get #view(): ViewReader<Data> {
-    this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#parts), this.#codec, {
-      config: this.#parts.config,
+    this.#reader ??= new ViewReader(new SnapshotReader(this.#version, this.#deps), this.#codec, {
+      config: this.#deps.config,
       time: () => this.#time(),
       writes: this.#writes,
       reads: this.#reads,
@@ -376,7 +376,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #checkActive(): void {
     if (this.#state.type === 'failed') throw this.#state.error;
     if (this.#state.type === 'active') {
-      if (this.#parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
+      if (this.#deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
       return;
     }
     const what = this.#state.type === 'committing' ? 'is being committed' : 'has ended';
@@ -410,11 +410,11 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         this.#lastSteps?.delete(step);
       }
       await this.#pendingWrites;
-      await this.#parts.requireCollections(time);
+      await this.#deps.requireCollections(time);
       for (const fence of this.#isFixed ? [] : this.#fences) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
-        const version = this.#writes.size === 0 ? await time.timestamp(this.#parts.timestamps) : this.#version;
-        const raised = raisedFence(fence, await new SnapshotReader(version, this.#parts).get(fence.key, time));
+        const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;
+        const raised = raisedFence(fence, await new SnapshotReader(version, this.#deps).get(fence.key, time));
         if (raised !== undefined) this.#writes.set(fence.key, raised);
         // The holder's transactions only read the fence, so that they do not conflict with each other.
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
@@ -431,7 +431,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** No write is taken meanwhile, since it would have no rows. */
   #addRows(time: CallTime): Promise<void> | undefined {
     const state = this.#state;
-    const adding = this.#parts.indexes.addRows(this.#writes, this.#version, time);
+    const adding = this.#deps.indexes.addRows(this.#writes, this.#version, time);
     if (adding === undefined) return undefined;
     this.#state = { type: 'committing' };
     return adding
@@ -446,7 +446,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** The error with which a commit ends; `undefined` if it has met indexes that it did not know, and now has their rows. */
   async #failureOfCommit(cause: unknown, time: CallTime): Promise<TransactionError | undefined> {
     try {
-      if (!(await this.#parts.indexes.learnFrom(cause, time))) return toTransactionError(cause);
+      if (!(await this.#deps.indexes.learnFrom(cause, time))) return toTransactionError(cause);
       // A new run leaves no rows of a dropped index behind.
       if ((this.#generations !== undefined && this.#isRepeatable) || this.#lateRounds === maxLateRounds) {
         return new TransactionError('conflict', 'the indexes of a collection have changed');
@@ -481,7 +481,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #fail(error: TransactionError): TransactionError {
     if (this.#state.type === 'active') {
       this.#state = { type: 'failed', error };
-      this.#parts.onEnd(this);
+      this.#deps.onEnd(this);
     }
     return error;
   }
@@ -489,7 +489,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** The time of a call that begins now. A time that was given to the closure holds for all its calls together. */
   #time(waitMs?: number): CallTime {
     const call = this.#call;
-    if (call?.isGiven !== true) return new CallTime(this.#parts, this.#options, waitMs);
+    if (call?.isGiven !== true) return new CallTime(this.#deps, this.#options, waitMs);
     return waitMs === undefined ? call : call.waitingFor(waitMs);
   }
 
@@ -518,7 +518,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     time: CallTime,
     onUnknownOutcome: () => void,
   ): Promise<Uint8Array | undefined> {
-    const { inBackground, requests } = this.#parts;
+    const { inBackground, requests } = this.#deps;
     const { kvPessimisticLock } = flotillapb.Transactions;
     while (true) {
       if (isFirst) await this.#beginAnew(time);
@@ -541,7 +541,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
           // The transaction has ended meanwhile, without knowing of this lock.
           inBackground(() =>
-            undo({ start, primary: key, keys: [key], isPrewritten: false, hasConflict: false }, this.#parts),
+            undo({ start, primary: key, keys: [key], isPrewritten: false, hasConflict: false }, this.#deps),
           );
         }
         this.#checkActive();
@@ -555,14 +555,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo([error.locked], { start, primary: this.#primary }, this.#parts, time);
+      await yieldTo([error.locked], { start, primary: this.#primary }, this.#deps, time);
     }
   }
 
   /** Moves the start to now, unless another call has begun to read the snapshot, or to commit. */
   async #beginAnew(time: CallTime): Promise<void> {
-    const startMs = this.#parts.runtime.clock.monotonicMs();
-    const start = await time.timestamp(this.#parts.timestamps);
+    const startMs = this.#deps.runtime.clock.monotonicMs();
+    const start = await time.timestamp(this.#deps.timestamps);
     if (this.hasRead || this.#isFixed) return;
     this.#startMs = startMs;
     this.#start = start;
@@ -571,18 +571,18 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** Counts from the start timestamp, as locks do. */
   #ttlMs(): number {
-    const { config, runtime } = this.#parts;
+    const { config, runtime } = this.#deps;
     return Math.ceil(runtime.clock.monotonicMs() - this.#startMs) + config.lockTtlMs;
   }
 
   #keepAlive(primary: Uint8Array): void {
-    this.#heartBeat ??= new HeartBeat(this.#start, primary, this.#parts, () => this.#ttlMs());
+    this.#heartBeat ??= new HeartBeat(this.#start, primary, this.#deps, () => this.#ttlMs());
   }
 
   #end(state: State): void {
     this.#state = state;
     this.#heartBeat?.stop();
-    this.#parts.onEnd(this);
+    this.#deps.onEnd(this);
   }
 
   /** In the order of their keys, so that the smallest is the primary where none is locked. */
@@ -616,6 +616,6 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     this.#isUndone = true;
     const isPrewritten = this.#isFixed;
     const keys = isPrewritten ? this.#mutations().map(({ mutation }) => mutation.key) : [...this.#locked.values()];
-    await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#parts);
+    await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
   }
 }

@@ -1,9 +1,9 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '../timestamp.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { type PlacedKey, placed } from './region-requests.ts';
-import { eachPart } from './side-by-side.ts';
+import { eachBatch } from './side-by-side.ts';
 
 /** A transaction that is being rolled back. */
 export interface GivenUp {
@@ -24,16 +24,16 @@ export interface GivenUp {
  */
 export async function undo(
   { hasConflict, isPrewritten, keys, primary, start }: GivenUp,
-  parts: ClientParts,
+  deps: ClientDependencies,
 ): Promise<void> {
-  const { config, requests, resolver } = parts;
+  const { config, requests, resolver } = deps;
   const options = { timeoutMs: config.requestTimeoutMs };
   if (isPrewritten && !hasConflict) {
-    const fate = await resolver.finish(start, primary, new CallTime(parts, options));
+    const fate = await resolver.finish(start, primary, new CallTime(deps, options));
     if (fate.type !== 'rolledBack') return;
   }
   const items: readonly PlacedKey[] = keys.map((key) => placed({ key }));
-  const groups = await requests.partByRegion(items, ({ key }) => key.length);
+  const groups = await requests.batchByRegion(items, ({ key }) => key.length);
   const keysOf = (some: readonly PlacedKey[]) => some.map(({ key }) => key);
   const rollBack = {
     name: 'roll back',
@@ -53,7 +53,7 @@ export async function undo(
         keys: keysOf(some),
       }),
   };
-  await eachPart(groups, (group) =>
+  await eachBatch(groups, (group) =>
     isPrewritten ? requests.sendAll(group, rollBack, options) : requests.sendAll(group, unlock, options),
   );
 }

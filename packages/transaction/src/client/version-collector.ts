@@ -4,7 +4,7 @@ import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-clie
 import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
 import { physicalOf, timestampOf } from '../timestamp.ts';
 import { CallTime } from './call-time.ts';
-import type { ClientParts } from './client-parts.ts';
+import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { isRestoring } from './restore-mark.ts';
 import { readHolds, removeHold } from './snapshot-hold.ts';
@@ -29,28 +29,28 @@ export type Collection = GarbageCollectionResult;
  * in all regions, and only then each region collects. The fate of a lock is recorded at its primary key, which may lie in any region.
  */
 export async function collectVersions(
-  parts: ClientParts,
+  deps: ClientDependencies,
   schedulerClient: Pick<SchedulerClient, 'updateGcSafePoint'>,
   lifetimeMs: number,
   signal?: AbortSignal,
 ): Promise<GarbageCollectionResult> {
-  const now = await new CallTime(parts, { signal }).timestamp(parts.timestamps);
+  const now = await new CallTime(deps, { signal }).timestamp(deps.timestamps);
   const nowMs = physicalOf(now);
   let safeMs = Math.max(0, nowMs - lifetimeMs);
-  for (const hold of await readHolds(parts)) {
+  for (const hold of await readHolds(deps)) {
     // A client renews its hold for a minute at a time. One that claims to last for hours would never go.
-    if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, parts);
+    if (hold.untilMs < nowMs || hold.untilMs > nowMs + maxHeldMs) await removeHold(hold, deps);
     // What began at the safe point itself could still read, but no longer write.
     else safeMs = Math.min(safeMs, Math.max(physicalOf(hold.oldest) - 1, nowMs - maxHeldMs));
   }
   const safePoint = timestampOf(await timestampCallsOf(schedulerClient).updateGcSafePoint(safeMs, signal), 0);
   // A deletion would be collected before the puts that it hides are there, and a lock undone before its primary key is.
-  if (await isRestoring(parts, signal)) return { safePoint, skippedRegions: 0 };
+  if (await isRestoring(deps, signal)) return { safePoint, skippedRegions: 0 };
   const unclean: Uint8Array[] = [];
   let skippedRegions = 0;
   let upTo = safePoint;
   for (let start = transactionKeyStart; start.length > 0 && compareKeys(start, transactionKeyEnd) < 0; ) {
-    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, parts, signal);
+    const { isClean, live, region } = await endOldLocks(start, { safePoint, nowMs }, deps, signal);
     if (!isClean) unclean.push(start);
     if (live.length > 0) skippedRegions += 1;
     for (const began of live) if (began <= upTo) upTo = began - 1n;
@@ -58,7 +58,7 @@ export async function collectVersions(
   }
   const build = (context: kvrpcpb.Context) => kvrpcpb.GcRequest.create({ context, safePoint: upTo });
   for (const start of unclean) {
-    await parts.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
+    await deps.requests.byClusterKey('gc', start, Transactions.kvGc, build, { signal, timeoutMs: maxHeldMs });
   }
   return { safePoint, skippedRegions };
 }
@@ -67,7 +67,7 @@ export async function collectVersions(
 async function endOldLocks(
   start: Uint8Array,
   { nowMs, safePoint: maxVersion }: { readonly safePoint: bigint; readonly nowMs: number },
-  parts: ClientParts,
+  deps: ClientDependencies,
   signal: AbortSignal | undefined,
 ): Promise<{ readonly isClean: boolean; readonly live: readonly bigint[]; readonly region: metapb.Region }> {
   const live: bigint[] = [];
@@ -77,9 +77,9 @@ async function endOldLocks(
       return kvrpcpb.ScanLocksRequest.create({ context, startKey, maxVersion, limit: locksPerRequest });
     };
     const { kvScanLocks } = Transactions;
-    const { region, response } = await parts.requests.byClusterKey('locks', from, kvScanLocks, build, { signal });
+    const { region, response } = await deps.requests.byClusterKey('locks', from, kvScanLocks, build, { signal });
     for (const locks of byTransaction(response.locks)) {
-      if (await staysAlive(locks, nowMs, parts, new CallTime(parts, { signal }))) live.push(locks[0].lockVersion);
+      if (await staysAlive(locks, nowMs, deps, new CallTime(deps, { signal }))) live.push(locks[0].lockVersion);
     }
     const last = response.locks.at(-1);
     if (last === undefined || response.locks.length < locksPerRequest)
@@ -89,7 +89,12 @@ async function endOldLocks(
 }
 
 /** Ends a transaction's locks, unless it is alive. A lock that cannot be asked about stays, and holds nothing back. */
-async function staysAlive(locks: Locks, nowMs: number, { resolver }: ClientParts, time: CallTime): Promise<boolean> {
+async function staysAlive(
+  locks: Locks,
+  nowMs: number,
+  { resolver }: ClientDependencies,
+  time: CallTime,
+): Promise<boolean> {
   const [{ lockVersion, primaryLock }] = locks;
   const isOverdue = physicalOf(lockVersion) < nowMs - maxHeldMs;
   try {

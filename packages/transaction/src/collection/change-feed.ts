@@ -1,6 +1,6 @@
 import type { StoreChannels } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import { physicalOf } from '../timestamp.ts';
@@ -23,17 +23,17 @@ interface UnderWay {
 /** The changes of one range, for all its watchers in a client. The leaders push them; a watcher that is behind reads them. */
 export class ChangeFeed {
   watchers = 0;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #range: StoredRange;
   readonly #pushed: PushedRange;
   readonly #closing = new AbortController();
   readonly #underWay = new Set<UnderWay>();
   #kept: ChangeBatch[] = [];
 
-  constructor(parts: ClientParts, range: StoredRange, streams: FeedStreams) {
-    this.#parts = parts;
+  constructor(deps: ClientDependencies, range: StoredRange, streams: FeedStreams) {
+    this.#deps = deps;
     this.#range = range;
-    this.#pushed = new PushedRange(parts, range, streams, (batch) => this.#keep(batch));
+    this.#pushed = new PushedRange(deps, range, streams, (batch) => this.#keep(batch));
   }
 
   /** Resolves when the leaders of the range have accepted the watch. `watcher` aborts when the watch ends. */
@@ -50,11 +50,11 @@ export class ChangeFeed {
   async read(after: bigint): Promise<ChangeBatch> {
     const { signal } = this.#closing;
     signal.throwIfAborted();
-    const reader = new SnapshotReader(await this.#parts.timestamps.next(), this.#parts);
-    if (after < (await this.#parts.historyStart())) {
+    const reader = new SnapshotReader(await this.#deps.timestamps.next(), this.#deps);
+    if (after < (await this.#deps.historyStart())) {
       throw new TransactionError('snapshotExpired', 'the history of changes is gone');
     }
-    return new ChangeRound(this.#parts, this.#range, after, reader, signal).run();
+    return new ChangeRound(this.#deps, this.#range, after, reader, signal).run();
   }
 
   /** A batch that reaches beyond `position`; it may begin earlier. Waits while the range has no changes. */
@@ -109,21 +109,21 @@ export class ChangeFeed {
 export class ChangeFeeds {
   /** Aborts when the client closes. */
   readonly closed: AbortSignal;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #closing = new AbortController();
   readonly #streams: FeedStreams;
   readonly #feeds = new Map<string, ChangeFeed>();
 
-  constructor(parts: ClientParts, channels: StoreChannels) {
-    this.#parts = parts;
-    this.#streams = new FeedStreams(channels, parts.runtime.timers);
+  constructor(deps: ClientDependencies, channels: StoreChannels) {
+    this.#deps = deps;
+    this.#streams = new FeedStreams(channels, deps.runtime.timers);
     this.closed = this.#closing.signal;
   }
 
   /** The feed of a range, and the function by which the watcher leaves it. */
   join(range: StoredRange): { readonly feed: ChangeFeed; readonly leave: () => void } {
     const name = `${range.start.length} ${keyText(range.start)}${keyText(range.end)}`;
-    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#parts, range, this.#streams);
+    const feed = this.#feeds.get(name) ?? new ChangeFeed(this.#deps, range, this.#streams);
     this.#feeds.set(name, feed);
     feed.watchers += 1;
     const leave = (): void => {

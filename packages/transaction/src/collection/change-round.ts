@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import type { SnapshotReader } from '../client/snapshot-reader.ts';
 import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import type { StoredRange } from './collection-shape.ts';
@@ -44,7 +44,7 @@ const regionsAtOnce = 16;
  * splits, merges, moves and elections can neither lose nor repeat a change.
  */
 export class ChangeRound {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #range: StoredRange;
   readonly #after: bigint;
   readonly #reader: SnapshotReader;
@@ -55,8 +55,14 @@ export class ChangeRound {
   #maxBytes = maxRoundBytes;
 
   /** The round reaches up to the reader's version. */
-  constructor(parts: ClientParts, range: StoredRange, after: bigint, reader: SnapshotReader, signal: AbortSignal) {
-    this.#parts = parts;
+  constructor(
+    deps: ClientDependencies,
+    range: StoredRange,
+    after: bigint,
+    reader: SnapshotReader,
+    signal: AbortSignal,
+  ) {
+    this.#deps = deps;
     this.#range = range;
     this.#after = after;
     this.#reader = reader;
@@ -66,17 +72,17 @@ export class ChangeRound {
 
   /** @throws {TransactionError} with code `snapshotExpired` if the history is gone; or what a request failed of. */
   async run(): Promise<ChangeBatch> {
-    await runBounded(await tilesOf(this.#parts, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
+    await runBounded(await tilesOf(this.#deps, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
     this.#keepUpTo(this.#upTo);
     // A region that has merged meanwhile may have answered for two tiles.
     return batchOf(this.#changes, this.#after, this.#upTo, this.#upTo === this.#reader.version);
   }
 
   async #read(tile: Tile): Promise<void> {
-    const { requests } = this.#parts;
+    const { requests } = this.#deps;
     let firstAfter = 0n;
     let isResumed = false;
-    let time = new CallTime(this.#parts, { signal: this.#signal });
+    let time = new CallTime(this.#deps, { signal: this.#signal });
     for (let from: Uint8Array | undefined = tile.from; from !== undefined && compareKeys(from, tile.to) < 0; ) {
       const { endKey, startKey } = boundsOf({ from, to: tile.to }, this.#range);
       const build = (context: kvrpcpb.Context) => {
@@ -107,7 +113,7 @@ export class ChangeRound {
         continue;
       }
       this.#take(response);
-      time = new CallTime(this.#parts, { signal: this.#signal });
+      time = new CallTime(this.#deps, { signal: this.#signal });
       firstAfter = response.resumeAfter;
       isResumed = response.changes.length > 0 && response.resumeKey.length > 0;
       from = response.resumeKey.length > 0 ? clusterKeyOf(response.resumeKey) : keyBehind(region);
@@ -145,7 +151,7 @@ export function batchOf(found: kvrpcpb.EntryChange[], after: bigint, upTo: bigin
 }
 
 /** Cuts a range at the bounds of its regions. */
-async function tilesOf({ requests }: ClientParts, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
+async function tilesOf({ requests }: ClientDependencies, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
   const end = clusterKeyOf(range.end);
   const tiles: Tile[] = [];
   for (let from = clusterKeyOf(range.start); compareKeys(from, end) < 0; ) {

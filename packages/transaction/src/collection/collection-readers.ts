@@ -54,10 +54,10 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
   #turns: ChangeTurns | undefined;
   #numbers = 0;
 
-  constructor(home: Home, ...[begin, options, codec, parts]: ConstructorParameters<typeof ClientTransaction<Data>>) {
-    super(begin, options, codec, parts);
+  constructor(home: Home, ...[begin, options, codec, deps]: ConstructorParameters<typeof ClientTransaction<Data>>) {
+    super(begin, options, codec, deps);
     this.#home = home;
-    this.#time = () => new CallTime(parts, options);
+    this.#time = () => new CallTime(deps, options);
   }
 
   in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;

@@ -2,7 +2,7 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { joinAbort, nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
 import { contentOf } from '../entry-value.ts';
@@ -23,7 +23,7 @@ type Pages<Value, Key> = AsyncGenerator<Iterable<Change<Value, Key>>>;
 
 /** One watch. It takes a batch of changes from its range's feed whenever its reader has read the last one. */
 export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change<Value, Key>> {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #shape: CollectionShape<Value, Key>;
   readonly #range: StoredRange;
   readonly #timeoutMs: number | undefined;
@@ -33,7 +33,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
 
   /** @throws {TransactionError} with code `invalidArgument` or `closed`. */
   constructor(
-    parts: ClientParts,
+    deps: ClientDependencies,
     feeds: ChangeFeeds,
     shape: CollectionShape<Value, Key>,
     range: StoredRange,
@@ -43,9 +43,9 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     if (typeof initial !== 'boolean') throw invalid(`initial: must be true or false, got ${shown(initial)}`);
     if (initial && after !== undefined)
       throw invalid('initial: cannot be combined with after; a watch either begins or resumes');
-    if (parts.isClosed()) throw new TransactionError('closed', 'the client is closed');
+    if (deps.isClosed()) throw new TransactionError('closed', 'the client is closed');
     const resumed = after === undefined ? undefined : parseVersion('after', after);
-    this.#parts = parts;
+    this.#deps = deps;
     this.#shape = shape;
     this.#range = range;
     this.#timeoutMs = timeoutMs;
@@ -60,7 +60,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     });
     if (signal?.aborted === true) end();
     // Asked for now, so that the watch sees every write that this client begins after the call.
-    const begun = this.#persist((time) => time.timestamp(parts.timestamps));
+    const begun = this.#persist((time) => time.timestamp(deps.timestamps));
     begun.catch(() => {});
     this.#changes = new FlattenedPages(this.#run(begun, resumed, initial));
     onceAborted(this.#ending.signal, () => this.#changes.end());
@@ -84,7 +84,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     const { signal } = this.#ending;
     try {
       let now = await begun;
-      await this.#persist(async (time) => this.#parts.requireCollections(time));
+      await this.#persist(async (time) => this.#deps.requireCollections(time));
       // A version of the future comes from another cluster.
       let isReset = resumed !== undefined && resumed.commit > now;
       while (true) {
@@ -94,7 +94,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
         } catch (error) {
           if (!(error instanceof TransactionError) || error.code !== 'snapshotExpired') throw error;
           isReset = true;
-          now = await this.#persist((time) => time.timestamp(this.#parts.timestamps));
+          now = await this.#persist((time) => time.timestamp(this.#deps.timestamps));
         }
       }
     } catch (error) {
@@ -129,7 +129,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
         return change.commitTs > after && !(change.commitTs === behind && change.startTs <= start);
       });
       for (let from = first; from >= 0 && from < batch.changes.length; ) {
-        if (from > first) await nextTurn(this.#parts.runtime.timers);
+        if (from > first) await nextTurn(this.#deps.runtime.timers);
         const end = endOfTurn(batch.changes, from);
         yield this.#changesOf(batch.changes, from, end);
         from = end;
@@ -142,8 +142,8 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
   }
 
   async *#entries(version: bigint): Pages<Value, Key> {
-    const reader = new SnapshotReader(version, this.#parts);
-    const noteUse = this.#parts.followUse(version);
+    const reader = new SnapshotReader(version, this.#deps);
+    const noteUse = this.#deps.followUse(version);
     for (let range = this.#range; ; ) {
       const page = await this.#persist((time) => reader.scan(range, () => time.renewed(), 1_024).next());
       if (page.done === true) return;
@@ -186,10 +186,10 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
    * its first failure on.
    */
   async #persist<Result>(work: (time: CallTime) => Promise<Result>, mayTakeLong = false): Promise<Result> {
-    const { config, runtime } = this.#parts;
+    const { config, runtime } = this.#deps;
     const { signal } = this.#ending;
     const limits = { signal, timeoutMs: this.#timeoutMs };
-    let time = new CallTime(this.#parts, limits);
+    let time = new CallTime(this.#deps, limits);
     for (let failures = 1; ; failures += 1) {
       try {
         signal.throwIfAborted();
@@ -197,7 +197,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
       } catch (cause) {
         const error = toTransactionError(cause);
         if (signal.aborted || (error.code !== 'unavailable' && error.code !== 'lockTimeout')) throw error;
-        if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#parts, limits);
+        if (!time.isGiven || (mayTakeLong && failures === 1)) time = new CallTime(this.#deps, limits);
         else if (time.isTooLateToAsk) throw time.named(error);
         await runtime.timers.sleep(retryPauseMs(failures + 3, config, runtime.random), signal);
       }

@@ -2,7 +2,7 @@
 // Both need further requests when a transaction's lock is in the way.
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
@@ -22,11 +22,11 @@ export interface WrittenEntry {
 }
 
 /** Reads the latest state of a key, which needs no timestamp. */
-export function readEntry(parts: ClientParts, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+export function readEntry(deps: ClientDependencies, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
   const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp });
-  const asked = parts.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
+  const asked = deps.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
   return asked.then(({ response: { commitTs, error, notFound, startTs, value } }) => {
-    if (error !== undefined) return freshReader(parts, time).then((reader) => reader.getPair(key, time));
+    if (error !== undefined) return freshReader(deps, time).then((reader) => reader.getPair(key, time));
     return notFound ? undefined : { key, value, commitTs, startTs };
   });
 }
@@ -36,7 +36,7 @@ export function readEntry(parts: ClientParts, key: Uint8Array, time: CallTime): 
  *
  * @throws {TransactionError} with code `outcomeUnknown` if the time ends before such a repetition is answered.
  */
-export async function writeEntry(parts: ClientParts, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+export async function writeEntry(deps: ClientDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   let startTs = 0n;
   let isRepeated = false;
   const onUnknownOutcome = (): void => {
@@ -50,9 +50,9 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
   const clusterKey = clusterKeyOf(key);
   try {
     while (true) {
-      if (!isRepeated) startTs = await time.timestamp(parts.timestamps);
+      if (!isRepeated) startTs = await time.timestamp(deps.timestamps);
       const { kvWriteEntry } = flotillapb.Transactions;
-      const asked = parts.requests.byClusterKey(
+      const asked = deps.requests.byClusterKey(
         'write',
         clusterKey,
         kvWriteEntry,
@@ -64,7 +64,7 @@ export async function writeEntry(parts: ClientParts, write: EntryWrite, time: Ca
       const { error } = answer;
       if (error === undefined) return { answer, startTs };
       if (error.locked !== undefined) {
-        await yieldTo([error.locked], { start: startTs, primary: undefined }, parts, time);
+        await yieldTo([error.locked], { start: startTs, primary: undefined }, deps, time);
         continue;
       }
       if (error.abort.startsWith(snapshotTooOld)) throw new TransactionError('snapshotExpired', error.abort);

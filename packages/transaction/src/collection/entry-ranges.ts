@@ -10,7 +10,7 @@ import {
   successorOf,
 } from '@flotilla/region';
 import { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { byTransaction } from '../client/lock-resolver.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair, ByteRange, SnapshotReader } from '../client/snapshot-reader.ts';
@@ -22,15 +22,15 @@ import { freshReader, withinTime } from './timed-call.ts';
 
 /** The items of a snapshot, by default of a new one. Its versions are kept from garbage collection for as long as the caller reads on. */
 export async function* scanEntries<Item>(
-  parts: ClientParts,
+  deps: ClientDependencies,
   given: SnapshotReader | undefined,
   range: ByteRange,
   options: CollectionCallOptions & { readonly limit: number },
   itemOf: (pair: BytePair) => Item,
 ): AsyncGenerator<Item> {
-  const reader = given ?? (await withinTime(parts, options, (time) => freshReader(parts, time)));
-  const noteUse = parts.followUse(reader.version);
-  const timeOfPage = () => new CallTime(parts, options);
+  const reader = given ?? (await withinTime(deps, options, (time) => freshReader(deps, time)));
+  const noteUse = deps.followUse(reader.version);
+  const timeOfPage = () => new CallTime(deps, options);
   let left = options.limit;
   if (left === 0) return;
   try {
@@ -50,14 +50,14 @@ export async function* scanEntries<Item>(
 
 /** Counts the entries of a range in one snapshot, or deletes them. */
 export async function visitEntries(
-  parts: ClientParts,
+  deps: ClientDependencies,
   range: StoredRange,
   deletes: boolean,
   options: CollectionCallOptions,
 ): Promise<number> {
-  const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
+  const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
   const { version } = reader;
-  const noteUse = parts.followUse(version);
+  const noteUse = deps.followUse(version);
   const end = clusterKeyOf(range.end);
   let count = 0;
   let from: Uint8Array | undefined = clusterKeyOf(range.start);
@@ -68,10 +68,10 @@ export async function visitEntries(
       return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks: reader.passLocks });
     };
     noteUse();
-    from = await withinTime(parts, options, async (time) => {
+    from = await withinTime(deps, options, async (time) => {
       while (true) {
         const { kvVisitEntries } = flotillapb.Transactions;
-        const { region, response } = await parts.requests.byClusterKey(
+        const { region, response } = await deps.requests.byClusterKey(
           deletes ? 'clear' : 'count',
           routed,
           kvVisitEntries,
@@ -85,7 +85,7 @@ export async function visitEntries(
         if (!deletes || locks.length === 0) await reader.settle(errors, time);
         else
           for (const own of byTransaction(locks))
-            await yieldTo(own, { start: version, primary: undefined }, parts, time);
+            await yieldTo(own, { start: version, primary: undefined }, deps, time);
       }
     });
   }
@@ -97,32 +97,32 @@ const maxLockWaitMs = 1_000;
 
 /** The names of the collections that hold keys, or a key that stays locked. */
 export async function listCollections(
-  parts: ClientParts,
+  deps: ClientDependencies,
   options: CollectionCallOptions = {},
   namePrefix = '',
 ): Promise<string[]> {
-  return (await findCollections(parts, options, namePrefix)).names.sort();
+  return (await findCollections(deps, options, namePrefix)).names.sort();
 }
 
 /** The names of the collections that have or had an index, whether or not they hold keys. */
 export async function listIndexedCollections(
-  parts: ClientParts,
+  deps: ClientDependencies,
   options: CollectionCallOptions = {},
 ): Promise<string[]> {
-  return (await findCollections(parts, options, '')).indexed.sort();
+  return (await findCollections(deps, options, '')).indexed.sort();
 }
 
 /** Each collection costs one scan for its first key, and one for its catalog of indexes. */
-async function findCollections(parts: ClientParts, options: CollectionCallOptions, namePrefix: string) {
+async function findCollections(deps: ClientDependencies, options: CollectionCallOptions, namePrefix: string) {
   checkOptions('collections', options, callOptions);
-  const reader = await withinTime(parts, options, (time) => freshReader(parts, time));
+  const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
   const names: string[] = [];
   const indexed: string[] = [];
   const first = Buffer.concat([entriesPrefix, Buffer.from(namePrefix)]);
   for (let start: Uint8Array | undefined = first; start !== undefined; ) {
     const range: ByteRange = { start, end: prefixEnd(first), isReverse: false, keysOnly: true, maxLockWaitMs };
     start = undefined;
-    for await (const key of scanEntries(parts, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
+    for await (const key of scanEntries(deps, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
       const name = splitEntryKey(key)?.name;
       const behind = name === undefined ? key : prefixEnd(collectionPrefix(name));
       const isEntry = name !== undefined && compareKeys(behind, key) > 0;

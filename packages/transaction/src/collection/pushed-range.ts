@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
 import { earlierOf, laterOf } from '../timestamp.ts';
@@ -52,7 +52,7 @@ const unknownRegion = 0;
  * leave out, and whatever a lock holds back for long, the caller reads from the regions.
  */
 export class PushedRange implements Subscriber {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDependencies;
   readonly #range: StoredRange;
   readonly #streams: FeedStreams;
   readonly #keep: (batch: ChangeBatch) => void;
@@ -72,8 +72,8 @@ export class PushedRange implements Subscriber {
   readonly #waiting = new Map<AbortSignal, Waiter>();
 
   /** `keep` is given each batch that is cut. */
-  constructor(parts: ClientParts, range: StoredRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
-    this.#parts = parts;
+  constructor(deps: ClientDependencies, range: StoredRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
+    this.#deps = deps;
     this.#range = range;
     this.#streams = streams;
     this.#keep = keep;
@@ -158,7 +158,7 @@ export class PushedRange implements Subscriber {
   }
 
   get #nowMs(): number {
-    return this.#parts.runtime.clock.monotonicMs();
+    return this.#deps.runtime.clock.monotonicMs();
   }
 
   /** All changes after the floor and up to this timestamp are pending. */
@@ -208,7 +208,7 @@ export class PushedRange implements Subscriber {
   #limitHold(waitMs: number): void {
     if (this.#hold !== undefined && this.#hold.waitMs <= waitMs) return;
     this.#hold?.timer.cancel();
-    const timer = this.#parts.runtime.timers.after(waitMs, () => {
+    const timer = this.#deps.runtime.timers.after(waitMs, () => {
       this.#hold = undefined;
       this.#isReadDue ||= this.#isHeld;
       this.wake();
@@ -239,8 +239,8 @@ export class PushedRange implements Subscriber {
   }
 
   async #ask(tile: FollowedTile): Promise<void> {
-    const { historyStart, maxWaitMs, requests, runtime, timestamps } = this.#parts;
-    const time = new CallTime(this.#parts);
+    const { historyStart, maxWaitMs, requests, runtime, timestamps } = this.#deps;
+    const time = new CallTime(this.#deps);
     const unique = await this.#streams.uniqueTimestamp(() => time.timestamp(timestamps));
     const build = (context: kvrpcpb.Context, region: metapb.Region) => {
       // Ends the retries of a tile that is no longer followed.
@@ -270,7 +270,7 @@ export class PushedRange implements Subscriber {
   }
 
   async #inTurn<Answer>({ from }: FollowedTile, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
-    const [{ requests }, { turns }] = [this.#parts, this.#streams];
+    const [{ requests }, { turns }] = [this.#deps, this.#streams];
     // The request itself reports why a region cannot be found.
     const lookUp = () => time.waitFor('its region', () => requests.regionOf(from)).catch(() => undefined);
     const regionId = requests.leaderOf({ clusterKey: from })?.regionId ?? (await turns.run(unknownRegion, lookUp))?.id;
@@ -279,7 +279,7 @@ export class PushedRange implements Subscriber {
 
   async #awaitNotice(subscription: Subscription): Promise<void> {
     subscription.stream.open();
-    if (await subscription.begins(this.#parts.runtime.timers, noticeMs)) return;
+    if (await subscription.begins(this.#deps.runtime.timers, noticeMs)) return;
     throw new TransactionError('unavailable', 'watch: the stream of changes was lost');
   }
 

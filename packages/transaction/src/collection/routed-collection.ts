@@ -32,8 +32,8 @@ import type {
   KeyRange,
   WatchOptions,
 } from './collection-calls.ts';
+import type { CollectionDependencies } from './collection-dependencies.ts';
 import { registerCollection } from './collection-home.ts';
-import type { CollectionParts } from './collection-parts.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './collection-shape.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
 import { CollectionWatch } from './collection-watch.ts';
@@ -63,13 +63,13 @@ const known = {
 export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Key> {
   readonly name: string;
   readonly #shape: CollectionShape<Value, Key>;
-  readonly #parts: CollectionParts;
+  readonly #deps: CollectionDependencies;
 
-  constructor(shape: CollectionShape<Value, Key>, parts: CollectionParts) {
+  constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
     this.name = shape.name;
     this.#shape = shape;
-    this.#parts = parts;
-    registerCollection(this, shape, parts.home);
+    this.#deps = deps;
+    registerCollection(this, shape, deps.home);
   }
 
   async get(key: Key, options?: Options): Promise<Value | undefined> {
@@ -90,8 +90,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     checkOptions('getMany', options, callOptions);
     if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
     const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
-    return withinTime(this.#parts, options, async (time) => {
-      const reader = await freshReader(this.#parts, time);
+    return withinTime(this.#deps, options, async (time) => {
+      const reader = await freshReader(this.#deps, time);
       const values = new Array<Value | undefined>(stored.length);
       await runBounded(stored, maxReadsUnderWay, async (key, at) => {
         const value = await reader.get(key, time);
@@ -153,7 +153,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
     checkOptions('batch', options, callOptions);
     const stored = await storedWrites(this.#shape, writes);
-    const { committed } = await this.#parts.transact(async (tx) => {
+    const { committed } = await this.#deps.transact(async (tx) => {
       await applyBatch(tx.entries(), this.#shape, stored);
       return tx;
     }, options);
@@ -197,7 +197,7 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         ? { start: one, end: successorOf(one), isReverse: false }
         : this.#shape.storedRange({ after, end, prefix, start });
       const { initial, signal, timeoutMs } = range;
-      return new CollectionWatch(this.#parts, this.#parts.feeds, this.#shape, stored, {
+      return new CollectionWatch(this.#deps, this.#deps.feeds, this.#shape, stored, {
         initial,
         signal,
         timeoutMs,
@@ -209,36 +209,36 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
   }
 
   createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo> {
-    return createIndex(this.#parts, this.#shape, name, options as IndexOptions);
+    return createIndex(this.#deps, this.#shape, name, options as IndexOptions);
   }
 
   dropIndex(name: string, options?: Options): Promise<boolean> {
-    return dropIndex(this.#parts, this.#shape, name, options);
+    return dropIndex(this.#deps, this.#shape, name, options);
   }
 
   indexes(options?: Options): Promise<IndexInfo[]> {
-    return listIndexes(this.#parts, this.#shape, options);
+    return listIndexes(this.#deps, this.#shape, options);
   }
 
   checkIndex(name: string, options?: IndexWorkOptions): Promise<IndexCheck<Key>> {
-    return checkIndex(this.#parts, this.#shape, name, options);
+    return checkIndex(this.#deps, this.#shape, name, options);
   }
 
   by(name: string): Index<Value, Key> {
-    const { indexes, snapshotReader: reader } = this.#parts;
+    const { indexes, snapshotReader: reader } = this.#deps;
     return new IndexView(this.#shape, name, { options: callOptions, reader, uniqueIndexes: indexes.uniqueIndexes });
   }
 
   #read(call: string, key: Key, options: Options | undefined): Promise<BytePair | undefined> {
     checkOptions(call, options, callOptions);
     const stored = this.#shape.storedKey(key);
-    return withinTime(this.#parts, options, (time) => readEntry(this.#parts, stored, time));
+    return withinTime(this.#deps, options, (time) => readEntry(this.#deps, stored, time));
   }
 
   #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
     const ifVersion = options?.ifVersion;
     const send = (whole: EntryWrite) =>
-      withinTime(this.#parts, options, (time) => writeAnyEntry(this.#parts, whole, time));
+      withinTime(this.#deps, options, (time) => writeAnyEntry(this.#deps, whole, time));
     if (ifVersion === undefined) return send(write);
     const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
     // Spelled out, because a spread with further fields takes several microseconds.
@@ -265,17 +265,17 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   /** Runs a change after this client's earlier changes of the key. */
   async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
-    const ticket = this.#parts.turns.ticket();
+    const ticket = this.#deps.turns.ticket();
     // The default time counts from the turn on, so that any number of this client's updates get through.
     const { signal, timeoutMs } = options ?? {};
-    const time = new CallTime(this.#parts, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    const time = new CallTime(this.#deps, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
     try {
       await time
         .waitFor("this client's earlier updates of the key", () => ticket.awaitTurn([key]))
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
-      return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#parts, options) : time);
+      return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#deps, options) : time);
     } finally {
       ticket.leave();
     }
@@ -283,8 +283,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
   async #swap(key: Uint8Array, change: EntryChange, time: CallTime): Promise<ChangedEntry> {
-    const parts = this.#parts;
-    const read = () => withinTime(parts, time, () => readEntry(parts, key, time));
+    const deps = this.#deps;
+    const read = () => withinTime(deps, time, () => readEntry(deps, key, time));
     const overtaken = () => new TransactionError('conflict', 'update: others kept changing the key');
     let pair = await read();
     for (let conflicts = 0; ; conflicts += 1) {
@@ -299,14 +299,14 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
         ifCommitTs: pair?.commitTs ?? 0n,
         ifStartTs: pair?.startTs ?? 0n,
       };
-      const { answer, startTs } = await withinTime(parts, time, () => writeAnyEntry(parts, write, time));
+      const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time));
       if (!answer.isConditionFailed) return { answer, startTs, value };
       time.heldUpBy(overtaken);
       pair = answer.present;
       // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.
       if (conflicts % 4 !== 3) continue;
-      await parts.runtime.timers.sleep(
-        retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, parts.runtime.random),
+      await deps.runtime.timers.sleep(
+        retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, deps.runtime.random),
       );
       pair = await read();
     }
@@ -318,13 +318,13 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     options: Options | undefined,
     itemOf: (pair: BytePair) => Item,
   ): AsyncGenerator<Item> {
-    const parts = this.#parts;
+    const deps = this.#deps;
     return preparedNow(() => {
       checkOptions(call, range, known.scan);
       checkOptions(call, options, callOptions);
       const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
       const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
-      return scanEntries(parts, undefined, stored, limits, itemOf);
+      return scanEntries(deps, undefined, stored, limits, itemOf);
     });
   }
 
@@ -338,8 +338,8 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
     const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
     const stored = this.#shape.storedRange(range);
     return call === 'clear'
-      ? clearAnyEntries(this.#parts, stored, limits)
-      : visitEntries(this.#parts, stored, false, limits);
+      ? clearAnyEntries(this.#deps, stored, limits)
+      : visitEntries(this.#deps, stored, false, limits);
   }
 }
 

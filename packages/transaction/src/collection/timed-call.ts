@@ -1,5 +1,5 @@
 import { CallTime } from '../client/call-time.ts';
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import type { CollectionCallOptions } from './call-options.ts';
@@ -10,18 +10,18 @@ import type { CollectionCallOptions } from './call-options.ts';
  * @throws {TransactionError}
  */
 export function withinTime<Result>(
-  parts: ClientParts,
+  deps: ClientDependencies,
   limits: CallTime | CollectionCallOptions | undefined,
   work: (time: CallTime) => Promise<Result>,
 ): Promise<Result> {
-  if (parts.isClosed()) return Promise.reject(new TransactionError('closed', 'the client is closed'));
-  const time = limits instanceof CallTime ? limits : new CallTime(parts, limits);
-  return (parts.requireCollections(time)?.then(() => work(time)) ?? work(time)).catch((cause: unknown) => {
+  if (deps.isClosed()) return Promise.reject(new TransactionError('closed', 'the client is closed'));
+  const time = limits instanceof CallTime ? limits : new CallTime(deps, limits);
+  return (deps.requireCollections(time)?.then(() => work(time)) ?? work(time)).catch((cause: unknown) => {
     throw time.explain(cause);
   });
 }
 
 /** A reader of the cluster as it is now. */
-export async function freshReader(parts: ClientParts, time: CallTime): Promise<SnapshotReader> {
-  return new SnapshotReader(await time.timestamp(parts.timestamps), parts);
+export async function freshReader(deps: ClientDependencies, time: CallTime): Promise<SnapshotReader> {
+  return new SnapshotReader(await time.timestamp(deps.timestamps), deps);
 }

@@ -1,6 +1,6 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
 import { checkOptions } from '../collection/call-options.ts';
-import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { CollectionShape } from '../collection/collection-shape.ts';
 import { expiryOf } from '../entry-value.ts';
 import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
@@ -13,16 +13,16 @@ const maxNamedFaults = 100;
 
 /** Compares an index with its collection in one snapshot: looks up the row of each entry, and then the entry of each row. */
 export async function checkIndex<Key>(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   shape: CollectionShape<unknown, Key>,
   name: string,
   options: IndexWorkOptions = {},
 ): Promise<IndexCheck<Key>> {
   checkOptions('checkIndex', options, workOptions);
   checkIndexName(name);
-  const reader = await parts.snapshotReader({ signal: options.signal, timeoutMs: options.timeoutMs });
+  const reader = await deps.snapshotReader({ signal: options.signal, timeoutMs: options.timeoutMs });
   const rows = await readyIndex(reader, shape.name, name);
-  const report = await reporterOf(parts, shape as CollectionShape<unknown, unknown>, options);
+  const report = await reporterOf(deps, shape as CollectionShape<unknown, unknown>, options);
   report(0);
   const found = { entries: 0, indexed: 0, missing: 0, stray: 0, faults: [] as IndexCheck<Key>['faults'][number][] };
   const note = (type: 'missing' | 'stray', rowValue: Uint8Array): void => {

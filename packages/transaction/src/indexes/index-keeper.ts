@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, keyText, splitEntryKey } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
 import type { CallTime } from '../client/call-time.ts';
-import type { ClientParts, IndexUpkeep, KeptGenerations, OwnWrites } from '../client/client-parts.ts';
+import type { ClientDependencies, IndexUpkeep, KeptGenerations, OwnWrites } from '../client/client-dependencies.ts';
 import { maxReadsUnderWay } from '../client/read-view.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
@@ -26,12 +26,12 @@ interface Kept {
 export class IndexKeeper implements IndexUpkeep {
   /** For the client's lookups, by collection and name. */
   readonly uniqueIndexes = new Map<string, IndexRows>();
-  readonly #parts: () => ClientParts;
+  readonly #deps: () => ClientDependencies;
   /** Only the collections that have indexes. */
   readonly #kept = new Map<string, Kept>();
 
-  constructor(parts: () => ClientParts) {
-    this.#parts = parts;
+  constructor(deps: () => ClientDependencies) {
+    this.#deps = deps;
   }
 
   /** Whether a stored key belongs to a collection that is known to have indexes. */
@@ -62,7 +62,7 @@ export class IndexKeeper implements IndexUpkeep {
       if (this.#kept.has(name) && byCollection.get(name)?.push(write) === undefined) byCollection.set(name, [write]);
     }
     if (byCollection.size === 0) return undefined;
-    const reader = new SnapshotReader(version, this.#parts());
+    const reader = new SnapshotReader(version, this.#deps());
     const planning = [...byCollection].map(([name, own]) => this.#plan(name, own, reader, time));
     return Promise.all(planning).then((plans) => {
       const generations = new Map<string, bigint>();
@@ -78,11 +78,11 @@ export class IndexKeeper implements IndexUpkeep {
   async leaderTimeMs(key: Uint8Array, time: CallTime): Promise<number> {
     const build = (context: kvrpcpb.Context) => kvrpcpb.ReadClockRequest.create({ context });
     const { kvReadClock } = flotillapb.Transactions;
-    return (await this.#parts().requests.single('clock', key, kvReadClock, build, time.options)).nowMs;
+    return (await this.#deps().requests.single('clock', key, kvReadClock, build, time.options)).nowMs;
   }
 
   async #read(collection: string, time: CallTime): Promise<void> {
-    const reader = await freshReader(this.#parts(), time);
+    const reader = await freshReader(this.#deps(), time);
     this.note(collection, decodeCatalog(await reader.get(indexCatalogKey(collection), time)));
   }
 

@@ -1,7 +1,7 @@
 // Creating, listing and dropping the indexes of a collection.
 import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
-import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { CollectionShape } from '../collection/collection-shape.ts';
 import { visitEntries } from '../collection/entry-ranges.ts';
 import { withinTime } from '../collection/timed-call.ts';
@@ -25,18 +25,18 @@ const maxIndexes = 64;
 
 /** See `IndexCalls.createIndex`. */
 export async function createIndex(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   shape: Shape,
   name: string,
   options: IndexOptions,
 ): Promise<IndexInfo> {
   const wanted = definitionOf(shape, name, options);
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
-  const work = new IndexWork(parts, shape.name, limits);
+  const work = new IndexWork(deps, shape.name, limits);
   let index = existing((await work.read()).catalog, wanted, shape);
   if (index?.isReady === true) return infoOf(index, undefined);
-  await withinTime(parts, limits, (time) => parts.requireIndexes(time) ?? Promise.resolve());
-  const report = await reporterOf(parts, shape, options);
+  await withinTime(deps, limits, (time) => deps.requireIndexes(time) ?? Promise.resolve());
+  const report = await reporterOf(deps, shape, options);
   await work.change((catalog, generation) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
@@ -59,14 +59,14 @@ export async function createIndex(
 
 /** See `IndexCalls.dropIndex`. */
 export async function dropIndex(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   shape: Shape,
   name: string,
   options: CollectionCallOptions = {},
 ): Promise<boolean> {
   checkOptions('dropIndex', options, callOptions);
   checkIndexName(name);
-  const work = new IndexWork(parts, shape.name, options);
+  const work = new IndexWork(deps, shape.name, options);
   let id: string | undefined;
   await work.change((catalog, generation) => {
     const index = catalog.indexes.find((one) => one.name === name);
@@ -79,18 +79,18 @@ export async function dropIndex(
 
 /** See `IndexCalls.indexes`. */
 export async function listIndexes(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   shape: Shape,
   options: CollectionCallOptions = {},
 ): Promise<IndexInfo[]> {
   checkOptions('indexes', options, callOptions);
-  const { catalog, job } = await new IndexWork(parts, shape.name, options).read();
+  const { catalog, job } = await new IndexWork(deps, shape.name, options).read();
   return catalog.indexes.map((index) => infoOf(index, job));
 }
 
 /** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
 export async function reporterOf(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   shape: Shape,
   { onProgress, signal, timeoutMs }: IndexWorkOptions,
 ): Promise<(done: number | 'all') => void> {
@@ -98,7 +98,7 @@ export async function reporterOf(
   if (typeof onProgress !== 'function') throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
   let last: IndexProgress = {
     done: -1,
-    total: await visitEntries(parts, shape.storedRange({}), false, { signal, timeoutMs }),
+    total: await visitEntries(deps, shape.storedRange({}), false, { signal, timeoutMs }),
   };
   return (count) => {
     const done = count === 'all' ? last.total : count;

@@ -12,7 +12,7 @@ import type { PairReader } from '../client/transaction.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import type { BufferedWrite } from '../client/write-buffer.ts';
 import type { CollectionCallOptions } from '../collection/call-options.ts';
-import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import { keyBehind, visitEntries } from '../collection/entry-ranges.ts';
 import { withinTime } from '../collection/timed-call.ts';
 import { clusterKeyOf } from '../key-encoding.ts';
@@ -69,24 +69,24 @@ export function without(catalog: IndexCatalog, { id }: StoredIndex, generation: 
 
 /** One client's part in the work on the indexes of one collection. */
 export class IndexWork {
-  readonly #parts: CollectionParts;
+  readonly #deps: CollectionDependencies;
   readonly #collection: string;
   readonly #options: CollectionCallOptions;
   readonly #pollMs: number;
   readonly #runner: number;
 
   /** `options` limit each step. `pollMs` is the pause between looks at a job that another client runs. */
-  constructor(parts: CollectionParts, collection: string, options: CollectionCallOptions, pollMs = 100) {
-    this.#parts = parts;
+  constructor(deps: CollectionDependencies, collection: string, options: CollectionCallOptions, pollMs = 100) {
+    this.#deps = deps;
     this.#collection = collection;
     this.#options = options;
     this.#pollMs = pollMs;
-    this.#runner = parts.runtime.random.integer(1, 2 ** 31);
+    this.#runner = deps.runtime.random.integer(1, 2 ** 31);
   }
 
   async read(): Promise<IndexState> {
-    const state = await readState(await this.#parts.snapshotReader(this.#options), this.#collection);
-    this.#parts.indexes.note(this.#collection, state.catalog);
+    const state = await readState(await this.#deps.snapshotReader(this.#options), this.#collection);
+    this.#deps.indexes.note(this.#collection, state.catalog);
     return state;
   }
 
@@ -100,7 +100,7 @@ export class IndexWork {
 
   /** Takes steps, or waits for the client that does, until `isEnough` says so or no work is left. Resolves with the catalog then. */
   async run(isEnough: (state: IndexState) => boolean): Promise<IndexCatalog> {
-    const { clock, timers } = this.#parts.runtime;
+    const { clock, timers } = this.#deps.runtime;
     let seen: { readonly version: bigint | undefined; readonly atMs: number } | undefined;
     while (true) {
       const state = await this.read();
@@ -124,7 +124,7 @@ export class IndexWork {
       );
     } else if (id !== undefined) {
       const start = rowsPrefixOf(this.#collection, id);
-      await visitEntries(this.#parts, { start, end: prefixEnd(start), isReverse: false }, true, this.#options);
+      await visitEntries(this.#deps, { start, end: prefixEnd(start), isReverse: false }, true, this.#options);
       await this.#commit(async ({ catalog }) => ({
         catalog: { ...catalog, dropped: catalog.dropped.filter((other) => other !== id) },
       }));
@@ -138,18 +138,18 @@ export class IndexWork {
    * only a second pass waits for the locks.
    */
   async #fence(generation: bigint, awaitsLocks: boolean): Promise<void> {
-    const [parts, collection] = [this.#parts, this.#collection];
-    const version = await withinTime(parts, this.#options, (time) => time.timestamp(parts.timestamps));
+    const [deps, collection] = [this.#deps, this.#collection];
+    const version = await withinTime(deps, this.#options, (time) => time.timestamp(deps.timestamps));
     const build = (context: kvrpcpb.Context) =>
       kvrpcpb.FenceEntriesRequest.create({ context, collection, generation, version });
     const prefix = collectionPrefix(collection);
     const end = clusterKeyOf(prefixEnd(prefix));
     for (let from: Uint8Array | undefined = clusterKeyOf(prefix); from !== undefined && compareKeys(from, end) < 0; ) {
       const routed: Uint8Array = from;
-      from = await withinTime(parts, this.#options, async (time) => {
+      from = await withinTime(deps, this.#options, async (time) => {
         while (true) {
           const { kvFenceEntries } = flotillapb.Transactions;
-          const { region, response } = await parts.requests.byClusterKey(
+          const { region, response } = await deps.requests.byClusterKey(
             'fence',
             routed,
             kvFenceEntries,
@@ -159,7 +159,7 @@ export class IndexWork {
           const locks = response.errors.flatMap(({ locked }) => locked ?? []);
           if (!awaitsLocks || locks.length === 0) return keyBehind(region);
           for (const own of byTransaction(locks))
-            await yieldTo(own, { start: version, primary: undefined }, parts, time);
+            await yieldTo(own, { start: version, primary: undefined }, deps, time);
         }
       });
     }
@@ -174,7 +174,7 @@ export class IndexWork {
     const prefix = collectionPrefix(this.#collection);
     const filled = job.filling?.id === index.id ? job.filling : undefined;
     const start = filled === undefined ? prefix : successorOf(Buffer.from(filled.after, 'base64'));
-    const limit = Math.ceil(this.#parts.config.scanPagePairs / 2 / 4 ** Math.min(attempt - 1, 5));
+    const limit = Math.ceil(this.#deps.config.scanPagePairs / 2 / 4 ** Math.min(attempt - 1, 5));
     const keys: Uint8Array[] = [];
     const wanted: Row[] = [];
     for await (const pair of reader.scanPairs({ start, end: prefixEnd(prefix), isReverse: false }, limit)) {
@@ -205,7 +205,7 @@ export class IndexWork {
 
   /** Runs a step's transaction. The job is deleted with the last step. */
   async #commit(step: (turn: Turn) => Promise<Outcome | undefined>): Promise<void> {
-    await this.#parts.transact(async (tx) => {
+    await this.#deps.transact(async (tx) => {
       const entries = tx.entries();
       const reader = await entries.reader();
       const state = await readState(reader, this.#collection);

@@ -5,7 +5,7 @@ import type { CallTime } from '../client/call-time.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, invalid } from '../collection/call-options.ts';
-import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { StoredRange } from '../collection/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../collection/entry-calls.ts';
 import { visitEntries } from '../collection/entry-ranges.ts';
@@ -17,33 +17,33 @@ import { mismatchIn } from './index-catalog.ts';
 const clearedPerTransaction = 256;
 
 /** As `writeEntry`, for a collection with or without indexes. */
-export function writeAnyEntry(parts: CollectionParts, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
-  if (parts.indexes.covers(write.key)) return writeInTransaction(parts, write, time);
-  return writeEntry(parts, write, time).catch(async (error: unknown) => {
-    if (!(await parts.indexes.learnFrom(error, time))) throw error;
-    return writeInTransaction(parts, write, time);
+export function writeAnyEntry(deps: CollectionDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+  if (deps.indexes.covers(write.key)) return writeInTransaction(deps, write, time);
+  return writeEntry(deps, write, time).catch(async (error: unknown) => {
+    if (!(await deps.indexes.learnFrom(error, time))) throw error;
+    return writeInTransaction(deps, write, time);
   });
 }
 
 /** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */
 export async function clearAnyEntries(
-  parts: CollectionParts,
+  deps: CollectionDependencies,
   range: StoredRange,
   options: CollectionCallOptions,
 ): Promise<number> {
-  if (!parts.indexes.covers(range.start)) {
+  if (!deps.indexes.covers(range.start)) {
     try {
-      return await visitEntries(parts, range, true, options);
+      return await visitEntries(deps, range, true, options);
     } catch (error) {
       if (mismatchIn(error) === undefined) throw error;
-      await withinTime(parts, options, (time) => parts.indexes.learnFrom(error, time));
+      await withinTime(deps, options, (time) => deps.indexes.learnFrom(error, time));
     }
   }
-  const upTo = await withinTime(parts, options, (time) => time.timestamp(parts.timestamps));
+  const upTo = await withinTime(deps, options, (time) => time.timestamp(deps.timestamps));
   let count = 0;
   for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
     const rest = { ...range, start, keysOnly: true };
-    const step: { readonly deleted: number; readonly last: BytePair | undefined } = await parts.transact(async (tx) => {
+    const step: { readonly deleted: number; readonly last: BytePair | undefined } = await deps.transact(async (tx) => {
       const entries = tx.entries();
       const pairs: BytePair[] = [];
       for await (const pair of (await entries.reader()).scanPairs(rest, clearedPerTransaction)) pairs.push(pair);
@@ -59,11 +59,15 @@ export async function clearAnyEntries(
 }
 
 /** Applies the rule that a leader has for the write. */
-async function writeInTransaction(parts: CollectionParts, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+async function writeInTransaction(
+  deps: CollectionDependencies,
+  write: EntryWrite,
+  time: CallTime,
+): Promise<WrittenEntry> {
   const request = kvrpcpb.WriteEntryRequest.create(write);
   const { hasCondition, key, op, value } = request;
   const isBlind = op === kvrpcpb.EntryOp.PutEntry && !hasCondition;
-  const running = parts.transactAside(
+  const running = deps.transactAside(
     async (tx) => {
       const entries = tx.entries();
       if (isBlind) {
@@ -73,7 +77,7 @@ async function writeInTransaction(parts: CollectionParts, write: EntryWrite, tim
       // A read gives no expired entry, so the rule needs the time only for a time to live.
       const [[pair], nowMs] = await Promise.all([
         (await entries.reader()).readPairs([key]),
-        stamped(value, 0) === value ? 0 : parts.indexes.leaderTimeMs(key, time),
+        stamped(value, 0) === value ? 0 : deps.indexes.leaderTimeMs(key, time),
       ]);
       const stored = pair && { value: pair.value, commit: pair.commitTs ?? 0n, start: pair.startTs ?? 0n };
       const { answer, write: effect } = ruleOf(request)(() => stored, nowMs);

@@ -8,7 +8,7 @@ import { defaultBackoffMs, type WorkSettings } from './work-settings.ts';
 import type { Outcome, TakenJob } from './worker-round.ts';
 
 /** What runs jobs, and who hears of their ends. */
-export interface RunnerParts<Value> {
+export interface RunnerDependencies<Value> {
   readonly handler: (job: Job<Value>) => unknown;
   readonly decode: (id: string, content: Uint8Array | undefined) => Value;
   readonly settings: WorkSettings<Value>;
@@ -28,7 +28,7 @@ const givenBack: Outcome = { type: 'givenBack' };
 export class JobRunner<Value> {
   readonly outcomes = new Map<number, Outcome>();
   readonly calls = new HandlerCalls();
-  readonly #parts: RunnerParts<Value>;
+  readonly #deps: RunnerDependencies<Value>;
   #waiting: { readonly job: TakenJob; readonly untilMs: number }[] = [];
   /** The running jobs that are still this worker's. */
   readonly #running = new Map<number, AbortController>();
@@ -37,9 +37,9 @@ export class JobRunner<Value> {
   readonly #pace: JobPace;
   #staleTimer: TimerHandle | undefined;
 
-  constructor(parts: RunnerParts<Value>) {
-    this.#parts = parts;
-    this.#pace = new JobPace(parts.settings.concurrency);
+  constructor(deps: RunnerDependencies<Value>) {
+    this.#deps = deps;
+    this.#pace = new JobPace(deps.settings.concurrency);
   }
 
   /** The claims that go on. */
@@ -61,7 +61,7 @@ export class JobRunner<Value> {
   }
 
   get freeSlots(): number {
-    return this.#parts.settings.concurrency - this.#busySlots;
+    return this.#deps.settings.concurrency - this.#busySlots;
   }
 
   /** How many jobs the worker keeps beyond its slots. */
@@ -80,7 +80,7 @@ export class JobRunner<Value> {
   }
 
   run(jobs: readonly TakenJob[]): void {
-    const { clock, timers } = this.#parts.runtime;
+    const { clock, timers } = this.#deps.runtime;
     const untilMs = clock.monotonicMs() + maxWaitMs;
     for (const job of jobs) this.#waiting.push({ job, untilMs });
     this.#fillSlots();
@@ -96,7 +96,7 @@ export class JobRunner<Value> {
       this.outcomes.set(held.claim, givenBack);
     this.#waiting = [];
     this.#staleTimer?.cancel();
-    this.#parts.onChange();
+    this.#deps.onChange();
   }
 
   /** Aborts the signals of the running jobs. Their outcomes still count if the lease turns out to have held. */
@@ -127,13 +127,13 @@ export class JobRunner<Value> {
       const next = this.#waiting.shift();
       if (next === undefined) return;
       // Handlers that never wait keep timers from firing.
-      if (this.#parts.runtime.clock.monotonicMs() > next.untilMs) this.giveBack([next.job]);
+      if (this.#deps.runtime.clock.monotonicMs() > next.untilMs) this.giveBack([next.job]);
       else void this.#attempt(next.job);
     }
   }
 
   async #attempt({ content, held: { claim, place, state } }: TakenJob): Promise<void> {
-    const { decode, handler, onChange, runtime } = this.#parts;
+    const { decode, handler, onChange, runtime } = this.#deps;
     const startMs = runtime.clock.monotonicMs();
     const controller = new AbortController();
     const attempt = (state.attempts ?? 0) + 1;
@@ -150,7 +150,7 @@ export class JobRunner<Value> {
       await this.calls.run(call);
     } catch (error) {
       outcome = this.#outcomeOf(error, attempt);
-      this.#parts.onError(error, job);
+      this.#deps.onError(error, job);
     }
     this.#busySlots -= 1;
     if (this.#running.delete(claim)) this.outcomes.set(claim, outcome);
@@ -160,7 +160,7 @@ export class JobRunner<Value> {
   }
 
   #outcomeOf(thrown: unknown, attempt: number): Outcome {
-    const { onError, settings } = this.#parts;
+    const { onError, settings } = this.#deps;
     const message = (thrown as Partial<Error> | null | undefined)?.message ?? thrown;
     const error = (typeof message === 'string' ? message : shown(thrown)).slice(0, maxErrorLength);
     if (attempt >= settings.attempts) return { type: 'threw', error, retryInMs: undefined };

@@ -2,7 +2,7 @@ import type { Runtime } from '@flotilla/runtime';
 import type { RetryTicket } from '../client/retry-queue.ts';
 import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { Collection, WholeCollectionFactory } from '../collection/collection-calls.ts';
-import type { CollectionParts } from '../collection/collection-parts.ts';
+import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { WholeTransaction } from '../collection/collection-readers.ts';
 import { CollectionShape, type WholeCollectionOptions } from '../collection/collection-shape.ts';
 import type { QueueActivity } from './queue-activity.ts';
@@ -15,7 +15,7 @@ export type QueueOptions = Omit<WholeCollectionOptions, 'keys'>;
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 
 /** What the queues of one client share. */
-export interface QueueParts extends Pick<CollectionParts, 'runtime' | 'turns'> {
+export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'turns'> {
   readonly activity: QueueActivity;
   readonly collection: WholeCollectionFactory;
   readonly transact: <Result>(
@@ -37,27 +37,27 @@ export class QueueStore<Value> implements QueueCollections {
   readonly values: Collection<Uint8Array>;
   /** Encodes and decodes the values of jobs. */
   readonly shape: CollectionShape<Value, string>;
-  readonly #parts: QueueParts;
+  readonly #deps: QueueDependencies;
   #isFolding = false;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
-  constructor(name: string, options: QueueOptions | undefined, parts: QueueParts) {
+  constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
     if (typeof name !== 'string' || name === '' || [...name.slice(0, 1_000)].length > maxNameLength) {
       throw invalid(`name: a queue's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
     }
     checkOptions('queue', options, { values: true, schema: true });
     const collectionName = queueCollectionPrefix + name;
     this.name = name;
-    this.runtime = parts.runtime;
+    this.runtime = deps.runtime;
     this.shape = new CollectionShape(collectionName, options);
-    this.records = parts.collection(collectionName, { values: 'text' });
-    this.values = parts.collection(collectionName, { values: 'bytes' });
-    this.#parts = parts;
+    this.records = deps.collection(collectionName, { values: 'text' });
+    this.values = deps.collection(collectionName, { values: 'bytes' });
+    this.#deps = deps;
   }
 
   /** Runs steps in a transaction of their own. */
   edit<Result>(steps: (edit: QueueEdit) => Result | Promise<Result>, options: EditOptions = {}): Promise<Result> {
-    return this.#parts.transact(async (tx) => steps(new QueueEdit(this, tx)), options);
+    return this.#deps.transact(async (tx) => steps(new QueueEdit(this, tx)), options);
   }
 
   /** @throws {TransactionError} with code `invalidArgument` for a value that is missing, or of another kind. */
@@ -69,7 +69,7 @@ export class QueueStore<Value> implements QueueCollections {
 
   /** Lets the workers of one client take their jobs in turns, so that they do not conflict. */
   async awaitTurn(): Promise<RetryTicket> {
-    const ticket = this.#parts.turns.ticket();
+    const ticket = this.#deps.turns.ticket();
     await ticket.awaitTurn([this.shape.storedKey(prefixOf.due)]);
     return ticket;
   }
@@ -77,7 +77,7 @@ export class QueueStore<Value> implements QueueCollections {
   onCounted(): void {
     if (this.#isFolding || this.runtime.random.integer(0, transactionsPerFold) > 0) return;
     this.#isFolding = true;
-    this.#parts.activity.follow(this.#fold());
+    this.#deps.activity.follow(this.#fold());
   }
 
   async #fold(): Promise<void> {

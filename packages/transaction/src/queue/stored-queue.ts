@@ -25,7 +25,7 @@ import type {
 } from './queue-calls.ts';
 import { QueueEdit } from './queue-edit.ts';
 import { type Failure, parseRecord, prefixOf } from './queue-records.ts';
-import { type QueueOptions, type QueueParts, QueueStore } from './queue-store.ts';
+import { type QueueDependencies, type QueueOptions, QueueStore } from './queue-store.ts';
 import { workSettingsOf } from './work-settings.ts';
 
 const known = {
@@ -45,9 +45,9 @@ export class StoredQueue<Value> implements Queue<Value> {
   readonly #batcher = new AddBatcher((jobs) => this.#addAll(jobs));
 
   /** @throws {TransactionError} with code `invalidArgument`. */
-  constructor(name: string, options: QueueOptions | undefined, parts: QueueParts) {
-    this.#store = new QueueStore(name, options, parts);
-    this.#activity = parts.activity;
+  constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
+    this.#store = new QueueStore(name, options, deps);
+    this.#activity = deps.activity;
     this.name = name;
   }
 

@@ -52,13 +52,13 @@ export class IndexAgent implements CatalogSource {
 
   /** A change of the catalog that is still locked has fenced no region yet, so its lock is passed. */
   async read(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const { parts } = this.#open();
-    const time = new CallTime(parts, { timeoutMs: readTimeoutMs });
+    const { deps } = this.#open();
+    const time = new CallTime(deps, { timeoutMs: readTimeoutMs });
     const passLocks: bigint[] = [];
     const build = (context: kvrpcpb.Context) =>
       kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp, passLocks });
     while (true) {
-      const { error, notFound, value } = await parts.requests.single(
+      const { error, notFound, value } = await deps.requests.single(
         'get',
         key,
         tinykvpb.TinyKv.kvGet,
@@ -125,14 +125,14 @@ export class IndexAgent implements CatalogSource {
     const range = { context, startKey: jobs.start, endKey: jobs.end, version: maxTimestamp, limit: 1, keysOnly: true };
     const { pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create(range));
     if (regionError !== undefined || pairs.length === 0) return regionError === undefined;
-    const { parts } = this.#open();
+    const { deps } = this.#open();
     // A build over half of a backup would miss the other half.
-    if (await isRestoring(parts)) return false;
+    if (await isRestoring(deps)) return false;
     const { signal } = this.#closing;
     const names: string[] = [];
     const nameOf = ({ key }: { readonly key: Uint8Array }) => Buffer.from(key.subarray(jobs.start.length)).toString();
-    for await (const name of scanEntries(parts, undefined, jobs, { signal, limit: 16 }, nameOf)) names.push(name);
-    const finishing = names.map((name) => new IndexWork(parts, name, { signal }, lookAfterMs).run(() => false));
+    for await (const name of scanEntries(deps, undefined, jobs, { signal, limit: 16 }, nameOf)) names.push(name);
+    const finishing = names.map((name) => new IndexWork(deps, name, { signal }, lookAfterMs).run(() => false));
     for (const outcome of await Promise.allSettled(finishing)) if (outcome.status === 'rejected') throw outcome.reason;
     return false;
   }

@@ -29,8 +29,8 @@ export interface Reader {
   readonly snapshotVersion: bigint | undefined;
 }
 
-/** The parts of a client that its transactions share. */
-export interface ClientParts {
+/** What the transactions of one client share. */
+export interface ClientDependencies {
   readonly requests: RegionRequests;
   readonly timestamps: TimestampSource;
   readonly resolver: LockResolver;

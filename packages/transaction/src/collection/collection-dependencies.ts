@@ -1,4 +1,4 @@
-import type { ClientParts } from '../client/client-parts.ts';
+import type { ClientDependencies } from '../client/client-dependencies.ts';
 import type { RetryQueue } from '../client/retry-queue.ts';
 import type { ClientTransaction, PairReader } from '../client/transaction.ts';
 import type { IndexKeeper } from '../indexes/index-keeper.ts';
@@ -7,7 +7,7 @@ import type { ChangeFeeds } from './change-feed.ts';
 import type { Home } from './collection-home.ts';
 
 /** What the collections of one client share. */
-export interface CollectionParts extends ClientParts {
+export interface CollectionDependencies extends ClientDependencies {
   readonly home: Home;
   /** Lets the client's updates of one key take turns. */
   readonly turns: RetryQueue;
@@ -17,10 +17,10 @@ export interface CollectionParts extends ClientParts {
     options: Options & { readonly attempts?: number },
   ) => Promise<Result>;
   /** As `transact`, but retries wait in a queue of their own, since the caller may hold its turn in `turns`. */
-  readonly transactAside: CollectionParts['transact'];
+  readonly transactAside: CollectionDependencies['transact'];
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options) => Promise<PairReader>;
   readonly indexes: IndexKeeper;
   /** As `requireCollections`, for indexes. */
-  readonly requireIndexes: ClientParts['requireCollections'];
+  readonly requireIndexes: ClientDependencies['requireCollections'];
 }
