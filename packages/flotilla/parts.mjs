@@ -9,6 +9,8 @@ export const home = dirname(fileURLToPath(import.meta.url));
 
 /** Names of entries that are not those of their packages. */
 const entryNames = { 'test-harness': 'test' };
+/** Packages without an entry. What users may import of them is exported by `flotilla/transaction`, so the rest is free to change. */
+const internalPackages = ['txn-format'];
 /** The programs that are libraries too, and so have entries. */
 const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */
@@ -63,7 +65,8 @@ export function derivedFields(parts, at) {
   for (const adapter of ['keyv', 'level']) entries[`./${adapter}`] = target(`main/${adapter}`);
   const dependencies = { ...pinned };
   for (const { name, directory, manifest } of parts) {
-    const hasEntries = directory.includes(join('packages', name)) || importedPrograms.includes(name);
+    const isLibrary = directory.includes(join('packages', name)) && !internalPackages.includes(name);
+    const hasEntries = isLibrary || importedPrograms.includes(name);
     for (const [subpath, { default: file }] of Object.entries(hasEntries ? manifest.exports : {})) {
       const entry = `./${entryNames[name] ?? name}${subpath.slice(1)}`;
       entries[entry] = target(`${name}/${file.slice(2, -3)}`);

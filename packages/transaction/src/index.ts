@@ -1,3 +1,14 @@
+export {
+  clusterKeyOf,
+  encodeKey,
+  encodeVersionedKey,
+  maxTimestamp,
+  physicalOf,
+  timestampOf,
+  userKeyOf,
+  versionKeyOf,
+  versionOf,
+} from '@flotilla/txn-format';
 export type { BeginOptions, LockOptions } from './client/begin-options.ts';
 export {
   defaultTransactionConfig,
@@ -49,14 +60,6 @@ export type {
   IndexValue,
 } from './indexes/index-calls.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
-export {
-  clusterKeyOf,
-  encodeKey,
-  encodeVersionedKey,
-  userKeyOf,
-  versionKeyOf,
-  versionOf,
-} from './key-encoding.ts';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export type {
   FailedJob,
@@ -74,7 +77,6 @@ export type {
 } from './queue/queue-calls.ts';
 export { queueCollectionPrefix } from './queue/queue-records.ts';
 export { type SurveyedQueue, surveyQueues } from './queue/queue-survey.ts';
-export { maxTimestamp, physicalOf, timestampOf } from './timestamp.ts';
 export {
   createTransactionClient,
   type IndexingClient,

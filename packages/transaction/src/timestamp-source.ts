@@ -1,6 +1,6 @@
 import type { Timers } from '@flotilla/runtime';
 import { type SchedulerClient, type TimestampCalls, timestampCallsOf } from '@flotilla/scheduler-client';
-import { timestampOf } from './timestamp.ts';
+import { timestampOf } from '@flotilla/txn-format';
 
 interface Waiting {
   readonly resolve: (timestamp: bigint) => void;

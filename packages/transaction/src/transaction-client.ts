@@ -2,6 +2,7 @@ import type { RawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
+import { physicalOf, timestampOf } from '@flotilla/txn-format';
 import { type BeginOptions, checkBeginOptions, checkMs } from './client/begin-options.ts';
 import { CallTime } from './client/call-time.ts';
 import type { ClientDependencies } from './client/client-dependencies.ts';
@@ -43,7 +44,6 @@ import type { QueueCalls, QueueFactory } from './queue/queue-calls.ts';
 import { queueCollectionPrefix } from './queue/queue-records.ts';
 import type { QueueDependencies, QueueOptions } from './queue/queue-store.ts';
 import { StoredQueue } from './queue/stored-queue.ts';
-import { physicalOf, timestampOf } from './timestamp.ts';
 import { TimestampSource } from './timestamp-source.ts';
 
 /** The dependencies of a client of transactions. */

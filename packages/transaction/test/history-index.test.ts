@@ -1,7 +1,7 @@
 import { keyText } from '@flotilla/region';
 import { createSeededRandom, createSystemTimers, firstWhere } from '@flotilla/runtime';
+import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import { expect, onTestFinished, test } from 'vitest';
-import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
 import { defaultTransactionLimits as limits } from '../src/store/limits.ts';
 import { decodeHead, encodeHead } from '../src/store/records/head-record.ts';
 import { encodeWrite } from '../src/store/records/write-record.ts';

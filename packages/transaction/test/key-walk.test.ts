@@ -1,6 +1,6 @@
 import { createSeededRandom } from '@flotilla/runtime';
+import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { clusterKeyOf, versionKeyOf } from '../src/key-encoding.ts';
 import { deleteCollectable, findCollectable } from '../src/store/records/collectable-versions.ts';
 import { KeyWalk, transactionalRange } from '../src/store/records/key-walk.ts';
 import { encodeLock } from '../src/store/records/lock-record.ts';

@@ -1,7 +1,7 @@
 import { MemoryEngine } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { clusterKeyOf } from '../src/key-encoding.ts';
 import { createEngineRegionStorage } from '../src/store/engine-region-storage.ts';
 import { transactionalRange } from '../src/store/records/key-walk.ts';
 import { RecordCursor } from '../src/store/records/record-cursor.ts';

@@ -1,8 +1,8 @@
 import { dataRange, MemoryEngine, userKey } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { clusterKeyOf } from '../src/key-encoding.ts';
 import { createEngineRegionStorage, type RegionView, TransactionStore } from '../src/store/index.ts';
 
 const key = Buffer.from('z');

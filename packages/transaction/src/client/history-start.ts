@@ -1,5 +1,5 @@
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
-import { timestampOf } from '../timestamp.ts';
+import { timestampOf } from '@flotilla/txn-format';
 
 /**
  * Creates the lookup of a timestamp before which the cluster has no history. A restore or a recovery makes a cluster with a new id whose

@@ -1,9 +1,10 @@
 import { createRouting, type RoutingOptions } from '@flotilla/client/routing';
 import type { kvrpcpb } from '@flotilla/protocol';
+import type { TransactionFate } from '@flotilla/txn-format';
 import type { TimestampSource } from '../timestamp-source.ts';
 import { CallTime } from './call-time.ts';
 import { defaultTransactionConfig, routingConfigOf } from './config.ts';
-import { LockResolver, type TransactionFate } from './lock-resolver.ts';
+import { LockResolver } from './lock-resolver.ts';
 import { RegionRequests } from './region-requests.ts';
 
 /** Finds out for a store what has become of a transaction, as a client would, but with the store's identity and the cluster's time. */

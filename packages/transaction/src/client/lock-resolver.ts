@@ -1,17 +1,11 @@
 import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
+import type { TransactionFate } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
 import type { TimestampSource } from '../timestamp-source.ts';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
-
-/** The status of a transaction; a commit or a rollback is final. */
-export type TransactionFate =
-  | { readonly type: 'committed'; readonly commit: bigint }
-  | { readonly type: 'rolledBack' }
-  /** The transaction is still running; `mayPass` means that it will commit after the reader's snapshot. */
-  | { readonly type: 'alive'; readonly mayPass: boolean };
 
 /** Locks of one transaction. */
 export type Locks = readonly [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]];

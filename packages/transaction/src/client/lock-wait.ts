@@ -1,6 +1,6 @@
 import type { CallOptions } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { isShortlyBefore } from '../timestamp.ts';
+import { isShortlyBefore } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { Locks } from './lock-resolver.ts';

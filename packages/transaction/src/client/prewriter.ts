@@ -1,7 +1,7 @@
 import { DamagedDataError } from '@flotilla/client';
 import { kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { isShortlyBefore, laterOf, timestampOf } from '../timestamp.ts';
+import { isShortlyBefore, laterOf, timestampOf } from '@flotilla/txn-format';
 import { BatchWaits } from './batch-waits.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';

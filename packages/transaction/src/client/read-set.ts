@@ -1,7 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText, successorOf } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
-import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
+import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { refusalOf } from './prewriter.ts';

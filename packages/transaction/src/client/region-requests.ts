@@ -2,7 +2,7 @@ import type { CallOptions } from '@flotilla/client';
 import type { CachedRegion, RegionCaller, RegionDirectory, RegionResponse } from '@flotilla/client/routing';
 import { kvrpcpb, type MethodDefinition, type metapb } from '@flotilla/protocol';
 import { isKeyInRegion } from '@flotilla/region';
-import { clusterKeyOf } from '../key-encoding.ts';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { Batching } from './batching.ts';
 import type { CallTime } from './call-time.ts';
 

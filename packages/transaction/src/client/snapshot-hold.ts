@@ -8,7 +8,7 @@ import {
   successorOf,
 } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
-import { physicalOf } from '../timestamp.ts';
+import { physicalOf } from '@flotilla/txn-format';
 import type { ClientDependencies, Reader } from './client-dependencies.ts';
 
 /**

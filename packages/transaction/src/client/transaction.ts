@@ -1,7 +1,7 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { assert, optionCheck } from '@flotilla/runtime';
-import { clusterKeyOf } from '../key-encoding.ts';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';

@@ -1,5 +1,5 @@
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { maxTimestamp } from '../timestamp.ts';
+import { maxTimestamp } from '@flotilla/txn-format';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { type PlacedKey, placed } from './region-requests.ts';

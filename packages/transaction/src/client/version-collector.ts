@@ -1,8 +1,14 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { compareKeys, maxHeldMs, successorOf } from '@flotilla/region';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
-import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from '../key-encoding.ts';
-import { physicalOf, timestampOf } from '../timestamp.ts';
+import {
+  clusterKeyOf,
+  physicalOf,
+  timestampOf,
+  transactionKeyEnd,
+  transactionKeyStart,
+  userKeyOf,
+} from '@flotilla/txn-format';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';

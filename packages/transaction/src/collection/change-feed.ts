@@ -1,9 +1,9 @@
 import type { StoreChannels } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
+import { physicalOf } from '@flotilla/txn-format';
 import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
-import { physicalOf } from '../timestamp.ts';
 import { type ChangeBatch, ChangeRound } from './change-round.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { FeedStreams } from './feed-stream.ts';

@@ -9,13 +9,13 @@ import {
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
+import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { CallTime } from '../client/call-time.ts';
 import type { ClientDependencies } from '../client/client-dependencies.ts';
 import { byTransaction } from '../client/lock-resolver.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { BytePair, ByteRange, SnapshotReader } from '../client/snapshot-reader.ts';
 import { toTransactionError } from '../client/transaction-error.ts';
-import { clusterKeyOf, userKeyOf } from '../key-encoding.ts';
 import { type CollectionCallOptions, callOptions, checkOptions } from './call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { freshReader, withinTime } from './timed-call.ts';

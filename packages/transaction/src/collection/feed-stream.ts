@@ -1,7 +1,7 @@
 import type { StoreChannels, StoreStream } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import type { TimerHandle, Timers } from '@flotilla/runtime';
-import { laterOf } from '../timestamp.ts';
+import { laterOf } from '@flotilla/txn-format';
 import { SubscriptionTurns } from './subscription-turns.ts';
 
 /** Hears what a store says about one subscription. */

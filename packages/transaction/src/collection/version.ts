@@ -1,6 +1,6 @@
 // A version is the commit timestamp of a write and then its start timestamp, each as 16 hexadecimal digits. Two transactions may be
 // committed at the same timestamp, but no two begin at the same.
-import { writeTimestamp } from '../timestamp.ts';
+import { writeTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from './call-options.ts';
 
 /** The two timestamps of a version. */

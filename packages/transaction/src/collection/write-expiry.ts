@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { entryValue, storedValue, withContent } from '../entry-value.ts';
+import { entryValue, storedValue, withContent } from '@flotilla/txn-format';
 import { checkedTtl, invalid, shown } from './call-options.ts';
 
 /** An expiry for a write. */

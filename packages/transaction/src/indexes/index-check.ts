@@ -1,8 +1,8 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
+import { expiryOf } from '@flotilla/txn-format';
 import { checkOptions } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { CollectionShape } from '../collection/collection-shape.ts';
-import { expiryOf } from '../entry-value.ts';
 import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
 import { checkIndexName, reporterOf, workOptions } from './index-management.ts';
 import { indexedEntry } from './index-row.ts';

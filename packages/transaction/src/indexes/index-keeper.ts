@@ -1,15 +1,15 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, keyText, splitEntryKey } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
+import { decodeCatalog, type IndexCatalog, stamped } from '@flotilla/txn-format';
 import type { CallTime } from '../client/call-time.ts';
 import type { ClientDependencies, IndexUpkeep, KeptGenerations, OwnWrites } from '../client/client-dependencies.ts';
 import { maxReadsUnderWay } from '../client/read-view.ts';
 import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import type { BufferedWrite } from '../client/write-buffer.ts';
+import { mismatchIn } from '../collection/index-mismatch.ts';
 import { freshReader } from '../collection/timed-call.ts';
-import { stamped } from '../entry-value.ts';
-import { decodeCatalog, type IndexCatalog, mismatchIn } from './index-catalog.ts';
 import { IndexRows, indexedEntry } from './index-row.ts';
 import { type ReadPairs, type RowChange, rowWrites } from './row-writes.ts';
 

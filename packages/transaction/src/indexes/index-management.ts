@@ -1,4 +1,6 @@
 // Creating, listing and dropping the indexes of a collection.
+
+import type { IndexCatalog, IndexJob, StoredIndex } from '@flotilla/txn-format';
 import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
@@ -8,7 +10,6 @@ import { withinTime } from '../collection/timed-call.ts';
 import { bytesOfText } from '../collection/value-codec.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
-import type { IndexCatalog, IndexJob, StoredIndex } from './index-catalog.ts';
 import { IndexRows } from './index-row.ts';
 import { type IndexState, IndexWork, without } from './index-work.ts';
 

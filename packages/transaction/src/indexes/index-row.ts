@@ -8,14 +8,14 @@
 // row without an expiry proves that its entry exists.
 import { types } from 'node:util';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
+import type { StoredIndex } from '@flotilla/txn-format';
+import { contentOf, expiryOf, storedValue } from '@flotilla/txn-format';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { invalid, shown } from '../collection/call-options.ts';
 import { CollectionShape } from '../collection/collection-shape.ts';
 import { decodeStructured, isStructured } from '../collection/structured-value.ts';
 import { encodeTuple } from '../collection/tuple-key.ts';
-import { contentOf, expiryOf, storedValue } from '../entry-value.ts';
 import type { IndexPart } from './index-calls.ts';
-import type { StoredIndex } from './index-catalog.ts';
 
 /** The row of an entry. */
 export interface Row {

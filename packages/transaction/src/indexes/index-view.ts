@@ -1,13 +1,12 @@
 import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
+import { decodeCatalog, expiryOf } from '@flotilla/txn-format';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import type { PairReader } from '../client/transaction.ts';
 import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { Entry } from '../collection/collection-calls.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../collection/collection-shape.ts';
-import { expiryOf } from '../entry-value.ts';
 import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
-import { decodeCatalog } from './index-catalog.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange } from './index-range.ts';
 import { IndexRows, indexedEntry } from './index-row.ts';

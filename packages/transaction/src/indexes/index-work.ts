@@ -6,6 +6,16 @@
 //   3. Fill a new index, some entries at a time. Writers keep its rows meanwhile. The last step marks the index ready.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexCatalogKey, indexJobKey, prefixEnd, successorOf } from '@flotilla/region';
+import {
+  type BuildFailure,
+  clusterKeyOf,
+  decodeCatalog,
+  decodeJob,
+  encodeRecord,
+  type IndexCatalog,
+  type IndexJob,
+  type StoredIndex,
+} from '@flotilla/txn-format';
 import { byTransaction } from '../client/lock-resolver.ts';
 import { yieldTo } from '../client/lock-wait.ts';
 import type { PairReader } from '../client/transaction.ts';
@@ -15,17 +25,7 @@ import type { CollectionCallOptions } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import { keyBehind, visitEntries } from '../collection/entry-ranges.ts';
 import { withinTime } from '../collection/timed-call.ts';
-import { clusterKeyOf } from '../key-encoding.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import {
-  type BuildFailure,
-  decodeCatalog,
-  decodeJob,
-  encodeRecord,
-  type IndexCatalog,
-  type IndexJob,
-  type StoredIndex,
-} from './index-catalog.ts';
 import { IndexRows, indexedEntry, type Row, rowsPrefixOf } from './index-row.ts';
 import { rowWrites } from './row-writes.ts';
 

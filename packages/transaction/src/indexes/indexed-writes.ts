@@ -1,6 +1,7 @@
 // The writes that a leader decides by itself in other collections. With indexes they are transactions, which get their rows at the commit.
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
+import { ruleOf, stamped } from '@flotilla/txn-format';
 import type { CallTime } from '../client/call-time.ts';
 import type { BytePair } from '../client/snapshot-reader.ts';
 import { TransactionError } from '../client/transaction-error.ts';
@@ -9,10 +10,8 @@ import type { CollectionDependencies } from '../collection/collection-dependenci
 import type { StoredRange } from '../collection/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../collection/entry-calls.ts';
 import { visitEntries } from '../collection/entry-ranges.ts';
+import { mismatchIn } from '../collection/index-mismatch.ts';
 import { withinTime } from '../collection/timed-call.ts';
-import { ruleOf } from '../entry-rules.ts';
-import { stamped } from '../entry-value.ts';
-import { mismatchIn } from './index-catalog.ts';
 
 const clearedPerTransaction = 256;
 

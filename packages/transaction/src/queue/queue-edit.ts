@@ -1,10 +1,10 @@
 import { runBounded } from '@flotilla/runtime';
+import { physicalOf, timestampOf } from '@flotilla/txn-format';
 import { maxReadsUnderWay } from '../client/read-view.ts';
 import { invalid } from '../collection/call-options.ts';
 import type { Collection } from '../collection/collection-calls.ts';
 import type { WholeTransaction } from '../collection/collection-readers.ts';
 import type { TransactionCollection } from '../collection/collection-view.ts';
-import { physicalOf, timestampOf } from '../timestamp.ts';
 import type { CheckedJob } from './checked-job.ts';
 import { type DueJob, type DueRecord, isBundle, jobsIn, maxBundleJobs, minBundleJobs, runsOf } from './job-bundles.ts';
 import type { QueueCounts } from './queue-calls.ts';

@@ -1,5 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
-import { maxTimestamp } from '../timestamp.ts';
+import { maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
 import {

@@ -1,4 +1,4 @@
-export { laterOf, maxTimestamp } from '../timestamp.ts';
+export { laterOf, maxTimestamp } from '@flotilla/txn-format';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export type { HistoryFamilySource } from './history-family-gate.ts';
 export type { TransactionLimits } from './limits.ts';

@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { snapshotTooOld } from '../timestamp.ts';
+import { snapshotTooOld } from '@flotilla/txn-format';
 import type { Lock } from './records/lock-record.ts';
 
 /** An answer reports up to this many keys that are in the way. The client deals with them, and then asks again. */

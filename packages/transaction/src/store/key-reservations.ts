@@ -1,8 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
-import { clusterKeyOf } from '../key-encoding.ts';
-import { physicalOf } from '../timestamp.ts';
+import { clusterKeyOf, physicalOf } from '@flotilla/txn-format';
 import type { KeyRecords } from './records/key-records.ts';
 import { contextOf, type RegionSteps } from './region-steps.ts';
 

@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { laterOf } from '../timestamp.ts';
+import { laterOf } from '@flotilla/txn-format';
 import { abortError, collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';

@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { isShortlyBefore, laterOf } from '../timestamp.ts';
+import { isShortlyBefore, laterOf } from '@flotilla/txn-format';
 import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';
 import type { Lock, LockKind } from './records/lock-record.ts';

@@ -1,7 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isEntryKey } from '@flotilla/region';
-import { clusterKeyOf } from '../key-encoding.ts';
-import { maxTimestamp } from '../timestamp.ts';
+import { clusterKeyOf, maxTimestamp } from '@flotilla/txn-format';
 import { collectedError, lockedError } from './key-error.ts';
 import type { Lock } from './records/lock-record.ts';
 import { seekData, valueIn } from './records/version-search.ts';

@@ -1,6 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import type { Runtime } from '@flotilla/runtime';
-import { expiryOf } from '../entry-value.ts';
+import { expiryOf } from '@flotilla/txn-format';
 import { HistoryFamilyGate, type HistoryFamilySource } from './history-family-gate.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';

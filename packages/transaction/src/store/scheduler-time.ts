@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import { laterOf, physicalOf } from '../timestamp.ts';
+import { laterOf, physicalOf } from '@flotilla/txn-format';
 import type { ClusterTime } from './memory/region-knowledge.ts';
 
 /** The estimate goes this far beyond the last timestamp, since the scheduler's time may stand still. It is renewed half way. */

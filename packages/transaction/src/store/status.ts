@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { laterOf, maxTimestamp, physicalOf } from '../timestamp.ts';
+import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
 import { rollBack } from './commit.ts';
 import { abortError } from './key-error.ts';
 import type { KeyRecords } from './records/key-records.ts';

@@ -1,8 +1,8 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, keyText } from '@flotilla/region';
+import type { TransactionFate } from '@flotilla/txn-format';
+import { maxTimestamp } from '@flotilla/txn-format';
 import type { LockArbiter } from '../client/lock-arbiter.ts';
-import type { TransactionFate } from '../client/lock-resolver.ts';
-import { maxTimestamp } from '../timestamp.ts';
 import { abortError } from './key-error.ts';
 
 /** What verification needs of the store. */

@@ -1,7 +1,14 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { expiryRule, type Rule, type Ruling, type StoredEntry } from '../../entry-rules.ts';
-import { expiryOf, numberIn } from '../../entry-value.ts';
-import { laterOf, maxTimestamp } from '../../timestamp.ts';
+import {
+  expiryOf,
+  expiryRule,
+  laterOf,
+  maxTimestamp,
+  numberIn,
+  type Rule,
+  type Ruling,
+  type StoredEntry,
+} from '@flotilla/txn-format';
 import { collectedError, lockedError, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
 import type { RequestScope } from '../request-scope.ts';

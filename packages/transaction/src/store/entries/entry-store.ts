@@ -1,7 +1,6 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { entriesEnd, entriesPrefix, overlap } from '@flotilla/region';
-import { clearingRule } from '../../entry-rules.ts';
-import { clusterKeyOf } from '../../key-encoding.ts';
+import { clearingRule, clusterKeyOf } from '@flotilla/txn-format';
 import { fenceEntries } from '../indexes/entry-fence.ts';
 import type { IndexGates } from '../indexes/index-gates.ts';
 import type { RegionSteps } from '../region-steps.ts';

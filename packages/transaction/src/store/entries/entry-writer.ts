@@ -1,7 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { expiryRule, type Rule, ruleOf } from '../../entry-rules.ts';
-import { laterOf, maxTimestamp, timestampOf } from '../../timestamp.ts';
+import { expiryRule, laterOf, maxTimestamp, type Rule, ruleOf, timestampOf } from '@flotilla/txn-format';
 import type { HeldKeys } from '../latches.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';

@@ -1,6 +1,6 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, keyText, overlap, prefixEnd } from '@flotilla/region';
-import { clusterKeyOf } from '../../key-encoding.ts';
+import { clusterKeyOf } from '@flotilla/txn-format';
 import { maxKeyErrors } from '../key-error.ts';
 import { scanLocks } from '../records/region-locks.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';

@@ -3,12 +3,11 @@ import type { ClusterReach } from '@flotilla/client/routing';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexJobsPrefix, isKeyInRegion, prefixEnd } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
+import { clusterKeyOf, maxTimestamp } from '@flotilla/txn-format';
 import { CallTime } from '../../client/call-time.ts';
 import { isRestoring } from '../../client/restore-mark.ts';
 import { scanEntries } from '../../collection/entry-ranges.ts';
 import { IndexWork } from '../../indexes/index-work.ts';
-import { clusterKeyOf } from '../../key-encoding.ts';
-import { maxTimestamp } from '../../timestamp.ts';
 import { type CollectionClient, createCollectionClient } from '../../transaction-client.ts';
 import type { CatalogSource } from './index-gates.ts';
 

@@ -6,8 +6,7 @@
 // answer in its own, so that later leaders depend on no other region.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } from '@flotilla/region';
-import { decodeCatalog, indexMismatch } from '../../indexes/index-catalog.ts';
-import { clusterKeyOf } from '../../key-encoding.ts';
+import { clusterKeyOf, decodeCatalog, indexMismatch } from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
 import type { RegionSteps } from '../region-steps.ts';

@@ -1,4 +1,4 @@
-import { laterOf } from '../../timestamp.ts';
+import { laterOf } from '@flotilla/txn-format';
 import { seekCommit } from '../records/version-search.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 

@@ -1,5 +1,5 @@
 import { firstWhere } from '@flotilla/runtime';
-import { laterOf, physicalOf } from '../../timestamp.ts';
+import { laterOf, physicalOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 

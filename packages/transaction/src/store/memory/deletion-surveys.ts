@@ -1,8 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isReservedKey, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
-import { userKeyOf } from '../../key-encoding.ts';
-import { maxTimestamp } from '../../timestamp.ts';
+import { maxTimestamp, userKeyOf } from '@flotilla/txn-format';
 import { decodeHead } from '../records/head-record.ts';
 import { kindOf } from '../records/write-record.ts';
 import type { RegionSteps } from '../region-steps.ts';

@@ -1,6 +1,6 @@
 import { keyText } from '@flotilla/region';
 import { TransientMap } from '@flotilla/runtime';
-import { pooledUserKeyOf } from '../../key-encoding.ts';
+import { pooledUserKeyOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { isMarkKey } from '../records/expiry-mark.ts';
 import { transactionalRange } from '../records/key-walk.ts';

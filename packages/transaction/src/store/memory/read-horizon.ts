@@ -1,5 +1,5 @@
 import { keyText } from '@flotilla/region';
-import { laterOf, maxTimestamp } from '../../timestamp.ts';
+import { laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { HeldKeys, Latches } from '../latches.ts';
 
 /**

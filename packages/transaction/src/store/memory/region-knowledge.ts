@@ -1,5 +1,5 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
-import { laterOf } from '../../timestamp.ts';
+import { laterOf } from '@flotilla/txn-format';
 import type { HistoryFamilyGate } from '../history-family-gate.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';

@@ -2,7 +2,7 @@
 //
 //   version of the region (8), and for each range: since (8), keys (8), length (2) and bytes of `from`, length (2) and bytes of `to`
 import { DamageError, dataRange, type Engine, userKey } from '@flotilla/engine';
-import { isVersionKey, transactionKeyEnd, transactionKeyStart } from '../../key-encoding.ts';
+import { isVersionKey, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';

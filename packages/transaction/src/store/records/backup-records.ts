@@ -2,7 +2,7 @@
 // restores it, and the restored cluster converts the keys as after an upgrade.
 import type { KeyValue, StoredFamily } from '@flotilla/engine';
 import { transactionalKeyLength } from '@flotilla/region';
-import { isVersionKey, versionKeyOf } from '../../key-encoding.ts';
+import { isVersionKey, versionKeyOf } from '@flotilla/txn-format';
 import { decodeHead, encodeHead, isHead } from './head-record.ts';
 
 /** Records of one column family, under their keys of the cluster. */

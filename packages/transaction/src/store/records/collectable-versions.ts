@@ -1,5 +1,5 @@
 import { compareKeys } from '@flotilla/region';
-import { isVersionKey, pooledUserKeyOf, versionKeyOf, versionOf } from '../../key-encoding.ts';
+import { isVersionKey, pooledUserKeyOf, versionKeyOf, versionOf } from '@flotilla/txn-format';
 import type { RecordChange, RecordSnapshot } from '../region-storage.ts';
 import { decodeHead, type Head, isHead } from './head-record.ts';
 import type { KeyVersions } from './key-versions.ts';

@@ -1,4 +1,4 @@
-import { isVersionKey, keyAfterVersions, versionKeyOf, versionOf } from '../../key-encoding.ts';
+import { isVersionKey, keyAfterVersions, versionKeyOf, versionOf } from '@flotilla/txn-format';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { decodeHead, type Head, isHead, readVersion } from './head-record.ts';
 import { clusterKeyIn } from './key-walk.ts';

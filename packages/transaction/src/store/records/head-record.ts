@@ -10,8 +10,7 @@
 import type { StoredFamily } from '@flotilla/engine';
 import { transactionalKeyLength } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
-import { isVersionKey, versionKeyOf, versionOf } from '../../key-encoding.ts';
-import { readTimestamp, writeTimestamp } from '../../timestamp.ts';
+import { isVersionKey, readTimestamp, versionKeyOf, versionOf, writeTimestamp } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeNewest, encodeNewest, type Newest } from './write-record.ts';
 

@@ -1,7 +1,5 @@
 import { isEntryKey } from '@flotilla/region';
-import { expiryOf } from '../../entry-value.ts';
-import { versionKeyOf } from '../../key-encoding.ts';
-import { laterOf } from '../../timestamp.ts';
+import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
 import type { KeyState, KnownKey } from '../memory/known-keys.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/runtime';
-import { clusterKeyOf, versionKeyOf } from '../../key-encoding.ts';
+import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import type { KnownKey } from '../memory/known-keys.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';

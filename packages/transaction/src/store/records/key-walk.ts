@@ -6,7 +6,7 @@ import {
   transactionKeyEnd,
   transactionKeyStart,
   versionOf,
-} from '../../key-encoding.ts';
+} from '@flotilla/txn-format';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { decodeHead, type Head, isHead, readVersion } from './head-record.ts';
 import { decodeLock, type Lock } from './lock-record.ts';

@@ -1,7 +1,6 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
-import { clusterKeyOf } from '../../key-encoding.ts';
-import { laterOf } from '../../timestamp.ts';
+import { clusterKeyOf, laterOf } from '@flotilla/txn-format';
 import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { KeyWalk, transactionalRange, type WalkedKey, type WalkOptions } from './key-walk.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/runtime';
-import { readTimestamp, writeTimestamp } from '../../timestamp.ts';
+import { readTimestamp, writeTimestamp } from '@flotilla/txn-format';
 
 /** The write that a lock will become; a pessimistic lock only keeps other writers away. */
 export type LockKind = 'put' | 'delete' | 'lock' | 'pessimistic';

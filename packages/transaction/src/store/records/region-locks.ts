@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
-import { clusterKeyOf, userKeyOf } from '../../key-encoding.ts';
+import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { lockInfoOf } from '../key-error.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { isMarkKey } from './expiry-mark.ts';

@@ -1,6 +1,6 @@
 import { DamageError } from '@flotilla/engine';
 import { compareKeys, isForTransactions } from '@flotilla/region';
-import { transactionKeyStart } from '../../key-encoding.ts';
+import { transactionKeyStart } from '@flotilla/txn-format';
 import type { RecordChange, RegionView } from '../region-storage.ts';
 
 /** The safe point in a region's data. */

@@ -1,6 +1,6 @@
 // Searches among the versions of one key in a snapshot. Following the links between records is quicker for the first few, but holds up
 // the store's thread, and a busy key has hundreds of thousands of versions.
-import { keyAfterVersions, versionKeyOf, versionOf } from '../../key-encoding.ts';
+import { keyAfterVersions, versionKeyOf, versionOf } from '@flotilla/txn-format';
 import type { RecordReader, RecordSnapshot } from '../region-storage.ts';
 import { decodeHead, type Head, readVersion } from './head-record.ts';
 import { type CursorRange, RecordCursor } from './record-cursor.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/runtime';
-import { readTimestamp, writeTimestamp } from '../../timestamp.ts';
+import { readTimestamp, writeTimestamp } from '@flotilla/txn-format';
 
 /** What a transaction did to a key; `lock` guarded it, `rollback` keeps a late prewrite out. */
 export type WriteKind = 'put' | 'delete' | 'lock' | 'rollback';

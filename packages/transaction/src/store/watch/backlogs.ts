@@ -2,7 +2,7 @@ import { DamageError } from '@flotilla/engine';
 import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
-import { userKeyOf } from '../../key-encoding.ts';
+import { userKeyOf } from '@flotilla/txn-format';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';

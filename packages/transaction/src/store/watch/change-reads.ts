@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { maxTimestamp } from '../../timestamp.ts';
+import { maxTimestamp } from '@flotilla/txn-format';
 import { lockedError } from '../key-error.ts';
 import { isBlocking, snapshotRefusal } from '../read.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';

@@ -1,5 +1,5 @@
 import { kvrpcpb } from '@flotilla/protocol';
-import { laterOf } from '../../timestamp.ts';
+import { laterOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 
 /** A user who may read only what was granted. */

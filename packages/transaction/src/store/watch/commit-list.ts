@@ -1,5 +1,5 @@
 import { firstWhere } from '@flotilla/runtime';
-import { laterOf, timestampOf } from '../../timestamp.ts';
+import { laterOf, timestampOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 

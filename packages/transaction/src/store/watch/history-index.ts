@@ -1,6 +1,6 @@
 import { compareKeys, keyText } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
-import { userKeyOf } from '../../key-encoding.ts';
+import { userKeyOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { walkCommits } from '../records/commit-walk.ts';
 import { rangeWithin } from '../records/live-walk.ts';

@@ -1,4 +1,4 @@
-import { maxTimestamp } from '../../timestamp.ts';
+import { maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
 import { CommitList } from './commit-list.ts';

@@ -1,7 +1,7 @@
 // What reads of changes and feeds both need of a region's leader.
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
-import { maxTimestamp } from '../../timestamp.ts';
+import { maxTimestamp } from '@flotilla/txn-format';
 import { scanLocks } from '../records/region-locks.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';

@@ -1,8 +1,7 @@
 // The two records in which a collection keeps its indexes, both JSON. The catalog lists the indexes. The job exists while there is
 // work left on them, and tells how far that work has come. Whoever changes the catalog writes the job too, so that all steps conflict.
 import type { errorpb } from '@flotilla/protocol';
-import { IndexMismatchError, TransactionError } from '../client/transaction-error.ts';
-import { contentOf, storedValue } from '../entry-value.ts';
+import { contentOf, storedValue } from './entry-value.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
@@ -69,24 +68,12 @@ export function decodeJob(value: Uint8Array): IndexJob {
 }
 
 /** The field that a store's `invalidRequest` names when a write keeps other indexes than its collection has. */
-const mismatchField = 'index_generation';
+export const mismatchField = 'index_generation';
 
 /** The refusal of such a write. Clients of earlier versions give up at once, and show its message. */
 export function indexMismatch(collection: string): Pick<errorpb.Error, 'invalidRequest' | 'message'> {
   const message = `collection ${JSON.stringify(collection)} has indexes, which this version of the client cannot keep; upgrade the client`;
   return { message, invalidRequest: { field: mismatchField, reason: collection } };
-}
-
-/** The collection for which a call has met `indexMismatch`; `undefined` for any other failure. */
-export function mismatchIn(error: unknown): string | undefined {
-  if (error instanceof IndexMismatchError) return error.collection;
-  // After a lost answer the refusal is only the cause of another outcome.
-  if (error instanceof TransactionError && error.code !== 'invalidArgument') return undefined;
-  for (let cause = error, depth = 0; cause instanceof Error && depth < 4; cause = cause.cause, depth += 1) {
-    const refusal = (cause as { readonly regionError?: errorpb.Error }).regionError?.invalidRequest;
-    if (refusal?.field === mismatchField) return refusal.reason;
-  }
-  return undefined;
 }
 
 function parsed<Fields>(value: Uint8Array | undefined): Partial<Fields> {

@@ -1,0 +1,15 @@
+import type { errorpb } from '@flotilla/protocol';
+import { mismatchField } from '@flotilla/txn-format';
+import { IndexMismatchError, TransactionError } from '../client/transaction-error.ts';
+
+/** The collection for which a call has met `indexMismatch`; `undefined` for any other failure. */
+export function mismatchIn(error: unknown): string | undefined {
+  if (error instanceof IndexMismatchError) return error.collection;
+  // After a lost answer the refusal is only the cause of another outcome.
+  if (error instanceof TransactionError && error.code !== 'invalidArgument') return undefined;
+  for (let cause = error, depth = 0; cause instanceof Error && depth < 4; cause = cause.cause, depth += 1) {
+    const refusal = (cause as { readonly regionError?: errorpb.Error }).regionError?.invalidRequest;
+    if (refusal?.field === mismatchField) return refusal.reason;
+  }
+  return undefined;
+}
