@@ -21,6 +21,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   scheduler: ['runtime', 'protocol', 'actor', 'raft', 'engine', 'region', 'scheduler-client'],
   client: ['runtime', 'security', 'protocol', 'rpc', 'actor', 'region', 'scheduler-client'],
   'txn-format': ['runtime', 'protocol', 'region'],
+  mvcc: ['runtime', 'protocol', 'engine', 'region', 'raftstore', 'txn-format'],
   transaction: [
     'runtime',
     'protocol',
@@ -31,6 +32,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'scheduler-client',
     'client',
     'txn-format',
+    'mvcc',
   ],
   server: [
     'runtime',

@@ -1,23 +1,8 @@
-export { laterOf, maxTimestamp } from '@flotilla/txn-format';
-export { createEngineRegionStorage } from './engine-region-storage.ts';
-export type { HistoryFamilySource } from './history-family-gate.ts';
-export type { TransactionLimits } from './limits.ts';
-export type { ClusterTime } from './memory/region-knowledge.ts';
-export { dropSavedDeadRanges } from './memory/saved-dead-ranges.ts';
-export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';
-export { type FamilyRecords, toBackupLayout } from './records/backup-records.ts';
-export { decodeHead, type Head, versionIn } from './records/head-record.ts';
-export { decodeLock, encodeLock, type Lock, type LockKind } from './records/lock-record.ts';
-export {
-  decodeNewest,
-  decodeWrite,
-  encodeNewest,
-  encodeWrite,
-  type Newest,
-  type Write,
-  type WriteKind,
-} from './records/write-record.ts';
 export type {
+  ClusterTime,
+  FeedUser,
+  HistoryFamilySource,
+  KeyRights,
   RecordChange,
   RecordRange,
   RecordReader,
@@ -25,9 +10,32 @@ export type {
   RegionOutcome,
   RegionStorage,
   RegionView,
+  TransactionFigures,
+  TransactionLimits,
+  VerifiedResolution,
   WriteOutcome,
-} from './region-storage.ts';
-export type { TransactionFigures } from './transaction-figures.ts';
-export { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
-export type { KeyRights, VerifiedResolution } from './verified-resolution.ts';
-export type { FeedUser } from './watch/client-feed.ts';
+} from '@flotilla/mvcc';
+export {
+  createEngineRegionStorage,
+  decodeHead,
+  decodeLock,
+  decodeNewest,
+  decodeWrite,
+  dropSavedDeadRanges,
+  encodeLock,
+  encodeNewest,
+  encodeWrite,
+  type FamilyRecords,
+  type Head,
+  type Lock,
+  type LockKind,
+  type Newest,
+  TransactionStore,
+  type TransactionStoreOptions,
+  toBackupLayout,
+  versionIn,
+  type Write,
+  type WriteKind,
+} from '@flotilla/mvcc';
+export { laterOf, maxTimestamp } from '@flotilla/txn-format';
+export { maxRecordKeyBytes, type OpenTransactionStoreOptions, openTransactionStore } from './open-transaction-store.ts';

@@ -1,13 +1,12 @@
 import type { LocalStore, StoreChannels } from '@flotilla/client';
+import { createRaftRegionStorage, TransactionStore, type TransactionStoreOptions } from '@flotilla/mvcc';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf, usesHistoryFamily } from '@flotilla/scheduler-client';
 import { timestampOf } from '@flotilla/txn-format';
-import { LockArbiter } from '../client/lock-arbiter.ts';
 import { TimestampSource } from '../timestamp-source.ts';
-import { IndexAgent } from './indexes/index-agent.ts';
-import { createRaftRegionStorage } from './raft-region-storage.ts';
-import { TransactionStore, type TransactionStoreOptions } from './transaction-store.ts';
+import { IndexAgent } from './index-agent.ts';
+import { LockArbiter } from './lock-arbiter.ts';
 
 /** The dependencies of serving a store's transactions. */
 export interface OpenTransactionStoreOptions

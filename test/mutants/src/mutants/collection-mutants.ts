@@ -8,13 +8,13 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'watermark-passes-lock',
     description: 'a watch goes past a lock that may still be committed before the watermark',
     profile,
-    edits: [{ module: 'transaction/store/watch/change-reads', find: 'if (errors.length > 0)', replace: 'if (false)' }],
+    edits: [{ module: 'mvcc/watch/change-reads', find: 'if (errors.length > 0)', replace: 'if (false)' }],
   },
   {
     id: 'change-lost-at-split',
     description: 'after a split or an election a leader takes its own memory for the whole history',
     profile,
-    edits: [{ module: 'transaction/store/watch/watched-region', find: 'after >= began', replace: 'true' }],
+    edits: [{ module: 'mvcc/watch/watched-region', find: 'after >= began', replace: 'true' }],
   },
   {
     id: 'change-repeated-after-election',
@@ -22,7 +22,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/watch/change-reads',
+        module: 'mvcc/watch/change-reads',
         find: 'this.#readHistory(request, recent)',
         replace: 'this.#readHistory({ ...request, after: after - (1000n << 18n) }, recent)',
       },
@@ -45,13 +45,13 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'pushed-watermark-passes-lock',
     description: 'a leader pushes a watermark beyond an open lock',
     profile,
-    edits: [{ module: 'transaction/store/watch/region-feed', find: 'held.set(subscription, start);', replace: ';' }],
+    edits: [{ module: 'mvcc/watch/region-feed', find: 'held.set(subscription, start);', replace: ';' }],
   },
   {
     id: 'pushed-watermark-not-protected',
     description: 'a leader pushes a watermark without raising its read horizon, and commits below it afterwards',
     profile,
-    edits: [{ module: 'transaction/store/watch/region-feed', find: 'steps.horizon.raise(upTo);', replace: ';' }],
+    edits: [{ module: 'mvcc/watch/region-feed', find: 'steps.horizon.raise(upTo);', replace: ';' }],
   },
   {
     id: 'pushed-watermark-passes-write',
@@ -59,7 +59,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/watch/region-feed',
+        module: 'mvcc/watch/region-feed',
         find: 'await steps.horizon.beforeRange(',
         replace: 'void steps.horizon.beforeRange(',
       },
@@ -71,7 +71,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/watch/region-feed',
+        module: 'mvcc/watch/region-feed',
         find: 'client.addNotice(id, this.source, commit);',
         replace: ';',
       },
@@ -101,15 +101,13 @@ export const collectionMutants: readonly Mutant[] = [
     id: 'increment-counted-twice',
     description: 'a write whose answer was lost is applied again',
     profile,
-    edits: [
-      { module: 'transaction/store/entries/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' },
-    ],
+    edits: [{ module: 'mvcc/entries/entry-step', find: "if (fate.type === 'unknown')", replace: 'if (true)' }],
   },
   {
     id: 'expired-key-returned',
     description: 'a read returns a key that has expired and is not swept yet',
     profile,
-    edits: [{ module: 'transaction/store/snapshot-reads', find: '!steps.hasExpired(response.value)', replace: 'true' }],
+    edits: [{ module: 'mvcc/snapshot-reads', find: '!steps.hasExpired(response.value)', replace: 'true' }],
   },
   {
     id: 'expiry-forgotten-by-new-leader',
@@ -117,7 +115,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/entries/region-sweeper',
+        module: 'mvcc/entries/region-sweeper',
         find: 'isMarkKey(record.key) ? userKeyOf(record.key) : undefined',
         replace: 'undefined',
       },

@@ -15,7 +15,7 @@ export const hostileMutants: readonly Mutant[] = [
     profile,
     edits: [
       { ...primaryRule, replace: 'return also(key, ({ length }' },
-      { module: 'transaction/store/status', find: ' && compareKeys(lock.primary, primaryKey) === 0', replace: '' },
+      { module: 'mvcc/steps/status', find: ' && compareKeys(lock.primary, primaryKey) === 0', replace: '' },
     ],
   },
   {
@@ -72,6 +72,6 @@ export const hostileMutants: readonly Mutant[] = [
     id: 'values-without-budget',
     description: 'a lock that names one large key many times is answered with as many copies of its value',
     profile,
-    edits: [{ module: 'transaction/store/pessimistic', find: 'bytes > maxValuesBytes', replace: 'false' }],
+    edits: [{ module: 'mvcc/steps/pessimistic', find: 'bytes > maxValuesBytes', replace: 'false' }],
   },
 ];

@@ -8,7 +8,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'single-write-passes-index',
     description: 'a leader takes a single write to an indexed collection from a client that knows of no index',
     profile,
-    edits: [{ module: 'transaction/store/entries/entry-step', find: 'write.rule === expiryRule', replace: 'true' }],
+    edits: [{ module: 'mvcc/entries/entry-step', find: 'write.rule === expiryRule', replace: 'true' }],
   },
   {
     id: 'stale-writer-let-in',
@@ -16,7 +16,7 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/indexes/index-gates',
+        module: 'mvcc/indexes/index-gates',
         find: 'generation === gate.generation',
         replace: 'generation > 0n',
       },
@@ -28,7 +28,7 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/indexes/index-gates',
+        module: 'mvcc/indexes/index-gates',
         find: 'readGate(view, this.source.clusterId)',
         replace: 'readGate(view, this.source.clusterId) ?? gateOf(undefined)',
       },
@@ -56,6 +56,6 @@ export const indexMutants: readonly Mutant[] = [
     id: 'abandoned-build-left',
     description: 'no store finishes a build whose caller has died',
     profile,
-    edits: [{ module: 'transaction/store/indexes/index-agent', find: 'pairs.length === 0', replace: 'true' }],
+    edits: [{ module: 'transaction/store/index-agent', find: 'pairs.length === 0', replace: 'true' }],
   },
 ];

@@ -18,9 +18,7 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'overwritten-record-returned',
     description: 'a known key is given the write record that has overwritten its own in the ring',
     profile: 'transactions',
-    edits: [
-      { module: 'transaction/store/memory/known-keys', find: 'this.#writes?.has(writePosition)', replace: 'true' },
-    ],
+    edits: [{ module: 'mvcc/memory/known-keys', find: 'this.#writes?.has(writePosition)', replace: 'true' }],
   },
   {
     id: 'older-generation-not-forgotten',
@@ -28,7 +26,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'transactions',
     edits: [
       {
-        module: 'transaction/store/memory/known-keys',
+        module: 'mvcc/memory/known-keys',
         find: 'const entry = this.#find(name);',
         replace: 'const entry = this.#recent.get(name);',
       },
@@ -38,29 +36,25 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'searched-commit-forgotten',
     description: 'a leader remembers of each search through a long history that it has found no commit',
     profile: 'collections',
-    edits: [
-      { module: 'transaction/store/memory/commit-searches', find: '{ upTo, commit }', replace: '{ upTo, commit: 0n }' },
-    ],
+    edits: [{ module: 'mvcc/memory/commit-searches', find: '{ upTo, commit }', replace: '{ upTo, commit: 0n }' }],
   },
   {
     id: 'earlier-locks-not-loaded',
     description: 'a leader takes the keys that were locked before it read its locks for free',
     profile: 'transactions',
-    edits: [{ module: 'transaction/store/memory/locked-keys', find: '!unlocked.has(keyText(key))', replace: 'false' }],
+    edits: [{ module: 'mvcc/memory/locked-keys', find: '!unlocked.has(keyText(key))', replace: 'false' }],
   },
   {
     id: 'saved-dead-range-not-cut',
     description: 'a key that gets a value stays in the dead ranges that the next leader takes over',
     profile: 'collections',
-    edits: [
-      { module: 'transaction/store/memory/leader-caches', find: 'memory.savedDead.cut(names, changes);', replace: ';' },
-    ],
+    edits: [{ module: 'mvcc/memory/leader-caches', find: 'memory.savedDead.cut(names, changes);', replace: ';' }],
   },
   {
     id: 'written-key-stays-dead',
     description: 'scans go on jumping over a deleted key after it has got a value again',
     profile: 'collections',
-    edits: [{ module: 'transaction/store/memory/dead-ranges', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
+    edits: [{ module: 'mvcc/memory/dead-ranges', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
   },
   {
     id: 'survey-takes-live-keys-for-dead',
@@ -68,7 +62,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'transaction/store/records/live-walk',
+        module: 'mvcc/records/live-walk',
         find: "picked?.write.kind !== 'put' &&",
         replace: "(version === 2n ** 64n - 1n || picked?.write.kind !== 'put') &&",
       },
@@ -78,7 +72,7 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'dropped-commits-not-noted',
     description: 'a leader that has dropped a block of commits still claims to remember them',
     profile: 'collections',
-    edits: [{ module: 'transaction/store/watch/commit-list', find: 'this.forgottenUpTo = latest;', replace: ';' }],
+    edits: [{ module: 'mvcc/watch/commit-list', find: 'this.forgottenUpTo = latest;', replace: ';' }],
   },
   {
     id: 'history-page-skips-versions',
@@ -86,7 +80,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'transaction/store/records/commit-walk',
+        module: 'mvcc/records/commit-walk',
         find: 'return versionKeyOf(clusterKey, at);',
         replace: 'return keyAfterVersions(clusterKey);',
       },
@@ -98,7 +92,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'transaction/store/watch/history-index',
+        module: 'mvcc/watch/history-index',
         find: '?? this.upTo;\n        this.upTo = upTo;',
         replace: '?? this.upTo;',
       },
@@ -110,7 +104,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'transaction/store/watch/change-reads',
+        module: 'mvcc/watch/change-reads',
         find: 'new ChangePage(upTo,',
         replace: 'new ChangePage(request.upTo,',
       },
@@ -122,7 +116,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'hostile',
     edits: [
       {
-        module: 'transaction/store/memory/region-knowledge',
+        module: 'mvcc/memory/region-knowledge',
         find: 'if (known !== undefined)\n            known.isClean = false;',
         replace: '',
       },
@@ -132,6 +126,6 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'full-page-taken-for-last',
     description: 'a scan ends at a page of records that the engine has cut by its bytes',
     profile: 'collections',
-    edits: [{ module: 'transaction/store/records/record-cursor', find: 'pageBytes / 2', replace: 'pageBytes' }],
+    edits: [{ module: 'mvcc/records/record-cursor', find: 'pageBytes / 2', replace: 'pageBytes' }],
   },
 ];

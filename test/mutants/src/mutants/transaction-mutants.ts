@@ -10,7 +10,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/commit',
+        module: 'mvcc/steps/commit',
         find: "return failure(retryableError('the transaction is rolled back, or was never prewritten'));",
         replace: 'continue;',
       },
@@ -22,7 +22,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/read',
+        module: 'mvcc/steps/read',
         find: "if (kind !== 'put' && kind !== 'delete')",
         replace: "if ((kind !== 'put' && kind !== 'delete') || secondaries !== undefined)",
       },
@@ -34,7 +34,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/memory/read-horizon',
+        module: 'mvcc/memory/read-horizon',
         find: 'if (timestamp !== maxTimestamp)',
         replace: 'if (false)',
       },
@@ -46,7 +46,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/memory/region-knowledge',
+        module: 'mvcc/memory/region-knowledge',
         find: 'isComplete: this.#time === undefined,',
         replace: 'isComplete: true,',
       },
@@ -56,7 +56,7 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'locked-key-remembered-as-free',
     description: 'a leader keeps the cached state of a key after a later write to it',
     profile,
-    edits: [{ module: 'transaction/store/memory/leader-caches', find: 'this.known.forget(name);', replace: ';' }],
+    edits: [{ module: 'mvcc/memory/leader-caches', find: 'this.known.forget(name);', replace: ';' }],
   },
   {
     id: 'commits-of-an-earlier-term-remembered',
@@ -64,7 +64,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/memory/known-keys',
+        module: 'mvcc/memory/known-keys',
         find: 'entry?.term !== term',
         replace: '(entry?.term ?? -1) < 0',
       },
@@ -74,9 +74,7 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'first-lock-unseen-by-scans',
     description: 'a scan misses the lock of a key that was never written',
     profile,
-    edits: [
-      { module: 'transaction/store/records/key-records', find: 'this.#versions.putHead(changes);', replace: ';' },
-    ],
+    edits: [{ module: 'mvcc/records/key-records', find: 'this.#versions.putHead(changes);', replace: ';' }],
   },
   {
     id: 'replaced-version-lost',
@@ -84,7 +82,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/records/key-versions',
+        module: 'mvcc/records/key-versions',
         find: "changes.put('history', versionKeyOf(this.clusterKey, this.newest.commit), record);",
         replace: ';',
       },
@@ -96,7 +94,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/records/key-versions',
+        module: 'mvcc/records/key-versions',
         find: "this.#form = 'full';\n        this.putHead(changes);",
         replace: "this.#form = 'bare';\n        this.putHead(changes);",
       },
@@ -120,7 +118,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/records/version-search',
+        module: 'mvcc/records/version-search',
         find: "form === 'pointer' ? undefined : await findIn(snapshot, 'history', range, isWanted)",
         replace: 'undefined',
       },
@@ -132,7 +130,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/records/head-record',
+        module: 'mvcc/records/head-record',
         find: "(form === 'pointer' ? undefined : reader.get('history', key)) ?? reader.get('write', key)",
         replace: "reader.get(form === 'pointer' ? 'write' : 'history', key)",
       },
@@ -142,7 +140,7 @@ export const transactionMutants: readonly Mutant[] = [
     id: 'older-commits-not-searched',
     description: 'a transaction counts as not committed once its key has been written a few times since',
     profile,
-    edits: [{ module: 'transaction/store/request-scope', find: 'this.unanswered ??= [];', replace: 'return 0n;' }],
+    edits: [{ module: 'mvcc/request-scope', find: 'this.unanswered ??= [];', replace: 'return 0n;' }],
   },
   {
     id: 'late-prewrite-leaves-a-lock',
@@ -150,7 +148,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/store/prewrite',
+        module: 'mvcc/steps/prewrite',
         find: "if (fate.type === 'rolledBack')",
         replace: 'if (false)',
       },

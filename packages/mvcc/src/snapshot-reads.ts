@@ -1,0 +1,94 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { isEntryKey } from '@flotilla/region';
+import type { EntryWriter } from './entries/entry-writer.ts';
+import { contextOf, type RegionSteps } from './region-steps.ts';
+import type { RegionView } from './region-storage.ts';
+import type { RequestScope } from './request-scope.ts';
+import { readFarBack, readKey, snapshotRefusal } from './steps/read.ts';
+import { scanRegion } from './steps/scan.ts';
+
+/**
+ * Answers gets and scans. An entry of a collection that has expired is left out. Its expiry is committed before the answer leaves,
+ * so that a later leader whose clock is behind does not bring the entry back.
+ */
+export class SnapshotReads {
+  readonly #steps: RegionSteps;
+  readonly #writer: EntryWriter;
+
+  constructor(steps: RegionSteps, writer: EntryWriter) {
+    this.#steps = steps;
+    this.#writer = writer;
+  }
+
+  async get(request: kvrpcpb.WholeGetRequest): Promise<kvrpcpb.GetResponse> {
+    const steps = this.#steps;
+    const { create } = kvrpcpb.GetResponse;
+    const context = contextOf(request);
+    steps.horizon.raise(request.version);
+    const before = steps.horizon.beforeKey(request.key, request.version);
+    if (before !== undefined) await before;
+    let seen = steps.storage.view(context);
+    if (seen.type === 'refused' || seen.value.confirmAtOnce?.() !== true) {
+      const regionError = await steps.storage.confirm(context);
+      if (regionError !== undefined) return create({ regionError });
+      seen = steps.storage.view(context);
+    }
+    const prepared = steps.prepared(context, seen);
+    const view = steps.withSafePoint(prepared instanceof Promise ? await prepared : prepared);
+    if (view.type === 'refused') return create({ regionError: view.error });
+    const response =
+      readKey(request, steps.scopeOf(view.value)) ??
+      (await steps.withSnapshot(request, create, (snapshot, safePoint) => readFarBack(request, snapshot, safePoint)));
+    if (!isEntryKey(request.key) || !steps.hasExpired(response.value)) return response;
+    const refusal = await this.#writer.expire(context, [request.key]);
+    return create(refusal === undefined ? { notFound: true } : { regionError: refusal });
+  }
+
+  /** With `seesExpired` the scan returns expired entries too, and leaves them to the sweeper. */
+  async scan(request: kvrpcpb.WholeScanRequest, seesExpired = false): Promise<kvrpcpb.WholeScanResponse> {
+    const steps = this.#steps;
+    const { create } = kvrpcpb.ScanResponse;
+    const { endKey, startKey, version } = request;
+    const context = contextOf(request);
+    steps.horizon.raise(version);
+    await steps.horizon.beforeRange(startKey, endKey, version);
+    const view = steps.storage.view(context);
+    const surveyed = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
+    const survey = surveyed?.dead.survey();
+    const locks = surveyed?.locked.beginReading();
+    const hasHistoryFamily = steps.knowledge.historyFamily.isOpen;
+    const expired: Uint8Array[] = [];
+    const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
+      return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;
+    };
+    const response = await steps
+      .withSnapshot(request, create, async (snapshot, safePoint, memory) => {
+        const error = snapshotRefusal(version, safePoint);
+        if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
+        const mayBeLocked = memory === surveyed ? locks?.mayBeLocked : undefined;
+        const help = { limits: steps.limits, dead: memory.dead, survey, isExpired, mayBeLocked, hasHistoryFamily };
+        return scanRegion(snapshot, request, help);
+      })
+      .finally(() => {
+        survey?.end();
+        locks?.end();
+      });
+    if (surveyed?.dead.takeLearned() === true && hasHistoryFamily) this.#saveDeadRanges(context);
+    const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
+    return regionError === undefined ? response : create({ regionError });
+  }
+
+  /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */
+  #saveDeadRanges(context: kvrpcpb.Context): void {
+    const { knowledge, runtime } = this.#steps;
+    const { create } = kvrpcpb.GcResponse;
+    const decide = ({ changes }: RequestScope, view: RegionView) => {
+      const { dead, savedDead } = knowledge.memory(view);
+      savedDead.replace(dead.joined(), changes);
+      return create();
+    };
+    this.#steps
+      .change({ context }, create, { keys: [], decide, isFinal: () => true })
+      .catch((error: unknown) => runtime.logger.debug('runs of deleted keys were not saved', { error }));
+  }
+}

@@ -1,0 +1,192 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
+import { isShortlyBefore, laterOf } from '@flotilla/txn-format';
+import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from '../key-error.ts';
+import type { KeyRecords } from '../records/key-records.ts';
+import type { Lock, LockKind } from '../records/lock-record.ts';
+import { lastOfEach, type RequestScope } from '../request-scope.ts';
+
+/** The outcome of a prewrite. */
+export interface PrewriteOutcome {
+  readonly response: kvrpcpb.WholePrewriteResponse;
+  /** The computed timestamp from which on readers have to find the keys locked or changed; 0n when none was computed. */
+  readonly computed: bigint;
+}
+
+/** How a key's mutation is to be carried out, once no key has an error. */
+interface Step {
+  readonly records: KeyRecords;
+  readonly mutation: kvrpcpb.WholeMutation;
+  /** The transaction's pessimistic lock, which the new one takes the place of. */
+  readonly held: Lock | undefined;
+}
+
+/** The state of a key that needs no change. */
+interface Unchanged {
+  /** When the transaction is committed on the key, or the earliest that it may be. */
+  readonly commit: bigint;
+  readonly isCommitted: boolean;
+  readonly isAsync: boolean;
+}
+
+type Finding =
+  | { readonly type: 'error'; readonly error: kvrpcpb.KeyError }
+  | { readonly type: 'unchanged'; readonly unchanged: Unchanged }
+  | { readonly type: 'step'; readonly step: Step };
+
+const { Op } = kvrpcpb;
+
+/**
+ * Locks all keys of a request, with their mutations, or none.
+ *
+ * `maxReadTs` is the largest timestamp at which the region was read: a commit timestamp that is computed here lies
+ * after it. Without it, while a new leader does not know it yet, nothing is computed and the prewrite is an ordinary
+ * one.
+ */
+export function prewrite(
+  request: kvrpcpb.WholePrewriteRequest,
+  scope: RequestScope,
+  maxReadTs: bigint | undefined,
+): PrewriteOutcome {
+  const errors: kvrpcpb.KeyError[] = [];
+  const steps: Step[] = [];
+  const unchanged: Unchanged[] = [];
+  for (const mutation of lastOfEach(request.mutations, ({ key }) => key)) {
+    const finding = examine(mutation, request, scope);
+    if (finding.type === 'error') errors.push(finding.error);
+    else if (finding.type === 'unchanged') unchanged.push(finding.unchanged);
+    else steps.push(finding.step);
+    if (errors.length === maxKeyErrors) break;
+  }
+  if (errors.length > 0) return ordinary(kvrpcpb.PrewriteResponse.create({ errors }));
+  for (const { mutation, records } of steps) {
+    if (!records.isEntry || mutation.op === Op.Lock) continue;
+    const regionError = scope.indexRefusal(records.name, mutation.indexGeneration ?? 0n);
+    if (regionError === undefined) continue;
+    const { invalidRequest, message: abort } = regionError;
+    if (invalidRequest === undefined) return ordinary(kvrpcpb.PrewriteResponse.create({ regionError }));
+    // Clients of earlier versions show the text of a key's error, but take a region's refusal of a prewrite for a conflict.
+    const error = kvrpcpb.KeyError.create({ abort, indexedCollection: invalidRequest.reason });
+    return ordinary(kvrpcpb.PrewriteResponse.create({ errors: [error] }));
+  }
+  const computed = maxReadTs === undefined ? 0n : commitAfter(request, maxReadTs, steps);
+  const found = { steps, unchanged, computed: steps.length > 0 ? computed : 0n };
+  // What is done already needs no timestamp: a repeated request is answered as the first one was.
+  const isPossible = computed > 0n || steps.length === 0;
+  if (request.tryOnePc && isPossible && unchanged.every(({ isCommitted }) => isCommitted)) {
+    return commitAtOnce(request, scope, found);
+  }
+  const isAsync = request.useAsyncCommit && isPossible && unchanged.every((one) => one.isAsync || one.isCommitted);
+  for (const step of steps) lockKey(step, request, scope, isAsync ? computed : undefined);
+  if (!isAsync) return ordinary(kvrpcpb.PrewriteResponse.create());
+  return { response: kvrpcpb.PrewriteResponse.create({ minCommitTs: latest(found) }), computed: found.computed };
+}
+
+/** The lock for which a refused prewrite waits in the store, if only commits that began shortly before are in its way. */
+export function lockToAwait(
+  { startVersion, waitMs }: kvrpcpb.WholePrewriteRequest,
+  { errors }: kvrpcpb.PrewriteResponse,
+  scope: RequestScope,
+): kvrpcpb.LockInfo | undefined {
+  if (errors.length === 0 || waitMs === 0) return undefined;
+  const mayWait = errors.every(
+    ({ locked }) =>
+      locked !== undefined &&
+      isShortlyBefore(locked.lockVersion, startVersion) &&
+      scope.records(locked.key).lock?.kind !== 'pessimistic',
+  );
+  return mayWait ? errors[0]?.locked : undefined;
+}
+
+function ordinary(response: kvrpcpb.WholePrewriteResponse): PrewriteOutcome {
+  return { response, computed: 0n };
+}
+
+/** The earliest commit timestamp that no reader has missed or was told of; 0 when the client does not allow one that late. */
+function commitAfter(request: kvrpcpb.WholePrewriteRequest, maxReadTs: bigint, steps: readonly Step[]): bigint {
+  const { forUpdateTs, maxCommitTs, minCommitTs, startVersion } = request;
+  const afterReads = laterOf(maxReadTs, laterOf(startVersion, forUpdateTs)) + 1n;
+  const earliest = steps.reduce((most, { held }) => laterOf(most, held?.min ?? 0n), laterOf(afterReads, minCommitTs));
+  return maxCommitTs === 0n || earliest <= maxCommitTs ? earliest : 0n;
+}
+
+/** The result of a request, with the commit timestamp that was computed for the keys that it changes. */
+interface Found {
+  readonly steps: readonly Step[];
+  readonly unchanged: readonly Unchanged[];
+  readonly computed: bigint;
+}
+
+function latest({ computed, unchanged }: Found): bigint {
+  return unchanged.reduce((most, { commit }) => laterOf(most, commit), computed);
+}
+
+/** Commits the whole transaction with this one request. */
+function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
+  const { computed, steps } = found;
+  for (const { held, mutation, records } of steps) {
+    if (held !== undefined) records.deleteLock(scope.changes);
+    const { kind, value } = contentOf(mutation);
+    records.commitAtOnce(scope.changes, { kind, value, start: request.startVersion }, computed);
+  }
+  return { response: kvrpcpb.PrewriteResponse.create({ onePcCommitTs: latest(found) }), computed };
+}
+
+function examine(mutation: kvrpcpb.WholeMutation, request: kvrpcpb.WholePrewriteRequest, scope: RequestScope): Finding {
+  const { primaryLock, startVersion: start } = request;
+  const { key } = mutation;
+  if (start <= scope.safePoint && scope.safePoint > 0n) return failure(collectedError(start, scope.safePoint));
+  const records = scope.records(key);
+  const { lock } = records;
+  if (mutation.pessimistic) {
+    if (lock?.start !== start) return failure(retryableError('the pessimistic lock is lost'));
+    if (lock.kind === 'pessimistic') return { type: 'step', step: { records, mutation, held: lock } };
+  }
+  if (lock !== undefined && lock.start !== start) return failure(lockedError(key, lock));
+  if (lock !== undefined) {
+    const isAsync = lock.secondaries !== undefined;
+    return { type: 'unchanged', unchanged: { commit: lock.min, isCommitted: false, isAsync } };
+  }
+  const fate = records.fateOf(start);
+  if (fate.type === 'rolledBack') return failure(conflictError(key, primaryLock, start, start));
+  if (fate.type === 'committed') {
+    return { type: 'unchanged', unchanged: { commit: fate.commit, isCommitted: true, isAsync: false } };
+  }
+  const { commit } = records.newest;
+  if (commit > start) return failure(conflictError(key, primaryLock, start, commit));
+  return { type: 'step', step: { records, mutation, held: undefined } };
+}
+
+function failure(error: kvrpcpb.KeyError): Finding {
+  return { type: 'error', error };
+}
+
+/** Locks one key; with `computed`, for a transaction that is committed once all its keys are locked. */
+function lockKey(
+  { held, mutation, records }: Step,
+  request: kvrpcpb.WholePrewriteRequest,
+  scope: RequestScope,
+  computed: bigint | undefined,
+): void {
+  const { forUpdateTs, lockTtl, minCommitTs, primaryLock, secondaries, startVersion } = request;
+  const isPrimary = compareKeys(mutation.key, primaryLock) === 0;
+  const { kind, value } = contentOf(mutation);
+  records.putLock(scope.changes, {
+    kind,
+    value,
+    start: startVersion,
+    primary: primaryLock,
+    ttl: Math.max(lockTtl, held?.ttl ?? 0),
+    forUpdate: forUpdateTs,
+    min: laterOf(computed ?? minCommitTs, held?.min ?? 0n),
+    secondaries: computed === undefined ? undefined : isPrimary ? secondaries : [],
+  });
+}
+
+function contentOf({ op, value }: kvrpcpb.WholeMutation): {
+  readonly kind: LockKind;
+  readonly value: Uint8Array | undefined;
+} {
+  if (op === Op.Put) return { kind: 'put', value };
+  return { kind: op === Op.Del ? 'delete' : 'lock', value: undefined };
+}

@@ -1,0 +1,163 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { isEntryKey } from '@flotilla/region';
+import { bytesOfPair, conflictError, lockedError } from '../key-error.ts';
+import type { TransactionLimits } from '../limits.ts';
+import type { DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
+import { markKeyOf } from '../records/expiry-mark.ts';
+import type { WalkedKey } from '../records/key-walk.ts';
+import { LiveWalk } from '../records/live-walk.ts';
+import { valueIn } from '../records/version-search.ts';
+import type { Version } from '../records/write-record.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
+import { distinctKeys, type RequestScope } from '../request-scope.ts';
+import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
+
+/** What a scan needs of its leader. */
+export interface ScanHelp {
+  readonly limits: TransactionLimits;
+  readonly dead: DeadRanges;
+  readonly survey: DeadRangeSurvey | undefined;
+  readonly mayBeLocked: ((key: Uint8Array) => boolean) | undefined;
+  /** Whether most keys are expected to have one record in the write family. */
+  readonly hasHistoryFamily: boolean;
+  /** Whether an entry of a collection is left out because it has expired. */
+  readonly isExpired: (key: Uint8Array, value: Uint8Array) => boolean;
+}
+
+/** Reads the keys of a region in order, as each would be read alone. */
+export async function scanRegion(
+  snapshot: RecordSnapshot,
+  request: kvrpcpb.WholeScanRequest,
+  help: ScanHelp,
+): Promise<kvrpcpb.WholeScanResponse> {
+  const { endKey, limit, reverse: isReverse, startKey, version } = request;
+  if (limit === 0) return kvrpcpb.ScanResponse.create();
+  const { dead, limits, hasHistoryFamily, mayBeLocked, survey } = help;
+  const { firstPageRecords, pageBytes, walkedVersions } = limits;
+  const pagePairs = Math.min(firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2);
+  const deadAt = version;
+  const walk = new LiveWalk(snapshot, {
+    startKey,
+    endKey,
+    isReverse,
+    pagePairs,
+    pageBytes,
+    version,
+    deadAt,
+    dead,
+    survey,
+    walkedVersions,
+    mayBeLocked,
+  });
+  const response = await gatherPairs(snapshot, walk, request, help);
+  walk.end();
+  return response;
+}
+
+async function gatherPairs(
+  snapshot: RecordSnapshot,
+  walk: LiveWalk,
+  request: kvrpcpb.WholeScanRequest,
+  { isExpired, limits }: ScanHelp,
+): Promise<kvrpcpb.WholeScanResponse> {
+  const { create } = kvrpcpb.ScanResponse;
+  const { keysOnly, limit, mayStop } = request;
+  const pairs: kvrpcpb.KvPair[] = [];
+  let [bytes, passed] = [0, 0];
+  // As many deleted keys are expected as were passed so far.
+  while (await walk.load(limit - pairs.length + (passed - pairs.length))) {
+    for (let found = walk.take(); found !== undefined; found = walk.take()) {
+      const reading = readWalked(snapshot, found, request);
+      const pair = reading instanceof Promise ? await reading : reading;
+      if (pair !== undefined && !isExpired(pair.key, pair.value)) {
+        if (keysOnly) (pair as { value: Uint8Array }).value = noBytes;
+        pairs.push(pair);
+        bytes += bytesOfPair(pair);
+        if (pairs.length >= limit) return create({ pairs });
+        if (bytes >= limits.bytesPerScan) return create({ pairs, isCut: true });
+      }
+      passed += 1;
+      if (mayStop && passed >= limits.keysPerScan) return create({ pairs, resumeKey: found.key });
+    }
+  }
+  return create({ pairs });
+}
+
+const noBytes = new Uint8Array(0);
+
+/**
+ * The first key of a range that was changed by another transaction after `startVersion` and up to `version`, or may yet be by one
+ * that has locked it.
+ */
+export async function findChange(
+  snapshot: RecordSnapshot,
+  range: kvrpcpb.ReadRange,
+  request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
+  dead?: DeadRanges,
+): Promise<kvrpcpb.KeyError | undefined> {
+  const { passLocks, startVersion, version } = request;
+  const reader = { version, passLocks: [...passLocks, startVersion] };
+  const walk = new LiveWalk(snapshot, {
+    ...range,
+    isReverse: false,
+    pagePairs: 256,
+    version,
+    dead,
+    deadAt: startVersion,
+  });
+  while (await walk.load()) {
+    for (let found = walk.take(); found !== undefined; found = walk.take()) {
+      const error = changeOf(found, startVersion, reader);
+      if (error !== undefined) return error;
+    }
+  }
+  return undefined;
+}
+
+/** The same for the single keys of a request. Below the safe point a change may have been collected, so the request is refused. */
+export function findChangedKey(
+  request: kvrpcpb.ValidateReadsRequest,
+  scope: RequestScope,
+): kvrpcpb.KeyError | undefined {
+  const { keys, passLocks, startVersion, version } = request;
+  const reader = { version, passLocks: [...passLocks, startVersion] };
+  for (const key of distinctKeys(keys)) {
+    const records = scope.records(key);
+    const picked = records.newest.commit > startVersion ? records.newestDataUpTo(version) : undefined;
+    const error = changeOf({ key, lock: records.lock, picked }, startVersion, reader);
+    if (error !== undefined) return error;
+  }
+  return snapshotRefusal(startVersion, scope.safePoint);
+}
+
+function changeOf(
+  { key, lock, picked }: Omit<WalkedKey, 'clusterKey'>,
+  start: bigint,
+  reader: ReaderView,
+): kvrpcpb.KeyError | undefined {
+  if (picked !== undefined && picked.at > start && picked.write.start !== start) {
+    return conflictError(key, key, start, picked.at);
+  }
+  return lock !== undefined && isBlocking(lock, key, reader) ? lockedError(key, lock) : undefined;
+}
+
+/** Waits only for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry at its head. */
+function readWalked(
+  snapshot: RecordSnapshot,
+  { clusterKey, key, lock, newestCommit, picked }: WalkedKey,
+  request: kvrpcpb.WholeScanRequest,
+): kvrpcpb.KvPair | Promise<kvrpcpb.KvPair> | undefined {
+  if (lock !== undefined && isBlocking(lock, key, request)) {
+    return kvrpcpb.KvPair.create({ key, error: lockedError(key, lock) });
+  }
+  if (picked?.write.kind !== 'put') return undefined;
+  const { value } = picked.write;
+  if (value !== undefined) return pairOf(key, value, picked);
+  const isLasting = () => picked.at === newestCommit && snapshot.getSync('lock', markKeyOf(clusterKey)) === undefined;
+  if (request.keysOnly && (!isEntryKey(key) || isLasting())) return pairOf(key, noBytes, picked);
+  return valueIn(snapshot, clusterKey, picked).then((long) => pairOf(key, long, picked));
+}
+
+function pairOf(key: Uint8Array, value: Uint8Array, { at, write }: Version): kvrpcpb.KvPair {
+  return kvrpcpb.KvPair.create(isEntryKey(key) ? { key, value, commitTs: at, startTs: write.start } : { key, value });
+}

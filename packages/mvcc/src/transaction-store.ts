@@ -1,0 +1,387 @@
+import { DamageError } from '@flotilla/engine';
+import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
+import { isEntryKey } from '@flotilla/region';
+import type { Runtime } from '@flotilla/runtime';
+import { clusterKeyOf, stamped } from '@flotilla/txn-format';
+import { EntryStore } from './entries/entry-store.ts';
+import { EntryWriter } from './entries/entry-writer.ts';
+import { GarbageCollector } from './garbage-collector.ts';
+import type { HistoryFamilySource } from './history-family-gate.ts';
+import { type CatalogSource, IndexGates } from './indexes/index-gates.ts';
+import { lockInfoOf } from './key-error.ts';
+import { KeyReservations } from './key-reservations.ts';
+import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
+import { DeletionSurveys } from './memory/deletion-surveys.ts';
+import type { ClusterTime } from './memory/region-knowledge.ts';
+import { scanLocks } from './records/region-locks.ts';
+import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
+import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
+import { distinctKeys, type RequestScope } from './request-scope.ts';
+import { SchedulerTime } from './scheduler-time.ts';
+import { SnapshotReads } from './snapshot-reads.ts';
+import { commit, commitEach, resolveKey } from './steps/commit.ts';
+import { checkSecondaryLocks, heartBeat } from './steps/liveness.ts';
+import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
+import { lockToAwait, prewrite } from './steps/prewrite.ts';
+import { batchRollback } from './steps/rollback.ts';
+import { findChange, findChangedKey } from './steps/scan.ts';
+import { checkTxnStatus } from './steps/status.ts';
+import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
+import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
+import { WaitTable } from './wait-table.ts';
+
+/** The dependencies of a store's transactions. */
+export interface TransactionStoreOptions {
+  readonly storage: RegionStorage;
+  readonly runtime: Runtime;
+  /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
+  readonly time?: ClusterTime | undefined;
+  /** Whether keys get their newest version in their head, and the others in the family `history`. Versions before format 5 misread those. */
+  readonly hasHistoryFamily?: HistoryFamilySource | undefined;
+  /** Other sizes of caches and pages than the defaults. */
+  readonly limits?: Partial<TransactionLimits> | undefined;
+  /** @deprecated Use `limits.walkedVersions`. */
+  readonly maxWalkedVersions?: number | undefined;
+  /** Asks other stores about a transaction, for `verified`. Closed with the store. */
+  readonly arbiter?: Arbiter | undefined;
+  /** Reads catalogs of indexes in other regions, and hears of work on indexes. Closed with the store. */
+  readonly indexAgent?: CatalogSource | undefined;
+}
+
+/** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
+const maxPrewriteWaitMs = 100;
+
+/**
+ * The store's side of transactions: answers the requests of `tinykvpb.TinyKv` and `flotillapb.Transactions` for the regions that
+ * the store leads. A store needs exactly one such object, since all its requests have to share latches and the memory of reads.
+ */
+export class TransactionStore {
+  /** Resolves locks for callers who are not believed; `undefined` without an arbiter. */
+  readonly verified: VerifiedResolution | undefined;
+  /** Tells whether the timestamps of a request are real; `undefined` for a store that is alone. */
+  readonly time: SchedulerTime | undefined;
+  /** The calls that only collections have. */
+  readonly entries: EntryStore;
+  readonly #arbiter: TransactionStoreOptions['arbiter'];
+  readonly #garbageCollector: GarbageCollector;
+  readonly #steps: RegionSteps;
+  readonly #reads: SnapshotReads;
+  readonly #surveys: DeletionSurveys;
+  readonly #waits: WaitTable;
+  readonly #reservations: KeyReservations;
+  readonly #counts = new TransactionCounts();
+  #isClosed = false;
+
+  constructor({
+    arbiter,
+    hasHistoryFamily = false,
+    indexAgent,
+    limits: given,
+    maxWalkedVersions,
+    runtime,
+    storage,
+    time,
+  }: TransactionStoreOptions) {
+    const walkedVersions = maxWalkedVersions ?? defaultTransactionLimits.walkedVersions;
+    const limits = { ...defaultTransactionLimits, walkedVersions, ...given };
+    this.#arbiter = arbiter;
+    this.time = time && new SchedulerTime(time, runtime);
+    this.verified = arbiter && new VerifiedResolution(this, arbiter);
+    this.#steps = new RegionSteps({ hasHistoryFamily, limits, runtime, storage, time });
+    const writer = new EntryWriter(this.#steps);
+    this.#reads = new SnapshotReads(this.#steps, writer);
+    this.#surveys = new DeletionSurveys(this.#reads, this.#steps);
+    this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
+    this.entries = new EntryStore(this.#steps, writer, this.#reads, new IndexGates(this.#steps, indexAgent));
+    this.entries.onLeading = (context) => this.#surveys.resume(context);
+    this.entries.onLeadingEnded = (regionId) => this.#surveys.forget(regionId);
+    this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
+    this.#waits = new WaitTable(runtime.clock);
+    this.#reservations = new KeyReservations(this.#steps);
+  }
+
+  /** Answers clients that wait for locks. */
+  close(): void {
+    this.#isClosed = true;
+    this.#reservations.close();
+    this.#steps.waiters.close();
+    this.entries.close();
+    this.#surveys.close();
+    this.#arbiter?.close();
+  }
+
+  figures(): TransactionFigures {
+    const { hits, latches, waiters } = this.#steps;
+    return { ...this.#counts.all, latchedKeys: latches.size, waitingClients: waiters.size, shortcutHits: { ...hits } };
+  }
+
+  /** The region error with which to answer a request that has rejected with `error`; `undefined` unless the request has met damage. */
+  refusalFor(error: unknown, context: kvrpcpb.Context = emptyContext): errorpb.Error | undefined {
+    return error instanceof DamageError ? this.#steps.storage.refusalOfDamage?.(context, error) : undefined;
+  }
+
+  async get(request: kvrpcpb.GetRequest): Promise<kvrpcpb.GetResponse> {
+    const response = await this.#reads.get(complete(kvrpcpb.GetRequest, request));
+    if (response.error !== undefined) this.#counts.failed(response.error);
+    return response;
+  }
+
+  scan(request: kvrpcpb.ScanRequest): Promise<kvrpcpb.WholeScanResponse> {
+    return this.#reads.scan(complete(kvrpcpb.ScanRequest, request));
+  }
+
+  async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
+    const request = complete(kvrpcpb.PrewriteRequest, given);
+    if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
+    let computed = 0n;
+    let lock: kvrpcpb.LockInfo | undefined;
+    const keys = request.mutations.map(({ key }) => key);
+    const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
+      keys,
+      decide: (scope, view) => {
+        const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.horizon.maxReadTs : undefined;
+        const outcome = prewrite(withExpiries(request, this.#steps.nowMs()), scope, maxReadTs);
+        computed = outcome.computed;
+        lock = lockToAwait(request, outcome.response, scope);
+        return outcome.response;
+      },
+      computed: () => computed,
+      addsData: request.mutations.some(({ op }) => op === kvrpcpb.Op.Put),
+      isFinal: (decided) => hasOnlyConflicts(decided) || lock !== undefined,
+      needsSafePoint: true,
+    });
+    this.#counts.prewritten(response);
+    if (lock === undefined) this.#reservations.end(keys);
+    return lock === undefined || response.regionError !== undefined ? response : this.#prewriteBehind(lock, request);
+  }
+
+  async #prewriteBehind(
+    { key, lockVersion }: kvrpcpb.LockInfo,
+    request: kvrpcpb.WholePrewriteRequest,
+  ): Promise<kvrpcpb.WholePrewriteResponse> {
+    const { clock } = this.#steps.runtime;
+    const waitMs = Math.min(request.waitMs, maxPrewriteWaitMs);
+    const endMs = clock.monotonicMs() + waitMs;
+    await this.awaitUnlock({ context: request.context, key, lockVersion, waitMs });
+    const leftMs = this.#isClosed ? 0 : Math.floor(endMs - clock.monotonicMs());
+    return this.prewrite({ ...request, waitMs: Math.max(0, leftMs) });
+  }
+
+  async commit(request: kvrpcpb.CommitRequest): Promise<kvrpcpb.CommitResponse> {
+    const { keys } = request;
+    const decide = (scope: RequestScope) => (request.startVersions?.length ? commitEach : commit)(request, scope);
+    const response = await this.#steps.change(request, kvrpcpb.CommitResponse.create, { keys, decide });
+    if (response.regionError === undefined && response.error === undefined) this.#counts.add('commits');
+    return response;
+  }
+
+  batchRollback(request: kvrpcpb.BatchRollbackRequest): Promise<kvrpcpb.BatchRollbackResponse> {
+    const { keys } = request;
+    const decide = (scope: RequestScope) => batchRollback(request, scope);
+    return this.#steps.change(request, kvrpcpb.BatchRollbackResponse.create, { keys, decide });
+  }
+
+  async checkTxnStatus(given: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
+    const request = complete(kvrpcpb.CheckTxnStatusRequest, given);
+    for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.horizon.raise(read);
+    const decide = (scope: RequestScope) => checkTxnStatus(request, scope);
+    const create = kvrpcpb.CheckTxnStatusResponse.create;
+    const response = await this.#steps.change(request, create, { keys: [request.primaryKey], decide });
+    this.#counts.checked(response);
+    return response;
+  }
+
+  async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
+    const request = complete(kvrpcpb.ResolveLockRequest, given);
+    const answer = kvrpcpb.ResolveLockResponse.create;
+    let keys = distinctKeys(request.keys);
+    if (keys.length === 0) {
+      const found = await this.locksOf(request);
+      if (found.regionError !== undefined) return answer({ regionError: found.regionError });
+      keys = found.locks.map(({ key }) => key);
+    }
+    const keysPerStep = this.#steps.limits.resolvedKeysPerStep;
+    for (let from = 0; from < keys.length; from += keysPerStep) {
+      const some = keys.slice(from, from + keysPerStep);
+      const response = await this.#steps.change(request, answer, {
+        keys: some,
+        decide: (scope) => {
+          for (const key of some) resolveKey(key, request, scope);
+          return answer();
+        },
+      });
+      if (response.regionError !== undefined) return response;
+    }
+    return answer();
+  }
+
+  /** The locks that a transaction has on the keys of a request; for no keys, all its locks in the region. */
+  locksOf(request: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ScanLocksResponse> {
+    const { keys = [], startVersion } = request;
+    const { create } = kvrpcpb.ScanLocksResponse;
+    if (keys.length === 0) {
+      const query = { only: startVersion, limit: Number.POSITIVE_INFINITY };
+      return this.#steps.withSnapshot(request, create, (snapshot) => scanLocks(snapshot, query));
+    }
+    const decide = (scope: RequestScope) => {
+      const locks = distinctKeys(keys).flatMap((key) => {
+        const lock = scope.records(key).lockOf(startVersion);
+        return lock === undefined ? [] : [lockInfoOf(key, lock)];
+      });
+      return create({ locks });
+    };
+    return this.#steps.change(request, create, { keys, decide });
+  }
+
+  heartBeat(request: kvrpcpb.TxnHeartBeatRequest): Promise<kvrpcpb.TxnHeartBeatResponse> {
+    const decide = (scope: RequestScope) => heartBeat(request, scope);
+    return this.#steps.change(request, kvrpcpb.TxnHeartBeatResponse.create, { keys: [request.primaryLock], decide });
+  }
+
+  async pessimisticLock(request: kvrpcpb.PessimisticLockRequest): Promise<kvrpcpb.PessimisticLockResponse> {
+    const { forUpdateTs, keys, returnValues } = request;
+    if (returnValues) this.#steps.horizon.raise(forUpdateTs);
+    const decide = (scope: RequestScope) => pessimisticLock(request, scope);
+    const { create } = kvrpcpb.PessimisticLockResponse;
+    const response = await this.#steps.change(request, create, { keys, decide, needsSafePoint: true });
+    this.#counts.failed(response.errors[0]);
+    const isGone = (value: Uint8Array, at: number) =>
+      isEntryKey(keys[at] as Uint8Array) && this.#steps.hasExpired(value);
+    const values = response.values.map((found, at) =>
+      isGone(found.value, at) ? kvrpcpb.OptionalValue.create() : found,
+    );
+    return { ...response, values };
+  }
+
+  pessimisticRollback(request: kvrpcpb.PessimisticRollbackRequest): Promise<kvrpcpb.PessimisticRollbackResponse> {
+    const { keys } = request;
+    const decide = (scope: RequestScope) => pessimisticRollback(request, scope);
+    return this.#steps.change(request, kvrpcpb.PessimisticRollbackResponse.create, { keys, decide });
+  }
+
+  checkSecondaryLocks(request: kvrpcpb.CheckSecondaryLocksRequest): Promise<kvrpcpb.CheckSecondaryLocksResponse> {
+    const { keys, startVersion } = request;
+    this.#steps.horizon.raise(startVersion);
+    const decide = (scope: RequestScope) => checkSecondaryLocks(request, scope);
+    return this.#steps.change(request, kvrpcpb.CheckSecondaryLocksResponse.create, { keys, decide });
+  }
+
+  /** Locks of transactions that may have been forgotten. */
+  async scanLocks(request: kvrpcpb.ScanLocksRequest): Promise<kvrpcpb.ScanLocksResponse> {
+    // A transaction that locks after this look commits above the safe point.
+    this.#steps.horizon.raise(request.maxVersion);
+    // Each garbage collection begins here, and converts the region once the cluster is upgraded.
+    await this.#steps.knowledge.historyFamily.refresh();
+    const view = this.#steps.storage.view(contextOf(request));
+    if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
+      this.#steps.hits.cleanRegions += 1;
+      return kvrpcpb.ScanLocksResponse.create({ isClean: true });
+    }
+    return this.#steps.withSnapshot(request, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
+      scanLocks(snapshot, request),
+    );
+  }
+
+  /**
+   * Checks that a transaction's reads are unchanged at `version`. Afterwards no write to those keys can commit before
+   * `version`.
+   */
+  async validateReads(request: kvrpcpb.ValidateReadsRequest): Promise<kvrpcpb.ValidateReadsResponse> {
+    const { keys, ranges, version } = request;
+    this.#steps.horizon.raise(version);
+    for (const key of keys) await this.#steps.horizon.beforeKey(key, version);
+    for (const { endKey, startKey } of ranges) await this.#steps.horizon.beforeRange(startKey, endKey, version);
+    return this.#steps.withSnapshot(
+      request,
+      kvrpcpb.ValidateReadsResponse.create,
+      async (snapshot, _safePoint, { dead }) => {
+        for (const range of ranges) {
+          const error = await findChange(snapshot, range, request, dead);
+          if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
+        }
+        const view = this.#steps.withSafePoint(this.#steps.storage.view(contextOf(request)));
+        if (view.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: view.error });
+        return kvrpcpb.ValidateReadsResponse.create({
+          error: findChangedKey(request, this.#steps.scopeOf(view.value)),
+        });
+      },
+    );
+  }
+
+  async awaitUnlock(request: kvrpcpb.AwaitUnlockRequest): Promise<kvrpcpb.AwaitUnlockResponse> {
+    const view = this.#steps.storage.view(contextOf(request));
+    if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
+    const { lock } = this.#steps.scopeOf(view.value).records(request.key);
+    if (lock?.start === request.lockVersion) await this.#steps.waiters.wait(clusterKeyOf(request.key), request.waitMs);
+    return kvrpcpb.AwaitUnlockResponse.create();
+  }
+
+  reserveKeys(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
+    return this.#reservations.answer(request);
+  }
+
+  async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
+    const view = this.#steps.storage.view(contextOf(request));
+    if (view.type === 'refused') return kvrpcpb.TxnWaitResponse.create({ regionError: view.error });
+    const { waiter } = request;
+    if (waiter === undefined) return kvrpcpb.TxnWaitResponse.create();
+    if (request.holder !== undefined) this.#waits.note(waiter, request.holder);
+    if (request.isAlive) this.#waits.noteAlive(waiter);
+    const [holder, isAlive] = [this.#waits.holderOf(waiter), this.#waits.isAlive(waiter)];
+    return kvrpcpb.TxnWaitResponse.create({ holder, isAlive });
+  }
+
+  /** Forgets a region's runs of deleted keys, in memory and in its data, because a restore may have written keys into them. */
+  async dropDeadRanges(context: kvrpcpb.Context): Promise<errorpb.Error | undefined> {
+    const { create } = kvrpcpb.GcResponse;
+    const decide = ({ changes }: RequestScope, view: RegionView) => {
+      const { dead, savedDead } = this.#steps.knowledge.memory(view);
+      dead.clear();
+      savedDead.clear(changes);
+      return create();
+    };
+    return (await this.#steps.change({ context }, create, { keys: [], decide, isFinal: () => true })).regionError;
+  }
+
+  /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
+  async gc(given: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
+    const { create } = kvrpcpb.GcResponse;
+    const seen = this.#steps.storage.view(contextOf(given));
+    if (seen.type === 'refused') return create({ regionError: seen.error });
+    // A run ends with its term, since another leader may move or collect what the run has found.
+    const context = { ...contextOf(given), term: seen.value.term };
+    const request = { ...given, context };
+    const regionError = await this.#garbageCollector.run(context.regionId, request.safePoint, {
+      view: () => this.#steps.storage.view(context),
+      writesEnded: () => this.#steps.latches.allReleased(),
+      read: async (work) => {
+        const read = async (snapshot: RecordSnapshot) => create({ regionError: await work(snapshot) });
+        return (await this.#steps.withSnapshot(request, create, read)).regionError;
+      },
+      change: async (keys, addChanges, addsData = false) => {
+        const decide = ({ changes }: RequestScope, view: RegionView) => {
+          addChanges(changes, view);
+          return create();
+        };
+        return (await this.#steps.change(request, create, { keys, decide, addsData, needsSafePoint: true }))
+          .regionError;
+      },
+    });
+    return create({ regionError });
+  }
+}
+
+/** A conflict is a commit or rollback that has been applied, and is never taken back. */
+function hasOnlyConflicts({ errors }: kvrpcpb.PrewriteResponse): boolean {
+  return errors.length > 0 && errors.every(({ conflict }) => conflict !== undefined);
+}
+
+/** Turns the times to live of a prewrite's entries into expiries. */
+function withExpiries(request: kvrpcpb.WholePrewriteRequest, nowMs: number): kvrpcpb.WholePrewriteRequest {
+  if (!request.mutations.some(({ key }) => isEntryKey(key))) return request;
+  const mutations = request.mutations.map((one) => {
+    const value = isEntryKey(one.key) ? stamped(one.value, nowMs) : one.value;
+    return value === one.value ? one : { ...one, value };
+  });
+  return { ...request, mutations };
+}

@@ -1,0 +1,174 @@
+import { MemoryEngine } from '@flotilla/engine';
+import { kvrpcpb } from '@flotilla/protocol';
+import { createSeededRandom, SimulatedWorld } from '@flotilla/runtime';
+import { expect, test } from 'vitest';
+import { createEngineRegionStorage, type RegionStorage, TransactionStore } from '../src/index.ts';
+
+const { Op } = kvrpcpb;
+const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+
+/** A store that counts the records that it reads: one by one on its thread, and in pages of snapshots. */
+function countingStore(maxWalkedVersions?: number, isUpgraded = () => true) {
+  const inner = createEngineRegionStorage(new MemoryEngine());
+  const reads = { single: 0, paged: 0 };
+  const storage: RegionStorage = {
+    ...inner,
+    view(context) {
+      const seen = inner.view(context);
+      if (seen.type === 'refused') return seen;
+      const get: typeof seen.value.get = (...args) => {
+        reads.single += 1;
+        return seen.value.get(...args);
+      };
+      return { ...seen, value: { ...seen.value, get } };
+    },
+    async snapshot(context) {
+      const opened = await inner.snapshot(context);
+      if (opened.type === 'refused') return opened;
+      const scan: typeof opened.value.scan = async (...args) => {
+        const page = await opened.value.scan(...args);
+        reads.paged += page.length;
+        return page;
+      };
+      return { ...opened, value: { ...opened.value, scan } };
+    },
+  };
+  const runtime = new SimulatedWorld(1).createRuntime('s');
+  let nowMs = 0;
+  // Each question for the cluster's versions comes late enough to be asked.
+  const clock = { wallMs: () => 0, monotonicMs: () => ++nowMs * 10_000 };
+  const hasHistoryFamily = async () => isUpgraded();
+  const store = new TransactionStore({ storage, runtime: { ...runtime, clock }, maxWalkedVersions, hasHistoryFamily });
+  return {
+    store,
+    /** Lets the store learn whether the cluster is upgraded. */
+    refresh: () => store.scanLocks(kvrpcpb.ScanLocksRequest.create({ limit: 1 })),
+    async readsOf(work: () => Promise<unknown>) {
+      Object.assign(reads, { single: 0, paged: 0 });
+      await work();
+      return { ...reads };
+    },
+    /** Commits under a pessimistic lock, which allows any commit timestamp after the start. */
+    async commit(name: string, op: kvrpcpb.Op, value: string, startVersion: bigint, commitVersion: bigint) {
+      const key = Buffer.from(name);
+      const base = { primaryLock: key, startVersion, keys: [key] };
+      await store.pessimisticLock(kvrpcpb.PessimisticLockRequest.create({ ...base, forUpdateTs: 1n << 40n }));
+      const mutations = [kvrpcpb.Mutation.create({ op, key, value: Buffer.from(value), pessimistic: true })];
+      await store.prewrite(kvrpcpb.PrewriteRequest.create({ ...base, mutations }));
+      expect((await store.commit(kvrpcpb.CommitRequest.create({ ...base, commitVersion }))).error).toBeUndefined();
+    },
+    async get(name: string, version: bigint) {
+      const answer = await store.get(kvrpcpb.GetRequest.create({ key: Buffer.from(name), version }));
+      expect(answer.error).toBeUndefined();
+      return answer.notFound ? undefined : text(answer.value);
+    },
+    async scan(version: bigint, reverse: boolean, limit = 10) {
+      const { pairs } = await store.scan(kvrpcpb.ScanRequest.create({ version, reverse, limit }));
+      return pairs.map(({ key, value }) => `${text(key)}=${text(value)}`);
+    },
+    async commitOf(name: string, lockTs: bigint) {
+      const request = { primaryKey: Buffer.from(name), lockTs, failIfNotExist: true };
+      return (await store.checkTxnStatus(kvrpcpb.CheckTxnStatusRequest.create(request))).commitVersion;
+    },
+  };
+}
+
+test.each([false, true])(
+  'the cost of a read does not grow with the versions of its key; upgraded: %s',
+  async (isUpgraded) => {
+    const { commit, get, readsOf, refresh, scan } = countingStore(undefined, () => isUpgraded);
+    await refresh();
+    for (const key of ['guard', 'hot', 'quiet']) await commit(key, Op.Put, 'first', 1n, 2n);
+    for (let start = 10n; start < 4_010n; start += 2n) {
+      await commit('hot', Op.Put, String(start), start, start + 1n);
+      await commit('guard', Op.Lock, '', start, start + 1n);
+    }
+    const pairs = ['guard=first', 'hot=2000', 'quiet=first'];
+    const cases = [
+      async () => expect(await get('hot', 2_001n)).toBe('2000'),
+      async () => expect(await get('guard', 2_001n)).toBe('first'),
+      async () => expect(await get('guard', 9_000n)).toBe('first'),
+      async () => expect(await scan(2_001n, false)).toEqual(pairs),
+      async () => expect(await scan(2_001n, true)).toEqual(pairs.toReversed()),
+      () => commit('guard', Op.Lock, '', 9_000n, 9_001n),
+    ];
+    for (const [index, work] of cases.entries()) {
+      const { paged, single } = await readsOf(work);
+      expect(single + paged, `case ${index}`).toBeLessThan(200);
+    }
+  },
+);
+
+test("an old transaction's fate is searched for beside the thread, and only once", async () => {
+  const { commit, commitOf, readsOf, refresh } = countingStore();
+  await refresh();
+  for (let start = 10n; start < 2_010n; start += 2n) await commit('hot', Op.Put, '', start, start + 1n);
+  const found = await readsOf(async () => expect(await commitOf('hot', 10n)).toBe(11n));
+  expect(found.single + found.paged).toBeLessThan(300);
+  const askAbsent = () => readsOf(async () => expect(await commitOf('hot', 5n)).toBe(0n));
+  expect((await askAbsent()).single).toBeLessThan(300);
+  expect((await askAbsent()).paged).toBe(0);
+  await commit('hot', Op.Put, '', 5n, 3_000n);
+  for (let start = 3_010n; start < 3_410n; start += 2n) await commit('hot', Op.Put, '', start, start + 1n);
+  expect(await commitOf('hot', 5n)).toBe(3_000n);
+});
+
+test.each([1, 3, 128])('random histories read as a model does, with %i versions walked', async (walked) => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const random = createSeededRandom(seed);
+    // The cluster is upgraded from the start, in the middle, or never.
+    let isUpgraded = false;
+    const upgradeStep = [1, 100, 200, 0][seed % 4];
+    const { commit, commitOf, get, refresh, scan, store } = countingStore(walked, () => isUpgraded);
+    const keys = ['a', 'b', 'c'];
+    const model: { key: string; op: kvrpcpb.Op; value: string; start: bigint; at: bigint }[] = [];
+    const lockShare = random.fraction();
+    let safePoint = 0n;
+    const valueAt = (key: string, version: bigint) => {
+      const data = model.filter((one) => one.key === key && one.at <= version && one.op !== Op.Lock);
+      const newest = data.toSorted((left, right) => Number(left.at - right.at)).at(-1);
+      return newest?.op === Op.Put ? newest.value : undefined;
+    };
+    for (let step = 1; step <= 300; step += 1) {
+      isUpgraded ||= step === upgradeStep;
+      if (step === upgradeStep) await refresh();
+      const now = BigInt(step * 1_000);
+      const key = keys[random.integer(0, keys.length)]!;
+      const op = random.fraction() < lockShare ? Op.Lock : random.fraction() < 0.2 ? Op.Del : Op.Put;
+      const value = String(step).padEnd(random.fraction() < 0.1 ? 2_000 : 0, '.');
+      // Some commits come out of order.
+      const back = random.fraction() < 0.1 ? BigInt(random.integer(0, 20) * 1_000) : 0n;
+      const start = (now - back > safePoint ? now - back : now) + BigInt(2 * step);
+      await commit(key, op, value, start, start + 1n);
+      model.push({ key, op, value, start, at: start + 1n });
+      if (random.fraction() < 0.1) {
+        await store.batchRollback(kvrpcpb.BatchRollbackRequest.create({ keys: [Buffer.from(key)], startVersion: now }));
+      }
+      if (random.fraction() < 0.01 && now - 50_000n > safePoint) {
+        safePoint = now - 50_000n;
+        await store.gc(kvrpcpb.GcRequest.create({ safePoint }));
+      }
+      if (step % 5 !== 0) continue;
+      const version = BigInt(random.integer(Number(safePoint), Number(now) + 2_000));
+      const where = `seed ${seed}, step ${step}`;
+      expect(await get(key, version), where).toBe(valueAt(key, version));
+      const pairs = keys.flatMap((one) =>
+        valueAt(one, version) === undefined ? [] : `${one}=${valueAt(one, version)}`,
+      );
+      const limit = random.integer(1, 4);
+      expect(await scan(version, false, limit), where).toEqual(pairs.slice(0, limit));
+      expect(await scan(version, true, limit), where).toEqual(pairs.toReversed().slice(0, limit));
+      const asked = model[random.integer(0, model.length)]!;
+      if (asked.start > safePoint) expect(await commitOf(asked.key, asked.start), where).toBe(asked.at);
+    }
+  }
+});
+
+test('a commit at the timestamp of an earlier one leaves the older versions in reach', async () => {
+  const { commit, get, refresh } = countingStore();
+  await refresh();
+  await commit('a', Op.Put, 'old', 1n, 2n);
+  await commit('a', Op.Put, 'replaced', 3n, 9n);
+  await commit('a', Op.Put, 'new', 4n, 9n);
+  expect([await get('a', 5n), await get('a', 9n)]).toEqual(['old', 'new']);
+});
