@@ -1,3 +1,27 @@
+export type {
+  BeginOptions,
+  Collection,
+  DataInput,
+  DataOf,
+  FenceHolder,
+  GarbageCollectionResult,
+  LockOptions,
+  Pair,
+  ReadView,
+  ScanOptions,
+  Transaction,
+  TransactionBody,
+  TransactionEncoding,
+} from '@flotilla/txn-client';
+export {
+  defaultTransactionConfig,
+  resolveTransactionConfig,
+  type SchemaIssue,
+  type TransactionConfig,
+  TransactionConfigError,
+  TransactionError,
+  type TransactionErrorCode,
+} from '@flotilla/txn-client';
 export {
   clusterKeyOf,
   encodeKey,
@@ -9,19 +33,6 @@ export {
   versionKeyOf,
   versionOf,
 } from '@flotilla/txn-format';
-export type { BeginOptions, LockOptions } from './client/begin-options.ts';
-export {
-  defaultTransactionConfig,
-  resolveTransactionConfig,
-  type TransactionConfig,
-  TransactionConfigError,
-} from './client/config.ts';
-export type { DataInput, DataOf, TransactionEncoding } from './client/data-codec.ts';
-export type { FenceHolder } from './client/fences.ts';
-export type { Pair, ReadView, ScanOptions } from './client/read-view.ts';
-export type { Transaction, TransactionBody } from './client/transaction.ts';
-export { type SchemaIssue, TransactionError, type TransactionErrorCode } from './client/transaction-error.ts';
-export type { Collection, GarbageCollectionResult } from './client/version-collector.ts';
 export type { CollectionCallOptions } from './collection/call-options.ts';
 export type {
   BatchWrite,

@@ -2,28 +2,38 @@ import type { RawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
+import type { ClientDependencies, ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
+import {
+  type BeginOptions,
+  CallTime,
+  Contention,
+  checkBeginOptions,
+  checkMs,
+  codecOf,
+  collectionSupport,
+  collectVersions,
+  type DataCodec,
+  type DataOf,
+  type GarbageCollectionResult,
+  HeartBeats,
+  historyStart,
+  LockResolver,
+  RegionRequests,
+  Reservation,
+  Retries,
+  RetryQueue,
+  resolveTransactionConfig,
+  routingConfigOf,
+  SecondaryCommits,
+  SnapshotHold,
+  SnapshotReader,
+  TimestampSource,
+  type TransactionConfig,
+  type TransactionEncoding,
+  TransactionError,
+  toTransactionError,
+} from '@flotilla/txn-client';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import { type BeginOptions, checkBeginOptions, checkMs } from './client/begin-options.ts';
-import { CallTime } from './client/call-time.ts';
-import type { ClientDependencies } from './client/client-dependencies.ts';
-import { collectionSupport } from './client/collection-support.ts';
-import { resolveTransactionConfig, routingConfigOf, type TransactionConfig } from './client/config.ts';
-import { Contention } from './client/contention.ts';
-import { codecOf, type DataCodec, type DataOf, type TransactionEncoding } from './client/data-codec.ts';
-import { HeartBeats } from './client/heart-beats.ts';
-import { historyStart } from './client/history-start.ts';
-import { LockResolver } from './client/lock-resolver.ts';
-import type { ReadView } from './client/read-view.ts';
-import { RegionRequests } from './client/region-requests.ts';
-import { Reservation } from './client/reservation.ts';
-import { Retries } from './client/retries.ts';
-import { RetryQueue } from './client/retry-queue.ts';
-import { SecondaryCommits } from './client/secondary-commits.ts';
-import { SnapshotHold } from './client/snapshot-hold.ts';
-import { SnapshotReader } from './client/snapshot-reader.ts';
-import type { Transaction, TransactionBody } from './client/transaction.ts';
-import { TransactionError, toTransactionError } from './client/transaction-error.ts';
-import { collectVersions, type GarbageCollectionResult } from './client/version-collector.ts';
 import type { CollectionCallOptions } from './collection/call-options.ts';
 import { ChangeFeeds } from './collection/change-feed.ts';
 import type { CollectionFactory, WholeCollectionFactory } from './collection/collection-calls.ts';
@@ -44,7 +54,6 @@ import type { QueueCalls, QueueFactory } from './queue/queue-calls.ts';
 import { queueCollectionPrefix } from './queue/queue-records.ts';
 import type { QueueDependencies, QueueOptions } from './queue/queue-store.ts';
 import { StoredQueue } from './queue/stored-queue.ts';
-import { TimestampSource } from './timestamp-source.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions extends ClusterReach {

@@ -22,6 +22,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   client: ['runtime', 'security', 'protocol', 'rpc', 'actor', 'region', 'scheduler-client'],
   'txn-format': ['runtime', 'protocol', 'region'],
   mvcc: ['runtime', 'protocol', 'engine', 'region', 'raftstore', 'txn-format'],
+  'txn-client': ['runtime', 'protocol', 'region', 'scheduler-client', 'client', 'txn-format'],
   transaction: [
     'runtime',
     'protocol',
@@ -33,6 +34,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'client',
     'txn-format',
     'mvcc',
+    'txn-client',
   ],
   server: [
     'runtime',

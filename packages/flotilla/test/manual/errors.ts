@@ -17,7 +17,7 @@ interface Outcomes<Code> {
 /** The generated parts of `errors.md`, from the unions of codes and their doc comments. */
 export function errorParts(): Record<string, string> {
   return {
-    transaction: callErrors<TransactionErrorCode>('packages/transaction/src/client/transaction-error.ts', {
+    transaction: callErrors<TransactionErrorCode>('packages/txn-client/src/transaction-error.ts', {
       open: ['outcomeUnknown'],
       passing: ['conflict', 'deadlock', 'lockTimeout', 'unavailable'],
     }),

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import type { KnownOptions } from '@flotilla/runtime';
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 
 /** Options accepted by every call of a collection. */
 export interface CollectionCallOptions {

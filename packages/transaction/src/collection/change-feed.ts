@@ -1,9 +1,8 @@
 import type { StoreChannels } from '@flotilla/client';
 import { keyText } from '@flotilla/region';
+import type { ClientDependencies } from '@flotilla/txn-client';
+import { SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { physicalOf } from '@flotilla/txn-format';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { SnapshotReader } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { type ChangeBatch, ChangeRound } from './change-round.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { FeedStreams } from './feed-stream.ts';

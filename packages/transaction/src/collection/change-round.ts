@@ -1,10 +1,9 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
+import type { ClientDependencies, SnapshotReader } from '@flotilla/txn-client';
+import { CallTime } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import type { SnapshotReader } from '../client/snapshot-reader.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';
 

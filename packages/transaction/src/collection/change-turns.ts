@@ -1,5 +1,5 @@
 import { keyText } from '@flotilla/region';
-import type { CallTime } from '../client/call-time.ts';
+import type { CallTime } from '@flotilla/txn-client';
 
 /** Runs a transaction's updates and increments of one key one after another, so that each sees the one before. */
 export class ChangeTurns {

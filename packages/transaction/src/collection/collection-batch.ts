@@ -1,6 +1,5 @@
-import type { BytePair } from '../client/snapshot-reader.ts';
-import type { EntryAccess } from '../client/transaction.ts';
-import { TransactionError } from '../client/transaction-error.ts';
+import type { BytePair, EntryAccess } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { BatchWrite } from './collection-calls.ts';
 import type { CollectionShape } from './collection-shape.ts';

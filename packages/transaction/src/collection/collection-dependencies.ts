@@ -1,6 +1,4 @@
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import type { RetryQueue } from '../client/retry-queue.ts';
-import type { ClientTransaction, PairReader } from '../client/transaction.ts';
+import type { ClientDependencies, ClientTransaction, PairReader, RetryQueue } from '@flotilla/txn-client';
 import type { IndexKeeper } from '../indexes/index-keeper.ts';
 import type { CollectionCallOptions as Options } from './call-options.ts';
 import type { ChangeFeeds } from './change-feed.ts';

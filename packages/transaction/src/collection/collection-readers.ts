@@ -1,9 +1,7 @@
 // Snapshots and transactions with `in`. Those of `../client` know only stored keys.
 
-import { CallTime } from '../client/call-time.ts';
-import type { FenceHolder } from '../client/fences.ts';
-import { type ReadView, ViewReader } from '../client/read-view.ts';
-import { ClientTransaction } from '../client/transaction.ts';
+import type { FenceHolder } from '@flotilla/txn-client';
+import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
 import type { Queue, TransactionQueue } from '../queue/queue-calls.ts';
 import { ChangeTurns } from './change-turns.ts';
 import type { Collection } from './collection-calls.ts';

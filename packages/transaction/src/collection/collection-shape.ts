@@ -1,8 +1,8 @@
 import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
 import { copyToBuffer } from '@flotilla/runtime';
+import type { BytePair, ByteRange } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import { contentOf, expiryOf, numberIn } from '@flotilla/txn-format';
-import type { BytePair, ByteRange } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { Bound, Entry, KeyRange } from './collection-calls.ts';
 import { decodeTuple, encodeTuple } from './tuple-key.ts';

@@ -1,6 +1,4 @@
-import type { LockOptions } from '../client/begin-options.ts';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import type { EntryAccess, PairReader } from '../client/transaction.ts';
+import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import type { Index } from '../indexes/index-calls.ts';
 import { IndexView } from '../indexes/index-view.ts';
 import { checkOptions, invalid, shown } from './call-options.ts';

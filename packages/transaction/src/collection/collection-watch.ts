@@ -1,11 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { joinAbort, nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
+import type { ClientDependencies } from '@flotilla/txn-client';
+import { type BytePair, CallTime, SnapshotReader, TransactionError, toTransactionError } from '@flotilla/txn-client';
 import { contentOf, maxTimestamp } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
-import { TransactionError, toTransactionError } from '../client/transaction-error.ts';
 import { invalid, shown } from './call-options.ts';
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { FetchedChange } from './change-round.ts';

@@ -1,4 +1,4 @@
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 import type { Entry } from './collection-calls.ts';
 
 /** A write whose `ifVersion` did not hold. Its code is `conflict`, and nothing was written. */

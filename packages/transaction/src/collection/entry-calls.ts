@@ -1,12 +1,9 @@
 // The two calls on a single key. A read is one request to the key's leader; a write asks the scheduler for a timestamp first.
 // Both need further requests when a transaction's lock is in the way.
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
+import { TransactionError, yieldTo } from '@flotilla/txn-client';
 import { clusterKeyOf, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
-import type { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { yieldTo } from '../client/lock-wait.ts';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { invalid } from './call-options.ts';
 import { mismatchIn } from './index-mismatch.ts';
 import { freshReader } from './timed-call.ts';

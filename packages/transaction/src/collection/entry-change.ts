@@ -1,7 +1,7 @@
 // The writes that depend on the entry as it is. A collection and a transaction run the same changes, each in its own way.
 
+import type { BytePair } from '@flotilla/txn-client';
 import { contentOf } from '@flotilla/txn-format';
-import type { BytePair } from '../client/snapshot-reader.ts';
 import { invalid, shown } from './call-options.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';

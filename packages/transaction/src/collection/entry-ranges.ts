@@ -9,13 +9,9 @@ import {
   splitEntryKey,
   successorOf,
 } from '@flotilla/region';
+import type { BytePair, ByteRange, ClientDependencies, SnapshotReader } from '@flotilla/txn-client';
+import { byTransaction, CallTime, toTransactionError, yieldTo } from '@flotilla/txn-client';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { byTransaction } from '../client/lock-resolver.ts';
-import { yieldTo } from '../client/lock-wait.ts';
-import type { BytePair, ByteRange, SnapshotReader } from '../client/snapshot-reader.ts';
-import { toTransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, callOptions, checkOptions } from './call-options.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { freshReader, withinTime } from './timed-call.ts';

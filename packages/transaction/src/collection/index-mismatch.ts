@@ -1,6 +1,6 @@
 import type { errorpb } from '@flotilla/protocol';
+import { IndexMismatchError, TransactionError } from '@flotilla/txn-client';
 import { mismatchField } from '@flotilla/txn-format';
-import { IndexMismatchError, TransactionError } from '../client/transaction-error.ts';
 
 /** The collection for which a call has met `indexMismatch`; `undefined` for any other failure. */
 export function mismatchIn(error: unknown): string | undefined {

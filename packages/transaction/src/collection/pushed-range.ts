@@ -1,10 +1,9 @@
 import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
+import type { ClientDependencies } from '@flotilla/txn-client';
+import { CallTime, TransactionError } from '@flotilla/txn-client';
 import { clusterKeyOf, earlierOf, laterOf } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { batchOf, boundsOf, type ChangeBatch, sizeOf } from './change-round.ts';
 import type { StoredRange } from './collection-shape.ts';
 import { keyBehind } from './entry-ranges.ts';

@@ -1,11 +1,9 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { retryPauseMs, runBounded } from '@flotilla/runtime';
+import type { BytePair } from '@flotilla/txn-client';
+import { CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
 import { entryValue } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import { maxReadsUnderWay } from '../client/read-view.ts';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from '../indexes/index-calls.ts';
 import { checkIndex } from '../indexes/index-check.ts';
 import { createIndex, dropIndex, listIndexes } from '../indexes/index-management.ts';

@@ -1,7 +1,5 @@
-import { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies } from '../client/client-dependencies.ts';
-import { SnapshotReader } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
+import type { ClientDependencies } from '@flotilla/txn-client';
+import { CallTime, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import type { CollectionCallOptions } from './call-options.ts';
 
 /**

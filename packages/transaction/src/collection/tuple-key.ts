@@ -6,7 +6,7 @@
 //   4 bigint below 0    255 less the length, and the magnitude with all bits flipped
 //   5 other bigint      the length, and the magnitude
 //   6 false, 7 true
-import { toBytes } from '../client/data-codec.ts';
+import { toBytes } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';
 
 /** A key of several parts. */

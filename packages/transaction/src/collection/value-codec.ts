@@ -1,7 +1,6 @@
 import { types } from 'node:util';
 import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
-import { toBytes } from '../client/data-codec.ts';
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError, toBytes } from '@flotilla/txn-client';
 import { invalid, shown } from './call-options.ts';
 import { exactJson } from './exact-json.ts';
 import { decodeStructured, encodeStructured, isStructured } from './structured-value.ts';

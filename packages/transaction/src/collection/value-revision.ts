@@ -5,7 +5,7 @@
 // to a changed part that is no number. A new number is usually computed from the stored one, whereas a new password must never be stored as it is.
 // Further runs find the cases in which a part's output depends on other parts. Those are refused.
 import { isDeepStrictEqual, types } from 'node:util';
-import type { SchemaIssue } from '../client/transaction-error.ts';
+import type { SchemaIssue } from '@flotilla/txn-client';
 import { invalid } from './call-options.ts';
 import { isPlainObject, pathOf } from './value-flaw.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';

@@ -1,4 +1,4 @@
-import { type SchemaIssue, TransactionError } from '../client/transaction-error.ts';
+import { type SchemaIssue, TransactionError } from '@flotilla/txn-client';
 import { pathOf } from './value-flaw.ts';
 
 /** A schema of zod, valibot, ArkType or another library that follows https://standardschema.dev, as far as collections use it. */

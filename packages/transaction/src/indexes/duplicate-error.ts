@@ -1,5 +1,5 @@
 import { collectionPrefix } from '@flotilla/region';
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 import { shown } from '../collection/call-options.ts';
 import type { IndexRows } from './index-row.ts';
 

@@ -1,13 +1,16 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { indexCatalogKey, keyText, splitEntryKey } from '@flotilla/region';
 import { runBounded } from '@flotilla/runtime';
+import type {
+  BufferedWrite,
+  CallTime,
+  ClientDependencies,
+  IndexUpkeep,
+  KeptGenerations,
+  OwnWrites,
+} from '@flotilla/txn-client';
+import { type BytePair, maxReadsUnderWay, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, type IndexCatalog, stamped } from '@flotilla/txn-format';
-import type { CallTime } from '../client/call-time.ts';
-import type { ClientDependencies, IndexUpkeep, KeptGenerations, OwnWrites } from '../client/client-dependencies.ts';
-import { maxReadsUnderWay } from '../client/read-view.ts';
-import { type BytePair, SnapshotReader } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
-import type { BufferedWrite } from '../client/write-buffer.ts';
 import { mismatchIn } from '../collection/index-mismatch.ts';
 import { freshReader } from '../collection/timed-call.ts';
 import { IndexRows, indexedEntry } from './index-row.ts';

@@ -1,7 +1,7 @@
 // Creating, listing and dropping the indexes of a collection.
 
+import { TransactionError } from '@flotilla/txn-client';
 import type { IndexCatalog, IndexJob, StoredIndex } from '@flotilla/txn-format';
-import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { CollectionShape } from '../collection/collection-shape.ts';

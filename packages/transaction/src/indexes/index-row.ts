@@ -8,9 +8,9 @@
 // row without an expiry proves that its entry exists.
 import { types } from 'node:util';
 import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
+import type { BytePair } from '@flotilla/txn-client';
 import type { StoredIndex } from '@flotilla/txn-format';
 import { contentOf, expiryOf, storedValue } from '@flotilla/txn-format';
-import type { BytePair } from '../client/snapshot-reader.ts';
 import { invalid, shown } from '../collection/call-options.ts';
 import { CollectionShape } from '../collection/collection-shape.ts';
 import { decodeStructured, isStructured } from '../collection/structured-value.ts';

@@ -1,8 +1,7 @@
 import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
+import type { BytePair, PairReader } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import { decodeCatalog, expiryOf } from '@flotilla/txn-format';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import type { PairReader } from '../client/transaction.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { Entry } from '../collection/collection-calls.ts';
 import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../collection/collection-shape.ts';

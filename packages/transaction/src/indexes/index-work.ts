@@ -6,6 +6,8 @@
 //   3. Fill a new index, some entries at a time. Writers keep its rows meanwhile. The last step marks the index ready.
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, indexCatalogKey, indexJobKey, prefixEnd, successorOf } from '@flotilla/region';
+import type { BufferedWrite, PairReader } from '@flotilla/txn-client';
+import { byTransaction, TransactionError, yieldTo } from '@flotilla/txn-client';
 import {
   type BuildFailure,
   clusterKeyOf,
@@ -16,11 +18,6 @@ import {
   type IndexJob,
   type StoredIndex,
 } from '@flotilla/txn-format';
-import { byTransaction } from '../client/lock-resolver.ts';
-import { yieldTo } from '../client/lock-wait.ts';
-import type { PairReader } from '../client/transaction.ts';
-import { TransactionError } from '../client/transaction-error.ts';
-import type { BufferedWrite } from '../client/write-buffer.ts';
 import type { CollectionCallOptions } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import { keyBehind, visitEntries } from '../collection/entry-ranges.ts';

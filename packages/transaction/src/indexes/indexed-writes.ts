@@ -1,10 +1,9 @@
 // The writes that a leader decides by itself in other collections. With indexes they are transactions, which get their rows at the commit.
 import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
+import type { BytePair, CallTime } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
 import { ruleOf, stamped } from '@flotilla/txn-format';
-import type { CallTime } from '../client/call-time.ts';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import { TransactionError } from '../client/transaction-error.ts';
 import { type CollectionCallOptions, invalid } from '../collection/call-options.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
 import type { StoredRange } from '../collection/collection-shape.ts';

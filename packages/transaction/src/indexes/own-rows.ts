@@ -1,6 +1,6 @@
 // A transaction's own writes get their rows only at the commit. Its lookups find them here, where each write is decoded once for an index.
 import { collectionPrefix, compareKeys, createKeyTextMap, type KeyTextMap, keyText } from '@flotilla/region';
-import type { WriteBuffer } from '../client/write-buffer.ts';
+import type { WriteBuffer } from '@flotilla/txn-client';
 import type { StoredRange } from '../collection/collection-shape.ts';
 import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
 

@@ -1,8 +1,7 @@
 // Which rows a transaction writes for its changes of entries. It takes no locks: two transactions that disagree about a row both
 // write that row, so one of them meets a write conflict. That goes for two writers of one unique value, and for a writer and a build.
 import { compareKeys, keyText } from '@flotilla/region';
-import type { BytePair } from '../client/snapshot-reader.ts';
-import type { BufferedWrite } from '../client/write-buffer.ts';
+import type { BufferedWrite, BytePair } from '@flotilla/txn-client';
 import { shown } from '../collection/call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import { type IndexRows, indexedEntry, type Row } from './index-row.ts';

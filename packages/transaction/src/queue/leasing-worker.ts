@@ -1,5 +1,5 @@
 import { keepProcessAlive, nextTurn, retryPauseMs, type TimerHandle, whenAborted } from '@flotilla/runtime';
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 import { type CollectionCallOptions, callOptions, checkOptions, shown } from '../collection/call-options.ts';
 import { JobLookout } from './job-lookout.ts';
 import { JobRunner } from './job-runner.ts';

@@ -1,4 +1,4 @@
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 import type { QueueWorker } from './queue-calls.ts';
 
 /** A handler may never end, or may itself be waiting for the client to close. */

@@ -1,6 +1,6 @@
 import { runBounded } from '@flotilla/runtime';
+import { maxReadsUnderWay } from '@flotilla/txn-client';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import { maxReadsUnderWay } from '../client/read-view.ts';
 import { invalid } from '../collection/call-options.ts';
 import type { Collection } from '../collection/collection-calls.ts';
 import type { WholeTransaction } from '../collection/collection-readers.ts';

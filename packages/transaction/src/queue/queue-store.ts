@@ -1,5 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { RetryTicket } from '../client/retry-queue.ts';
+import type { RetryTicket } from '@flotilla/txn-client';
 import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
 import type { Collection, WholeCollectionFactory } from '../collection/collection-calls.ts';
 import type { CollectionDependencies } from '../collection/collection-dependencies.ts';

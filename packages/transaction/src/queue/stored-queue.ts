@@ -1,4 +1,4 @@
-import { TransactionError } from '../client/transaction-error.ts';
+import { TransactionError } from '@flotilla/txn-client';
 import {
   callOptions,
   checkOptions,

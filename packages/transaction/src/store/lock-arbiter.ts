@@ -1,12 +1,15 @@
 import { createRouting, type RoutingOptions } from '@flotilla/client/routing';
 import type { Arbiter } from '@flotilla/mvcc';
 import type { kvrpcpb } from '@flotilla/protocol';
+import type { TimestampSource } from '@flotilla/txn-client';
+import {
+  CallTime,
+  defaultTransactionConfig,
+  LockResolver,
+  RegionRequests,
+  routingConfigOf,
+} from '@flotilla/txn-client';
 import type { TransactionFate } from '@flotilla/txn-format';
-import { CallTime } from '../client/call-time.ts';
-import { defaultTransactionConfig, routingConfigOf } from '../client/config.ts';
-import { LockResolver } from '../client/lock-resolver.ts';
-import { RegionRequests } from '../client/region-requests.ts';
-import type { TimestampSource } from '../timestamp-source.ts';
 
 /** Finds out for a store what has become of a transaction, as a client would, but with the store's identity and the cluster's time. */
 export class LockArbiter implements Arbiter {

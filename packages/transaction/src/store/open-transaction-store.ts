@@ -3,8 +3,8 @@ import { createRaftRegionStorage, TransactionStore, type TransactionStoreOptions
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf, usesHistoryFamily } from '@flotilla/scheduler-client';
+import { TimestampSource } from '@flotilla/txn-client';
 import { timestampOf } from '@flotilla/txn-format';
-import { TimestampSource } from '../timestamp-source.ts';
 import { IndexAgent } from './index-agent.ts';
 import { LockArbiter } from './lock-arbiter.ts';
 

@@ -53,7 +53,7 @@ export const hostileMutants: readonly Mutant[] = [
     edits: [
       { ...primaryRule, replace: 'return also({ demandsOf: writtenKey.demandsOf }, ({ length }' },
       { module: fields, find: 'const keyFromLock = bound', replace: 'const keyFromLock = key' },
-      { module: 'transaction/client/version-collector', find: 'if (isBadLock(error))', replace: 'if (false)' },
+      { module: 'txn-client/version-collector', find: 'if (isBadLock(error))', replace: 'if (false)' },
     ],
   },
   {

@@ -2,8 +2,8 @@ import { metapb } from '@flotilla/protocol';
 import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
 import { SchedulerError } from '@flotilla/scheduler-client';
 import { expect, test, vi } from 'vitest';
-import { CallTime } from '../src/client/call-time.ts';
-import { collectionSupport } from '../src/client/collection-support.ts';
+import { CallTime } from '../src/call-time.ts';
+import { collectionSupport } from '../src/collection-support.ts';
 
 const runtime = createSystemRuntime({ logger: silentLogger });
 const timeOf = (timeoutMs: number) => new CallTime({ config: { timeoutMs }, runtime });

@@ -2,10 +2,10 @@ import { InvalidArgumentError } from '@flotilla/client';
 import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { TransactionFate } from '@flotilla/txn-format';
 import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
-import type { TimestampSource } from '../timestamp-source.ts';
 import type { CallTime } from './call-time.ts';
 import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
+import type { TimestampSource } from './timestamp-source.ts';
 
 /** Locks of one transaction. */
 export type Locks = readonly [kvrpcpb.LockInfo, ...kvrpcpb.LockInfo[]];

@@ -1,6 +1,6 @@
 import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
-import { type Admission, Contention } from '../src/client/contention.ts';
+import { type Admission, Contention } from '../src/contention.ts';
 
 test('a client admits fewer transactions after reserved prewrites have lost, and more again after successes', async () => {
   const world = new SimulatedWorld(1);

@@ -1,11 +1,11 @@
 import type { Runtime } from '@flotilla/runtime';
-import type { TimestampSource } from '../timestamp-source.ts';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
 import type { LockResolver } from './lock-resolver.ts';
 import type { RegionRequests } from './region-requests.ts';
 import type { SecondaryCommits } from './secondary-commits.ts';
+import type { TimestampSource } from './timestamp-source.ts';
 
 /** The generation of indexes that a transaction keeps for each of its entries, by their `keyText`. */
 export type KeptGenerations = ReadonlyMap<string, bigint>;

@@ -2,8 +2,8 @@ import type { CallOptions } from '@flotilla/client';
 import type { RegionCallOptions } from '@flotilla/client/routing';
 import { Deadline, type DeadlineErrors, type Runtime } from '@flotilla/runtime';
 import { isSchedulerError } from '@flotilla/scheduler-client';
-import type { TimestampSource } from '../timestamp-source.ts';
 import type { TransactionConfig } from './config.ts';
+import type { TimestampSource } from './timestamp-source.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
 interface TimeDependencies {

@@ -1,0 +1,51 @@
+export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
+export { CallTime } from './call-time.ts';
+export type { ClientDependencies, IndexUpkeep, KeptGenerations, OwnWrites } from './client-dependencies.ts';
+export { collectionSupport } from './collection-support.ts';
+export {
+  defaultTransactionConfig,
+  resolveTransactionConfig,
+  routingConfigOf,
+  type TransactionConfig,
+  TransactionConfigError,
+} from './config.ts';
+export { Contention } from './contention.ts';
+export {
+  codecOf,
+  type DataCodec,
+  type DataInput,
+  type DataOf,
+  type TransactionEncoding,
+  toBytes,
+} from './data-codec.ts';
+export type { FenceHolder } from './fences.ts';
+export { HeartBeats } from './heart-beats.ts';
+export { historyStart } from './history-start.ts';
+export { byTransaction, LockResolver } from './lock-resolver.ts';
+export { yieldTo } from './lock-wait.ts';
+export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
+export { RegionRequests } from './region-requests.ts';
+export { Reservation } from './reservation.ts';
+export { isRestoring } from './restore-mark.ts';
+export { Retries } from './retries.ts';
+export { RetryQueue, type RetryTicket } from './retry-queue.ts';
+export { SecondaryCommits } from './secondary-commits.ts';
+export { SnapshotHold } from './snapshot-hold.ts';
+export { type BytePair, type ByteRange, SnapshotReader } from './snapshot-reader.ts';
+export { TimestampSource } from './timestamp-source.ts';
+export {
+  ClientTransaction,
+  type EntryAccess,
+  type PairReader,
+  type Transaction,
+  type TransactionBody,
+} from './transaction.ts';
+export {
+  IndexMismatchError,
+  type SchemaIssue,
+  TransactionError,
+  type TransactionErrorCode,
+  toTransactionError,
+} from './transaction-error.ts';
+export { type Collection, collectVersions, type GarbageCollectionResult } from './version-collector.ts';
+export { type BufferedWrite, WriteBuffer } from './write-buffer.ts';
