@@ -1,4 +1,48 @@
 export type {
+  BatchWrite,
+  Change,
+  Collection as KeyCollection,
+  CollectionCallOptions,
+  CollectionCalls,
+  CollectionFactory,
+  CollectionOptions,
+  CollectionView,
+  Condition,
+  Entry,
+  EntryRange,
+  ExpiryOptions,
+  Index,
+  IndexCheck,
+  IndexedCollection,
+  IndexInfo,
+  IndexOptions,
+  IndexPart,
+  IndexPath,
+  IndexProgress,
+  IndexRange,
+  IndexScan,
+  IndexValue,
+  KeyRange,
+  Snapshot,
+  TransactionCollection,
+  ValueCodec,
+  ValueSchema,
+  WatchOptions,
+  WholeCollectionFactory,
+  WholeCollectionOptions,
+} from '@flotilla/collection';
+export {
+  ConditionError,
+  DuplicateError,
+  decodeTuple,
+  encodeTuple,
+  fieldOfText,
+  indexFieldsOf,
+  structuredText,
+  type TupleKey,
+  textOfField,
+} from '@flotilla/collection';
+export type {
   BeginOptions,
   Collection,
   DataInput,
@@ -33,44 +77,6 @@ export {
   versionKeyOf,
   versionOf,
 } from '@flotilla/txn-format';
-export type { CollectionCallOptions } from './collection/call-options.ts';
-export type {
-  BatchWrite,
-  Change,
-  Collection as KeyCollection,
-  CollectionFactory,
-  Condition,
-  Entry,
-  EntryRange,
-  ExpiryOptions,
-  IndexedCollection,
-  KeyRange,
-  WatchOptions,
-  WholeCollectionFactory,
-} from './collection/collection-calls.ts';
-export type { CollectionCalls, Snapshot, WholeCollectionCalls } from './collection/collection-readers.ts';
-export type { CollectionOptions, WholeCollectionOptions } from './collection/collection-shape.ts';
-export type { CollectionView, TransactionCollection } from './collection/collection-view.ts';
-export { ConditionError } from './collection/condition-error.ts';
-export { structuredText } from './collection/structured-value.ts';
-export { decodeTuple, encodeTuple, type TupleKey } from './collection/tuple-key.ts';
-export type { ValueCodec } from './collection/value-codec.ts';
-export type { ValueSchema } from './collection/value-schema.ts';
-export { DuplicateError } from './indexes/duplicate-error.ts';
-export { fieldOfText, textOfField } from './indexes/field-text.ts';
-export type {
-  Index,
-  IndexCheck,
-  IndexInfo,
-  IndexOptions,
-  IndexPart,
-  IndexPath,
-  IndexProgress,
-  IndexRange,
-  IndexScan,
-  IndexValue,
-} from './indexes/index-calls.ts';
-export { indexFieldsOf } from './indexes/index-row.ts';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
 export type {
   FailedJob,
@@ -95,5 +101,6 @@ export {
   type TransactionClient,
   type TransactionClientOptions,
   type TransactionOptions,
+  type WholeCollectionCalls,
   type WholeTransactionClient,
 } from './transaction-client.ts';

@@ -1,5 +1,24 @@
 import type { RawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
+import type {
+  CollectionCallOptions,
+  CollectionDependencies,
+  CollectionFactory,
+  WholeCollectionFactory,
+} from '@flotilla/collection';
+import {
+  ChangeFeeds,
+  type CollectionCalls,
+  CollectionShape,
+  IndexKeeper,
+  listCollections,
+  listIndexedCollections,
+  RoutedCollection,
+  type Snapshot,
+  type WholeCollectionOptions,
+  WholeSnapshot,
+  WholeTransaction,
+} from '@flotilla/collection';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
 import type { ClientDependencies, ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
@@ -34,23 +53,8 @@ import {
   toTransactionError,
 } from '@flotilla/txn-client';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import type { CollectionCallOptions } from './collection/call-options.ts';
-import { ChangeFeeds } from './collection/change-feed.ts';
-import type { CollectionFactory, WholeCollectionFactory } from './collection/collection-calls.ts';
-import type { CollectionDependencies } from './collection/collection-dependencies.ts';
-import {
-  type CollectionCalls,
-  type Snapshot,
-  type WholeCollectionCalls,
-  WholeSnapshot,
-  WholeTransaction,
-} from './collection/collection-readers.ts';
-import { CollectionShape, type WholeCollectionOptions } from './collection/collection-shape.ts';
-import { listCollections, listIndexedCollections } from './collection/entry-ranges.ts';
-import { RoutedCollection } from './collection/routed-collection.ts';
-import { IndexKeeper } from './indexes/index-keeper.ts';
 import { QueueActivity } from './queue/queue-activity.ts';
-import type { QueueCalls, QueueFactory } from './queue/queue-calls.ts';
+import type { Queue, QueueCalls, QueueFactory, TransactionQueue } from './queue/queue-calls.ts';
 import { queueCollectionPrefix } from './queue/queue-records.ts';
 import type { QueueDependencies, QueueOptions } from './queue/queue-store.ts';
 import { StoredQueue } from './queue/stored-queue.ts';
@@ -114,6 +118,12 @@ export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
   /** The names of the collections that hold keys, in ascending order. */
   collections(options?: CollectionCallOptions): Promise<string[]>;
 }
+
+/** What a transaction does with collections, locks and queues. */
+export type WholeCollectionCalls = CollectionCalls & {
+  /** Adds jobs to a queue in this transaction. */
+  in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
+};
 
 /** What `createTransactionClient` makes: a client whose collections have indexes and take codecs, and whose transactions reach queues. */
 export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
@@ -276,7 +286,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
   }
 
   async #run<Result>(
-    body: (tx: WholeTransaction<Data>) => Promise<Result>,
+    body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions,
     retryQueue = this.#retryQueue,
   ): Promise<Result> {
@@ -385,7 +395,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     isRepeatable: boolean,
     call?: CallTime,
     reservation?: Reservation,
-  ): Promise<WholeTransaction<Data>> {
+  ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
     const deps = this.#deps;
     const startMs = deps.runtime.clock.monotonicMs();
     const time = call ?? new CallTime(deps, options);
@@ -400,7 +410,8 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
       };
       const transaction = new WholeTransaction(this.#entries.home, beginning, options, this.#codec, deps);
       this.#hold.follow(transaction);
-      return transaction;
+      // The type `Queue` hides the method by which a queue is `Joinable`.
+      return transaction as WholeTransaction<Data> & WholeCollectionCalls;
     } catch (cause) {
       throw time.explain(cause);
     }

@@ -23,6 +23,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'txn-format': ['runtime', 'protocol', 'region'],
   mvcc: ['runtime', 'protocol', 'engine', 'region', 'raftstore', 'txn-format'],
   'txn-client': ['runtime', 'protocol', 'region', 'scheduler-client', 'client', 'txn-format'],
+  collection: ['runtime', 'protocol', 'region', 'client', 'txn-format', 'txn-client'],
   transaction: [
     'runtime',
     'protocol',
@@ -35,6 +36,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'txn-format',
     'mvcc',
     'txn-client',
+    'collection',
   ],
   server: [
     'runtime',

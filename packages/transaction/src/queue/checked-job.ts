@@ -1,6 +1,5 @@
-import { invalid, maxSpanMs, shown } from '../collection/call-options.ts';
-import type { CollectionShape } from '../collection/collection-shape.ts';
-import { bytesOfText } from '../collection/value-codec.ts';
+import type { CollectionShape } from '@flotilla/collection';
+import { bytesOfText, invalid, maxSpanMs, shown } from '@flotilla/collection';
 import type { JobOptions } from './queue-calls.ts';
 
 /** A job that is ready to be added. */

@@ -1,7 +1,7 @@
+import type { Collection } from '@flotilla/collection';
+import { parseVersion, versionBehind } from '@flotilla/collection';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
 import { physicalOf } from '@flotilla/txn-format';
-import type { Collection } from '../collection/collection-calls.ts';
-import { parseVersion, versionBehind } from '../collection/version.ts';
 import { dueMsAt, prefixOf } from './queue-records.ts';
 import type { RoundResult } from './worker-round.ts';
 

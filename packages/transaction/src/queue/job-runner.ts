@@ -1,5 +1,5 @@
+import { shown } from '@flotilla/collection';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { shown } from '../collection/call-options.ts';
 import { HandlerCalls } from './handler-calls.ts';
 import { JobPace } from './job-pace.ts';
 import type { Job } from './queue-calls.ts';

@@ -1,6 +1,6 @@
+import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
 import { keepProcessAlive, nextTurn, retryPauseMs, type TimerHandle, whenAborted } from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
-import { type CollectionCallOptions, callOptions, checkOptions, shown } from '../collection/call-options.ts';
 import { JobLookout } from './job-lookout.ts';
 import { JobRunner } from './job-runner.ts';
 import type { Job, QueueWorker } from './queue-calls.ts';

@@ -1,6 +1,4 @@
-import type { CollectionCallOptions } from '../collection/call-options.ts';
-import type { Values } from '../collection/collection-calls.ts';
-import type { InputOf, OutputOf, ValueSchema } from '../collection/value-schema.ts';
+import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } from '@flotilla/collection';
 
 /** When a job is due, and what it is called. */
 export interface JobOptions {

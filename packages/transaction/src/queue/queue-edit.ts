@@ -1,10 +1,8 @@
+import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
+import { invalid } from '@flotilla/collection';
 import { runBounded } from '@flotilla/runtime';
 import { maxReadsUnderWay } from '@flotilla/txn-client';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import { invalid } from '../collection/call-options.ts';
-import type { Collection } from '../collection/collection-calls.ts';
-import type { WholeTransaction } from '../collection/collection-readers.ts';
-import type { TransactionCollection } from '../collection/collection-view.ts';
 import type { CheckedJob } from './checked-job.ts';
 import { type DueJob, type DueRecord, isBundle, jobsIn, maxBundleJobs, minBundleJobs, runsOf } from './job-bundles.ts';
 import type { QueueCounts } from './queue-calls.ts';

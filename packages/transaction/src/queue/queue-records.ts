@@ -13,9 +13,10 @@
 //
 // A position is the timestamp at which a job is due and then the job's number in its transaction, as 16 and 5 hexadecimal digits with a hyphen between them.
 // A made-up id is the position that the job has without a delay. A place is that id alone, or else POSITION/ID.
+
+import { invalid, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import { invalid, shown } from '../collection/call-options.ts';
 
 /** Begins the name of each queue's collection. */
 export const queueCollectionPrefix = 'queue:';

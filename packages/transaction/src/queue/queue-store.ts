@@ -1,10 +1,19 @@
+import type {
+  Collection,
+  CollectionDependencies,
+  WholeCollectionFactory,
+  WholeTransaction,
+} from '@flotilla/collection';
+import {
+  type CollectionCallOptions,
+  CollectionShape,
+  checkOptions,
+  invalid,
+  shown,
+  type WholeCollectionOptions,
+} from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
 import type { RetryTicket } from '@flotilla/txn-client';
-import { type CollectionCallOptions, checkOptions, invalid, shown } from '../collection/call-options.ts';
-import type { Collection, WholeCollectionFactory } from '../collection/collection-calls.ts';
-import type { CollectionDependencies } from '../collection/collection-dependencies.ts';
-import type { WholeTransaction } from '../collection/collection-readers.ts';
-import { CollectionShape, type WholeCollectionOptions } from '../collection/collection-shape.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import { type QueueCollections, QueueEdit } from './queue-edit.ts';
 import { prefixOf, queueCollectionPrefix } from './queue-records.ts';

@@ -1,5 +1,5 @@
+import type { CollectionCallOptions } from '@flotilla/collection';
 import { runBounded } from '@flotilla/runtime';
-import type { CollectionCallOptions } from '../collection/call-options.ts';
 import type { QueueCalls, QueueCounts } from './queue-calls.ts';
 
 /** A queue with its counts, or with the reason why they could not be read. */

@@ -1,12 +1,13 @@
-import { TransactionError } from '@flotilla/txn-client';
 import {
   callOptions,
   checkOptions,
   invalid,
+  joinTransaction,
   type CollectionCallOptions as Options,
   shown,
-} from '../collection/call-options.ts';
-import { joinTransaction, type WholeTransaction } from '../collection/collection-readers.ts';
+  type WholeTransaction,
+} from '@flotilla/collection';
+import { TransactionError } from '@flotilla/txn-client';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
 import { LeasingWorker } from './leasing-worker.ts';

@@ -1,5 +1,5 @@
+import { checkOptions, invalid, shown } from '@flotilla/collection';
 import { backoffMs, type Random } from '@flotilla/runtime';
-import { checkOptions, invalid, shown } from '../collection/call-options.ts';
 import { checkedMs } from './checked-job.ts';
 import type { WorkOptions } from './queue-calls.ts';
 

@@ -1,13 +1,12 @@
 import type { LocalStore } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
+import { IndexWork, scanEntries } from '@flotilla/collection';
 import type { CatalogSource } from '@flotilla/mvcc';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { indexJobsPrefix, isKeyInRegion, prefixEnd } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { CallTime, isRestoring } from '@flotilla/txn-client';
 import { clusterKeyOf, maxTimestamp } from '@flotilla/txn-format';
-import { scanEntries } from '../collection/entry-ranges.ts';
-import { IndexWork } from '../indexes/index-work.ts';
 import { type CollectionClient, createCollectionClient } from '../transaction-client.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {

@@ -26,7 +26,7 @@ export const collectionMutants: readonly Mutant[] = [
         find: 'this.#readHistory(request, recent)',
         replace: 'this.#readHistory({ ...request, after: after - (1000n << 18n) }, recent)',
       },
-      { module: 'transaction/collection/collection-watch', find: 'change.commitTs > after &&', replace: '' },
+      { module: 'collection/watch/collection-watch', find: 'change.commitTs > after &&', replace: '' },
     ],
   },
   {
@@ -35,7 +35,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/collection/collection-watch',
+        module: 'collection/watch/collection-watch',
         find: 'change.startTs <= start',
         replace: 'change.startTs < start',
       },
@@ -91,7 +91,7 @@ export const collectionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/collection/pushed-range',
+        module: 'collection/watch/pushed-range',
         find: 'reduce(earlierOf',
         replace: 'reduce(laterOf',
       },

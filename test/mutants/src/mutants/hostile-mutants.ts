@@ -62,7 +62,7 @@ export const hostileMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'transaction/collection/entry-ranges',
+        module: 'collection/entries/entry-ranges',
         find: 'keysOnly: true, maxLockWaitMs',
         replace: 'keysOnly: true',
       },

@@ -38,19 +38,19 @@ export const indexMutants: readonly Mutant[] = [
     id: 'build-without-fence',
     description: 'a build begins while regions still take writes that keep no rows',
     profile,
-    edits: [{ module: 'transaction/indexes/index-work', find: 'compareKeys(from, end) < 0', replace: 'false' }],
+    edits: [{ module: 'collection/indexes/index-work', find: 'compareKeys(from, end) < 0', replace: 'false' }],
   },
   {
     id: 'old-row-kept',
     description: 'a writer leaves the row of the former fields behind',
     profile,
-    edits: [{ module: 'transaction/indexes/row-writes', find: 'removed.push(before)', replace: 'void 0' }],
+    edits: [{ module: 'collection/indexes/row-writes', find: 'removed.push(before)', replace: 'void 0' }],
   },
   {
     id: 'unique-row-stolen',
     description: 'a writer takes the row of a unique index from an entry that still has the fields',
     profile,
-    edits: [{ module: 'transaction/indexes/row-writes', find: 'held !== undefined &&', replace: 'false &&' }],
+    edits: [{ module: 'collection/indexes/row-writes', find: 'held !== undefined &&', replace: 'false &&' }],
   },
   {
     id: 'abandoned-build-left',

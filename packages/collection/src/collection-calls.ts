@@ -1,0 +1,207 @@
+import type { CollectionCallOptions } from './call-options.ts';
+import type { Entry } from './entries/entry.ts';
+import type { ExpiryOptions } from './entries/write-expiry.ts';
+import type { IndexCalls } from './indexes/index-calls.ts';
+import type { TupleKey } from './values/tuple-key.ts';
+import type { ValueCodec } from './values/value-codec.ts';
+import type { TypedSchema, ValueSchema } from './values/value-schema.ts';
+
+export type { Entry, ExpiryOptions };
+
+/** The shorter tuples with which a tuple begins. */
+type Beginning<Key> = Key extends readonly [...infer Head, unknown]
+  ? Readonly<Head> | Beginning<Head>
+  : Key extends readonly [infer First, ...infer Rest]
+    ? readonly [] | readonly [First, ...Partial<Rest>]
+    : never;
+
+/** A bound of a range: a key, or the first parts of a tuple. */
+export type Bound<Key> = Key | Beginning<Key>;
+
+/** The keys that lie within all given bounds. */
+export interface KeyRange<Key = string> {
+  /** The keys that begin with this. A tuple matches whole parts. */
+  readonly prefix?: Key | undefined;
+  /** The lowest key, included. */
+  readonly start?: Key | undefined;
+  /** The lowest key, excluded. */
+  readonly after?: Key | undefined;
+  /** The highest key, excluded. */
+  readonly end?: Key | undefined;
+}
+
+/** Which entries a scan gives. */
+export interface EntryRange<Key = string> extends KeyRange<Key> {
+  readonly limit?: number | undefined;
+  /** Reads the same range in descending order. */
+  readonly reverse?: boolean | undefined;
+}
+
+/** A condition for a write. */
+export interface Condition {
+  /** The version that the key must have; `null` if the key must be absent. */
+  readonly ifVersion?: string | null | undefined;
+}
+
+/** One write of a batch. */
+export type BatchWrite<Value, Key = string> =
+  | ({ readonly type: 'put'; readonly key: Key; readonly value: Value } & ExpiryOptions & Condition)
+  | ({ readonly type: 'delete'; readonly key: Key } & Condition);
+
+/**
+ * What a watch gives. `current` says that the watch has caught up. `reset` says that the history is gone: the watcher forgets what it
+ * knows, and gets the present entries as puts, and then `current`.
+ */
+export type Change<Value, Key = string> =
+  | { readonly type: 'put'; readonly key: Key; readonly value: Value; readonly version: string }
+  | { readonly type: 'delete' | 'expire'; readonly key: Key; readonly version: string }
+  | { readonly type: 'current' | 'reset'; readonly version: string };
+
+/** Where a watch begins; unless given, at the call. */
+export interface WatchOptions {
+  /** Resumes behind this version. */
+  readonly after?: string | undefined;
+  /** First gives the present entries as puts, in the order of their keys. */
+  readonly initial?: boolean | undefined;
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long the cluster may be unavailable before the watch fails. Unless given, the watch keeps trying. */
+  readonly timeoutMs?: number | undefined;
+}
+
+type Options<More = object> = More & CollectionCallOptions;
+
+/**
+ * A named set of keys. Calls reject with a `TransactionError`; only after the code `outcomeUnknown` may a failed write have been applied.
+ * `Input` is what a write takes, which differs from `Value` where a schema has defaults or transforms.
+ */
+export interface Collection<Value = unknown, Key = string, Input = Value> {
+  readonly name: string;
+  get(key: Key, options?: Options): Promise<Value | undefined>;
+  has(key: Key, options?: Options): Promise<boolean>;
+  /** Reads one snapshot. */
+  getMany(keys: readonly Key[], options?: Options): Promise<(Value | undefined)[]>;
+  getEntry(key: Key, options?: Options): Promise<Entry<Value, Key> | undefined>;
+  /** Resolves with the version. Without an option for it, this clears an expiry. @throws {ConditionError} */
+  put(key: Key, value: Input, options?: Options<ExpiryOptions & Condition>): Promise<string>;
+  /** An absent key is no failure. @throws {ConditionError} */
+  delete(key: Key, options?: Options<Condition>): Promise<void>;
+  /**
+   * Replaces a value by what `change` returns, and deletes the key for `undefined`. Resolves with the value as it is stored.
+   * The expiry stays, unless an option says otherwise. `change` runs again after a conflict.
+   */
+  update<Next extends Value | undefined>(
+    key: Key,
+    change: (value: Value | undefined) => Next | Promise<Next>,
+    options?: Options<ExpiryOptions>,
+  ): Promise<Next>;
+  /** Adds to a number, from 0 for an absent key, exactly once. `ttlMs` and `expiresAt` apply when the key is created. */
+  increment(key: Key, by?: number, options?: Options<ExpiryOptions>): Promise<number>;
+  /** Sets a new expiry; resolves with whether the key exists. */
+  touch(key: Key, ttlMs: number, options?: Options): Promise<boolean>;
+  /** Applies all writes or none, and resolves with their version. @throws {ConditionError} */
+  batch(writes: readonly BatchWrite<Input, Key>[], options?: Options): Promise<string>;
+  /** The entries of one snapshot, in the order of their keys. */
+  scan(range?: Options<EntryRange<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  /** As `scan`, without the values. */
+  keys(range?: Options<EntryRange<Key>>, options?: Options): AsyncGenerator<Key>;
+  count(range?: Options<KeyRange<Key>>, options?: Options): Promise<number>;
+  /** Deletes a range piece by piece, and resolves with the number of keys. After a failure another call removes the rest. */
+  clear(range?: Options<KeyRange<Key>>, options?: Options): Promise<number>;
+  /** The changes of a range or a key, in the order of their versions, each exactly once. */
+  watch(
+    range?: (KeyRange<Key> | { readonly key: Key }) & WatchOptions,
+    options?: WatchOptions,
+  ): AsyncIterableIterator<Change<Value, Key>>;
+}
+
+/** The `update` of a collection, for a function that returns the input of a schema. */
+export interface InputUpdate<Value, Key, Input> {
+  // Without `NoInfer`, the values of `tx.in(db.collection(name))` would get the type `undefined`.
+  update<Next extends NoInfer<Input> | undefined>(
+    key: Key,
+    change: (value: NoInfer<Value> | undefined) => Next | Promise<Next>,
+    options?: Options<ExpiryOptions>,
+  ): Promise<NoInfer<Value> | (Next & undefined)>;
+}
+
+/** The calls on ranges, for bounds that are only the first parts of a typed tuple. */
+export interface PartialTupleCalls<Value, Key> {
+  scan(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Entry<Value, Key>>;
+  keys(range?: Options<EntryRange<Bound<Key>>>, options?: Options): AsyncGenerator<Key>;
+  count(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  clear(range?: Options<KeyRange<Bound<Key>>>, options?: Options): Promise<number>;
+  watch(
+    range?: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions,
+    options?: WatchOptions,
+  ): AsyncIterableIterator<Change<Value, Key>>;
+}
+
+/**
+ * A collection with the calls of indexes, as `db.collection` gives it. The order of the parts matters: `tx.in` infers the type of the keys
+ * from the last `scan`.
+ */
+export type IndexedCollection<Value = unknown, Key = string, Input = Value> = PartialTupleCalls<Value, Key> &
+  Collection<Value, Key, Input> &
+  InputUpdate<Value, Key, Input> &
+  IndexCalls<Value, Key>;
+
+interface KeyTypes {
+  readonly text: string;
+  readonly bytes: Uint8Array;
+  readonly tuple: TupleKey;
+}
+
+/** The kinds of values whose type the program chooses. The schemas of zod have the methods of a codec, and are none. */
+export type Values<Value> = 'json' | 'structured' | (ValueCodec<Value> & { readonly '~standard'?: never });
+
+/** What the adapters need of `db.collection`, and what a program may implement in its place. */
+export interface CollectionFactory {
+  <Value = unknown>(name: string, options?: { readonly values?: 'json'; readonly keys?: 'text' }): Collection<Value>;
+  <Value = unknown, Key extends TupleKey = TupleKey>(
+    name: string,
+    options: { readonly values?: 'json'; readonly keys: 'tuple' },
+  ): Collection<Value, Key>;
+  <Value = unknown>(
+    name: string,
+    options: { readonly values?: 'json'; readonly keys: 'bytes' },
+  ): Collection<Value, Uint8Array>;
+  <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
+    name: string,
+    options: { readonly values: Values; readonly keys?: Keys },
+  ): Collection<KeyTypes[Values], KeyTypes[Keys]>;
+  <Value, Keys extends keyof KeyTypes = 'text'>(
+    name: string,
+    options: { readonly values: ValueSchema<Value>; readonly keys?: Keys },
+  ): Collection<Value, KeyTypes[Keys]>;
+}
+
+/** Makes a collection, with the types that its options say. */
+export interface WholeCollectionFactory {
+  <Value = unknown>(
+    name: string,
+    options?: { readonly values?: Values<Value>; readonly keys?: 'text' },
+  ): IndexedCollection<Value>;
+  <Value = unknown, Key extends TupleKey = TupleKey>(
+    name: string,
+    options: { readonly values?: Values<Value>; readonly keys: 'tuple' },
+  ): IndexedCollection<Value, Key>;
+  <Value = unknown>(
+    name: string,
+    options: { readonly values?: Values<Value>; readonly keys: 'bytes' },
+  ): IndexedCollection<Value, Uint8Array>;
+  <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
+    name: string,
+    options: { readonly values: Values; readonly keys?: Keys },
+  ): IndexedCollection<KeyTypes[Values], KeyTypes[Keys]>;
+  <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
+    name: string,
+    options:
+      | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
+      | {
+          readonly values?: Values<NoInfer<Value>>;
+          readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
+          readonly keys?: Keys;
+        },
+  ): IndexedCollection<Value, KeyTypes[Keys], Input>;
+}

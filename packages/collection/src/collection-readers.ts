@@ -1,0 +1,82 @@
+// Snapshots and transactions with `in`. Those of `@flotilla/txn-client` know only stored keys.
+
+import type { FenceHolder } from '@flotilla/txn-client';
+import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
+import { ChangeTurns } from './change-turns.ts';
+import type { Collection } from './collection-calls.ts';
+import { CollectionView, TransactionCollection } from './collection-view.ts';
+import { type Home, shapeOf } from './entries/collection-home.ts';
+
+/** A snapshot of the transactional keys and of all collections. */
+export interface Snapshot<Data> extends ReadView<Data> {
+  /** Reads a collection in this snapshot. */
+  in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key>;
+}
+
+/** What a transaction does with collections and locks. */
+export interface CollectionCalls {
+  /** Reads and writes a collection in this transaction. */
+  in<Value, Key, Input = Value>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
+  /** Makes the commit fail with the code `fenced` once a later holder of the lock, or a later leader, has committed a fenced transaction. */
+  fence(holder: FenceHolder): void;
+}
+
+/** The method by which something that is built on collections, such as a queue, answers `tx.in`. */
+export const joinTransaction: unique symbol = Symbol('joinTransaction');
+
+/** What `tx.in` takes besides a collection. `Calls` are what `tx.in` then gives. */
+export interface Joinable<Calls> {
+  [joinTransaction](tx: WholeTransaction<unknown>): Calls;
+}
+
+/** The snapshot that a client gives out. */
+export class WholeSnapshot<Data> extends ViewReader<Data> implements Snapshot<Data> {
+  readonly #home: Home;
+
+  constructor(home: Home, ...view: ConstructorParameters<typeof ViewReader<Data>>) {
+    super(...view);
+    this.#home = home;
+  }
+
+  in<Value, Key, Input>(collection: Collection<Value, Key, Input>): CollectionView<Value, Key> {
+    return new CollectionView(shapeOf<Value, Key>(collection, this.#home), () => this);
+  }
+}
+
+/** The transaction that a client gives out. */
+export class WholeTransaction<Data> extends ClientTransaction<Data> implements CollectionCalls {
+  readonly #home: Home;
+  readonly #time: () => CallTime;
+  #turns: ChangeTurns | undefined;
+  #numbers = 0;
+
+  constructor(home: Home, ...[begin, options, codec, deps]: ConstructorParameters<typeof ClientTransaction<Data>>) {
+    super(begin, options, codec, deps);
+    this.#home = home;
+    this.#time = () => new CallTime(deps, options);
+  }
+
+  in<Calls>(target: Joinable<Calls>): Calls;
+  in<Value, Key, Input>(collection: Collection<Value, Key, Input>): TransactionCollection<Value, Key, Input>;
+  in<Value, Key, Input>(target: Collection<Value, Key, Input> | Joinable<unknown>): unknown {
+    const joinable = target as Partial<Joinable<unknown>> | undefined;
+    if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
+    const collection = target as Collection<Value, Key, Input>;
+    const turns = () => (this.#turns ??= new ChangeTurns(this.#time));
+    return new TransactionCollection(shapeOf<Value, Key>(collection, this.#home), this.entries(), turns);
+  }
+
+  /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */
+  nextNumber(): number {
+    return this.#numbers++;
+  }
+
+  /** An update or increment that nobody has awaited belongs to the commit, as a put does. */
+  override commit(): Promise<void> {
+    if (this.#turns === undefined || this.#turns.isIdle) return super.commit();
+    return this.#turns.finish().then(
+      () => super.commit(),
+      (error: unknown) => this.rollback().then(() => Promise.reject(error)),
+    );
+  }
+}

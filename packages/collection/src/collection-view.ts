@@ -1,0 +1,193 @@
+import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
+import { checkOptions, invalid, shown } from './call-options.ts';
+import type { ChangeTurns } from './change-turns.ts';
+import type { Bound, Entry, EntryRange, KeyRange } from './collection-calls.ts';
+import { writeKeepingExpiry } from './entries/collection-batch.ts';
+import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
+import { checkStep, type EntryChange, incrementing, updating } from './entries/entry-change.ts';
+import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
+import type { Index } from './indexes/index-calls.ts';
+import { IndexView } from './indexes/index-view.ts';
+
+/** The names of the options of a scan. */
+export const scanOptions: object = { ...boundOptions, limit: true, reverse: true };
+
+/** A collection in one snapshot. */
+export class CollectionView<Value, Key = string> {
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #reader: () => PairReader | Promise<PairReader>;
+
+  /** For `snapshot.in` and `tx.in`. */
+  constructor(shape: CollectionShape<Value, Key>, reader: () => PairReader | Promise<PairReader>) {
+    this.#shape = shape;
+    this.#reader = reader;
+  }
+
+  async get(key: Key): Promise<Value | undefined> {
+    return (await this.getMany([key]))[0];
+  }
+
+  async has(key: Key): Promise<boolean> {
+    return (await this.#read([key]))[0] !== undefined;
+  }
+
+  async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
+    return (await this.#read(keys)).map((pair) => pair && this.#shape.decode(pair.key, pair.value));
+  }
+
+  /** A transaction's own write has an empty version. */
+  async getEntry(key: Key): Promise<Entry<Value, Key> | undefined> {
+    const [pair] = await this.#read([key]);
+    return pair && this.#shape.entryOf(pair);
+  }
+
+  /** The entries of a range. A transaction's own writes have an empty version. */
+  scan(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Entry<Value, Key>> {
+    return this.#walk('scan', range, (pair) => this.#shape.entryOf(pair));
+  }
+
+  keys(range: EntryRange<Bound<Key>> = {}): AsyncGenerator<Key> {
+    return this.#walk('keys', range, ({ key }) => this.#shape.keyOf(key));
+  }
+
+  /** Counts the keys of a range by reading them, with a transaction's own writes. */
+  async count(range: KeyRange<Bound<Key>> = {}): Promise<number> {
+    checkOptions('count', range, boundOptions);
+    const stored = { ...this.#shape.storedRange(range), keysOnly: true };
+    let count = 0;
+    for await (const _ of (await this.#reader()).scanPairs(stored)) count += 1;
+    return count;
+  }
+
+  /** The lookups of an index, which see a transaction's own writes. */
+  by(name: string): Index<Value, Key, Record<never, never>> {
+    return new IndexView(this.#shape, name, { options: {}, reader: this.#reader });
+  }
+
+  async #read(keys: readonly Key[]): Promise<(BytePair | undefined)[]> {
+    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
+    const stored = Array.from(keys, (key) => this.#shape.storedKey(key));
+    const reader = this.#reader();
+    // Not awaited unless it has to be: the read sees the transaction's writes as they are at the call.
+    return (reader instanceof Promise ? await reader : reader).readPairs(stored);
+  }
+
+  #walk<Item>(
+    call: 'scan' | 'keys',
+    range: EntryRange<Bound<Key>>,
+    itemOf: (pair: BytePair) => Item,
+  ): AsyncGenerator<Item> {
+    const reader = this.#reader;
+    return preparedNow(() => {
+      checkOptions(call, range, scanOptions);
+      const limit = checkedLimit(range);
+      const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
+      return (async function* () {
+        for await (const pair of (await reader()).scanPairs(stored, limit)) yield itemOf(pair);
+      })();
+    });
+  }
+}
+
+/** A collection in one transaction. */
+export class TransactionCollection<Value, Key = string, Input = Value> extends CollectionView<Value, Key> {
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #writer: EntryAccess;
+  readonly #turns: () => ChangeTurns;
+
+  /** For `tx.in`. */
+  constructor(shape: CollectionShape<Value, Key>, writer: EntryAccess, turns: () => ChangeTurns) {
+    super(shape, writer.reader);
+    this.#shape = shape;
+    this.#writer = writer;
+    this.#turns = turns;
+  }
+
+  /** Reads a key and keeps others from writing it until the transaction ends. */
+  async getForUpdate(key: Key, options: LockOptions = {}): Promise<Value | undefined> {
+    checkOptions('getForUpdate', options, { waitMs: true });
+    const storedKey = this.#shape.storedKey(key);
+    const value = await this.#writer.lock(storedKey, options);
+    return value && this.#shape.decode(storedKey, value);
+  }
+
+  /** Writes a key when the transaction commits; `ttlMs` counts from then. */
+  put(key: Key, value: Input, options?: ExpiryOptions): void {
+    checkOptions('put', options, expiryOptions);
+    const storedKey = this.#writableKey('put', key);
+    const expiry = expiryOfWrite('put', options);
+    const stored = this.#shape.storedValue(value, expiry);
+    if (expiry.keeps) writeKeepingExpiry(this.#writer, storedKey, stored);
+    else this.#writer.write(storedKey, stored);
+  }
+
+  /** Replaces a value by what `change` returns, and deletes the key for `undefined`. The expiry stays, unless an option says otherwise. */
+  update<Next extends Input | Value | undefined>(
+    key: Key,
+    change: (value: Value | undefined) => Next | Promise<Next>,
+    options?: ExpiryOptions,
+  ): Promise<Value | (Next & undefined)> {
+    const prepare = () => {
+      checkOptions('update', options, expiryOptions);
+      return updating(this.#shape, change, expiryOfWrite('update', options));
+    };
+    return this.#change(key, prepare, (storedKey, value) => this.#shape.decode(storedKey, value));
+  }
+
+  /** Adds to a number, from 0 for an absent key. Like any write of a transaction, it conflicts with other writes of the key. */
+  increment(key: Key, by = 1, options?: ExpiryOptions): Promise<number> {
+    const prepare = () => {
+      checkOptions('increment', options, expiryOptions);
+      checkStep(by);
+      return incrementing(this.#shape, by, expiryOfWrite('increment', options));
+    };
+    return this.#change(key, prepare, (storedKey, value) => this.#shape.numberIn(storedKey, value));
+  }
+
+  /** Deletes a key when the transaction commits. */
+  delete(key: Key, options?: Record<string, never>): void {
+    checkOptions('delete', options, {});
+    this.#writer.write(this.#writableKey('delete', key), undefined);
+  }
+
+  /** An earlier change that ended after this write would undo it. */
+  #writableKey(call: string, key: Key): Uint8Array {
+    const storedKey = this.#shape.storedKey(key);
+    if (!this.#turns().isOpen(storedKey)) return storedKey;
+    throw invalid(`${call}: an update or increment of ${this.#shape.describe(storedKey)} is under way; await it first`);
+  }
+
+  /** Runs a change in its turn. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
+  #change<Result>(
+    key: Key,
+    prepare: () => EntryChange,
+    resultOf: (key: Uint8Array, value: Uint8Array) => unknown,
+  ): Promise<Result> {
+    try {
+      const change = prepare();
+      const storedKey = this.#shape.storedKey(key);
+      return this.#turns().run(storedKey, async () => {
+        const [present] = await (await this.#writer.reader()).readPairs([storedKey]);
+        const value = await change(present);
+        this.#writer.write(storedKey, value);
+        return (value && resultOf(storedKey, value)) as Result;
+      });
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+}
+
+/** Makes a generator at once, so that it copies its arguments as they are. A wrong argument fails the first step, as other errors do. */
+export function preparedNow<Item>(make: () => AsyncGenerator<Item>): AsyncGenerator<Item> {
+  try {
+    return make();
+  } catch (error) {
+    return failingWith(error);
+  }
+}
+
+/** A generator whose first step fails. */
+export async function* failingWith<Item>(error: unknown): AsyncGenerator<Item> {
+  yield await Promise.reject<Item>(error);
+}

@@ -1,0 +1,31 @@
+// Which database a collection belongs to, so that a transaction of another one can refuse it.
+import { invalid, shown } from '../call-options.ts';
+import type { CollectionShape } from './collection-shape.ts';
+
+/** Tells databases apart. Several clients of one database have equal homes. */
+export interface Home {
+  readonly clusterId: unknown;
+  /** The store of a database that is alone in this process. Such databases may share an id, as copies of a directory do. */
+  readonly soleStore: object | undefined;
+}
+
+const made = new WeakMap<object, { readonly shape: unknown; readonly home: Home }>();
+
+/** Notes a collection that a client has made. */
+export function registerCollection<Value, Key>(
+  collection: object,
+  shape: CollectionShape<Value, Key>,
+  home: Home,
+): void {
+  made.set(collection, { shape, home });
+}
+
+/** @throws {TransactionError} with code `invalidArgument` for what is no collection of the database `home`. */
+export function shapeOf<Value, Key>(collection: object, home: Home): CollectionShape<Value, Key> {
+  const found = made.get(collection);
+  if (found === undefined) throw invalid(`in: expected what db.collection(name) returns, got ${shown(collection)}`);
+  const shape = found.shape as CollectionShape<Value, Key>;
+  const { clusterId, soleStore = home.soleStore } = found.home;
+  if (clusterId === home.clusterId && soleStore === (home.soleStore ?? soleStore)) return shape;
+  throw invalid(`in: the collection ${shown(shape.name)} belongs to another database`);
+}

@@ -1,0 +1,217 @@
+import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla/region';
+import { copyToBuffer } from '@flotilla/runtime';
+import type { BytePair, ByteRange } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
+import { contentOf, expiryOf, numberIn } from '@flotilla/txn-format';
+import { checkOptions, invalid, shown } from '../call-options.ts';
+import type { Bound, Entry, KeyRange } from '../collection-calls.ts';
+import { decodeTuple, encodeTuple } from '../values/tuple-key.ts';
+import {
+  bytesOfText,
+  type ContentCodec,
+  checkedBytes,
+  contentCodecOf,
+  textOf,
+  type ValueKind,
+} from '../values/value-codec.ts';
+import { revisedOutput } from '../values/value-revision.ts';
+import { isSchema, outputOf, type ValueSchema } from '../values/value-schema.ts';
+import { formatVersion } from './version.ts';
+import { type WriteExpiry, withExpiry } from './write-expiry.ts';
+
+/** How a collection's keys and values are given and returned. The choice is the program's, and is not stored. */
+export interface CollectionOptions {
+  /** `'json'` unless given. A schema checks each value that is written. */
+  readonly values?: 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | undefined;
+  /** A schema for values that are not stored as JSON. */
+  readonly schema?: ValueSchema | undefined;
+  /** `'text'` unless given. */
+  readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
+}
+
+/** `CollectionOptions`, or the same with a codec of the program's own. */
+export type WholeCollectionOptions = Omit<CollectionOptions, 'values'> & { readonly values?: ValueKind | undefined };
+
+/** A range of stored keys that has an end. */
+export interface StoredRange extends ByteRange {
+  readonly end: Uint8Array;
+}
+
+/** The names of the bounds of a range. */
+export const boundOptions = { prefix: true, start: true, after: true, end: true } as const;
+
+const keyCodecs = {
+  text: { encode: bytesOfText, decode: (key: Uint8Array) => textOf(key, 'key') },
+  bytes: { encode: checkedBytes, decode: (key: Uint8Array) => Buffer.from(key) },
+  tuple: { encode: encodeTuple, decode: decodeTuple },
+} as const;
+
+type Content = string | Uint8Array;
+
+const maxNameLength = 128;
+/** With the longest name this stays below the limit of a transactional key. */
+const maxKeyBytes = 7 * 1024;
+/** Leaves room for the expiry below the limit of a transactional value. */
+const maxValueBytes = 6 * 1024 * 1024 - 16;
+
+/** Turns the keys and values of one collection into those of transactions, and back. */
+export class CollectionShape<Value, Key> {
+  readonly name: string;
+  readonly hasTextKeys: boolean;
+  readonly keyKind: keyof typeof keyCodecs;
+  /** Whether only this program can read the values. */
+  readonly hasOwnCodec: boolean;
+  /** Whether any number may be stored, as its decimal text. Then a leader can add to it. */
+  readonly hasPlainNumbers: boolean;
+  readonly #prefix: Uint8Array;
+  readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
+  readonly #values: ContentCodec;
+  readonly #schema: ValueSchema | undefined;
+
+  /** @throws {TransactionError} with code `invalidArgument`. */
+  constructor(name: string, options: WholeCollectionOptions = {}) {
+    if (
+      typeof name !== 'string' ||
+      name === '' ||
+      name.length > 2 * maxNameLength ||
+      [...name].length > maxNameLength
+    ) {
+      throw invalid(`name: a collection's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
+    }
+    bytesOfText('name', name);
+    checkOptions('collection', options, { values: true, schema: true, keys: true });
+    const { keys = 'text', values = 'json' } = options;
+    if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
+    const { schema = isSchema(values) ? values : undefined } = options;
+    if (schema !== undefined && !isSchema(schema))
+      throw invalid(`schema: must be a Standard Schema, got ${shown(schema)}`);
+    if (isSchema(values) && schema !== values) throw invalid('schema: cannot be combined with a schema in values');
+    this.name = name;
+    this.hasTextKeys = keys === 'text';
+    this.keyKind = keys;
+    this.hasOwnCodec = typeof values !== 'string' && !isSchema(values);
+    this.#prefix = collectionPrefix(name);
+    this.#keys = keyCodecs[keys];
+    this.#values = contentCodecOf(values);
+    this.#schema = schema;
+    this.hasPlainNumbers = schema === undefined && typeof values === 'string' && values !== 'structured';
+  }
+
+  storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
+    const bytes = this.#keys.encode(field, key);
+    if (bytes.length > maxKeyBytes) throw invalid(`${field}: ${bytes.length} bytes, the limit is ${maxKeyBytes}`);
+    const stored = Buffer.allocUnsafe(this.#prefix.length + bytes.length);
+    stored.set(this.#prefix);
+    stored.set(bytes, this.#prefix.length);
+    return stored;
+  }
+
+  /** Copies the value at once, unless its schema is asynchronous. */
+  storedValue(value: unknown, expiry: WriteExpiry): Uint8Array | Promise<Uint8Array> {
+    const content = this.content(value);
+    return content instanceof Promise ? content.then((late) => withExpiry(late, expiry)) : withExpiry(content, expiry);
+  }
+
+  /** Checks and encodes a value. Only an asynchronous schema gives a promise. */
+  content(value: unknown): Content | Promise<Content> {
+    if (this.#schema === undefined) return this.#encode(value);
+    const result = this.#schema['~standard'].validate(value);
+    if (!('then' in result)) return this.#encode(outputOf(result));
+    return Promise.resolve(result).then((late) => this.#encode(outputOf(late)));
+  }
+
+  /** As `content`, for a value that was made from the stored one. */
+  async revisedContent(value: unknown, stored: () => unknown): Promise<Content> {
+    return this.#encode(this.#schema === undefined ? value : await revisedOutput(this.#schema, stored(), value));
+  }
+
+  /** The stored keys that lie within all bounds. The start may lie behind the end. */
+  storedRange({ after, end, prefix, start }: KeyRange<Bound<Key>>, isReverse = false): StoredRange {
+    const lows = [this.#prefix];
+    const highs = [prefixEnd(this.#prefix)];
+    if (prefix !== undefined) {
+      const first = this.storedKey(prefix, 'prefix');
+      lows.push(first);
+      // No part of a tuple begins with 0xff, but a longer last part goes on with it.
+      highs.push(this.#keys === keyCodecs.tuple ? Buffer.concat([first, Uint8Array.of(0xff)]) : prefixEnd(first));
+    }
+    if (start !== undefined) lows.push(this.storedKey(start, 'start'));
+    if (after !== undefined) lows.push(successorOf(this.storedKey(after, 'after')));
+    if (end !== undefined) highs.push(this.storedKey(end, 'end'));
+    return {
+      start: lows.sort(compareKeys).at(-1) as Uint8Array,
+      end: highs.sort(compareKeys)[0] as Uint8Array,
+      isReverse,
+    };
+  }
+
+  keyOf(stored: Uint8Array): Key {
+    try {
+      // A view of a short array that is no Buffer makes V8 move the array out of its heap, which costs more than this copy.
+      const whole = Buffer.isBuffer(stored) ? stored : copyToBuffer(stored);
+      return this.#keys.decode(whole.subarray(this.#prefix.length)) as Key;
+    } catch (error) {
+      throw this.#unreadable(stored, error);
+    }
+  }
+
+  decode(storedKey: Uint8Array, stored: Uint8Array): Value {
+    return this.decodeContent(storedKey, contentOf(stored));
+  }
+
+  decodeContent(storedKey: Uint8Array, content: Uint8Array): Value {
+    try {
+      return this.#values.decode(content) as Value;
+    } catch (error) {
+      throw this.#unreadable(storedKey, error);
+    }
+  }
+
+  /** The value as `increment` sees it, which is a number in a collection of text or bytes too. */
+  numberIn(storedKey: Uint8Array, stored: Uint8Array): unknown {
+    if (!this.hasPlainNumbers) return this.decode(storedKey, stored);
+    const number = numberIn(stored);
+    return Number.isNaN(number) ? undefined : number;
+  }
+
+  /** Names a stored key and its collection in a message. A key of another kind than the collection's is shown as bytes. */
+  describe(storedKey: Uint8Array): string {
+    const bytes = Buffer.from(storedKey.subarray(this.#prefix.length));
+    const named = (key: unknown): string => `key ${shown(key)} of collection ${shown(this.name)}`;
+    try {
+      return named(this.#keys.decode(bytes));
+    } catch {
+      return named(bytes);
+    }
+  }
+
+  /** A transaction's own write has an empty version. */
+  entryOf({ commitTs, key, startTs = 0n, value }: BytePair): Entry<Value, Key> {
+    const version = commitTs === undefined ? '' : formatVersion(commitTs, startTs);
+    const entry = { key: this.keyOf(key), value: this.decode(key, value), version };
+    const expiresAtMs = expiryOf(value);
+    return expiresAtMs === undefined ? entry : { ...entry, expiresAt: new Date(expiresAtMs) };
+  }
+
+  #unreadable(storedKey: Uint8Array, error: unknown): Error {
+    const text = `${this.describe(storedKey)}: ${(error as Error).message}`;
+    return new TransactionError('invalidArgument', text, error instanceof TransactionError ? {} : { cause: error });
+  }
+
+  #encode(value: unknown): Content {
+    const content = this.#values.encode(value);
+    // A character has at most three bytes, and counting them is a pass over the text.
+    const bytes = content.length * 3 <= maxValueBytes ? 0 : Buffer.byteLength(content);
+    if (bytes > maxValueBytes) throw invalid(`value: ${bytes} bytes, the limit is ${maxValueBytes}`);
+    return content;
+  }
+}
+
+/** @throws {TransactionError} with code `invalidArgument`. */
+export function checkedLimit({ limit, reverse }: { readonly limit?: unknown; readonly reverse?: unknown }): number {
+  if (reverse !== undefined && typeof reverse !== 'boolean')
+    throw invalid(`reverse: must be true or false, got ${shown(reverse)}`);
+  if (limit === undefined || limit === Number.POSITIVE_INFINITY) return Number.POSITIVE_INFINITY;
+  if (Number.isSafeInteger(limit) && (limit as number) >= 0) return limit as number;
+  throw invalid(`limit: must be a whole number of at least 0, got ${shown(limit)}`);
+}

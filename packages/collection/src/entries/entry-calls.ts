@@ -1,0 +1,76 @@
+// The two calls on a single key. A read is one request to the key's leader; a write asks the scheduler for a timestamp first.
+// Both need further requests when a transaction's lock is in the way.
+import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
+import type { BytePair, CallTime, ClientDependencies } from '@flotilla/txn-client';
+import { TransactionError, yieldTo } from '@flotilla/txn-client';
+import { clusterKeyOf, maxTimestamp, snapshotTooOld } from '@flotilla/txn-format';
+import { invalid } from '../call-options.ts';
+import { mismatchIn } from './index-mismatch.ts';
+import { freshReader } from './timed-call.ts';
+
+/** A write as its caller describes it. */
+export type EntryWrite = Partial<kvrpcpb.WriteEntryRequest> & { readonly key: Uint8Array };
+
+/** The leader's answer to a write, and the timestamp that names the write. */
+export interface WrittenEntry {
+  readonly answer: kvrpcpb.WriteEntryResponse;
+  readonly startTs: bigint;
+}
+
+/** Reads the latest state of a key, which needs no timestamp. */
+export function readEntry(deps: ClientDependencies, key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
+  const build = (context: kvrpcpb.Context) => kvrpcpb.GetRequest.create({ context, key, version: maxTimestamp });
+  const asked = deps.requests.byClusterKey('get', clusterKeyOf(key), tinykvpb.TinyKv.kvGet, build, time.options);
+  return asked.then(({ response: { commitTs, error, notFound, startTs, value } }) => {
+    if (error !== undefined) return freshReader(deps, time).then((reader) => reader.getPair(key, time));
+    return notFound ? undefined : { key, value, commitTs, startTs };
+  });
+}
+
+/**
+ * Has the key's leader decide a write, exactly once: a request whose answer was lost is repeated under the same start timestamp.
+ *
+ * @throws {TransactionError} with code `outcomeUnknown` if the time ends before such a repetition is answered.
+ */
+export async function writeEntry(deps: ClientDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+  let startTs = 0n;
+  let isRepeated = false;
+  const onUnknownOutcome = (): void => {
+    isRepeated = true;
+  };
+  const { hasCondition, ifCommitTs, ifStartTs, increment, key, op, value } = kvrpcpb.WriteEntryRequest.create(write);
+  // Spelled out, because spreading `write` would take a fifth of the client's time.
+  const build = (context: kvrpcpb.Context): kvrpcpb.WriteEntryRequest => {
+    return { context, key, startTs, isRepeated, op, value, increment, hasCondition, ifCommitTs, ifStartTs };
+  };
+  const clusterKey = clusterKeyOf(key);
+  try {
+    while (true) {
+      if (!isRepeated) startTs = await time.timestamp(deps.timestamps);
+      const { kvWriteEntry } = flotillapb.Transactions;
+      const asked = deps.requests.byClusterKey(
+        'write',
+        clusterKey,
+        kvWriteEntry,
+        build,
+        time.options,
+        onUnknownOutcome,
+      );
+      const { response: answer } = await asked;
+      const { error } = answer;
+      if (error === undefined) return { answer, startTs };
+      if (error.locked !== undefined) {
+        await yieldTo([error.locked], { start: startTs, primary: undefined }, deps, time);
+        continue;
+      }
+      if (error.abort.startsWith(snapshotTooOld)) throw new TransactionError('snapshotExpired', error.abort);
+      isRepeated = false;
+      if (error.abort !== '') throw invalid(`increment: ${error.abort}`);
+    }
+  } catch (cause) {
+    // A store refuses a repetition for the sake of indexes only after it has made sure that no copy is applied.
+    if (!isRepeated || mismatchIn(cause) !== undefined) throw cause;
+    const text = `the write was sent and no answer came; it may or may not have been applied (${(cause as Error).message})`;
+    throw new TransactionError('outcomeUnknown', text, { cause });
+  }
+}

@@ -1,0 +1,137 @@
+// Calls on ranges of a collection, which go from region to region.
+import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import {
+  collectionOfIndexRange,
+  collectionPrefix,
+  compareKeys,
+  entriesPrefix,
+  prefixEnd,
+  splitEntryKey,
+  successorOf,
+} from '@flotilla/region';
+import type { BytePair, ByteRange, ClientDependencies, SnapshotReader } from '@flotilla/txn-client';
+import { byTransaction, CallTime, toTransactionError, yieldTo } from '@flotilla/txn-client';
+import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
+import { type CollectionCallOptions, callOptions, checkOptions } from '../call-options.ts';
+import type { StoredRange } from './collection-shape.ts';
+import { freshReader, withinTime } from './timed-call.ts';
+
+/** The items of a snapshot, by default of a new one. Its versions are kept from garbage collection for as long as the caller reads on. */
+export async function* scanEntries<Item>(
+  deps: ClientDependencies,
+  given: SnapshotReader | undefined,
+  range: ByteRange,
+  options: CollectionCallOptions & { readonly limit: number },
+  itemOf: (pair: BytePair) => Item,
+): AsyncGenerator<Item> {
+  const reader = given ?? (await withinTime(deps, options, (time) => freshReader(deps, time)));
+  const noteUse = deps.followUse(reader.version);
+  const timeOfPage = () => new CallTime(deps, options);
+  let left = options.limit;
+  if (left === 0) return;
+  try {
+    for await (const page of reader.scan(range, timeOfPage, Number.isFinite(left) ? left : 128)) {
+      for (const pair of page) {
+        noteUse();
+        if (options.signal?.aborted === true) timeOfPage().throwIfCancelled();
+        yield itemOf(pair);
+        left -= 1;
+        if (left === 0) return;
+      }
+    }
+  } catch (error) {
+    throw toTransactionError(error);
+  }
+}
+
+/** Counts the entries of a range in one snapshot, or deletes them. */
+export async function visitEntries(
+  deps: ClientDependencies,
+  range: StoredRange,
+  deletes: boolean,
+  options: CollectionCallOptions,
+): Promise<number> {
+  const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
+  const { version } = reader;
+  const noteUse = deps.followUse(version);
+  const end = clusterKeyOf(range.end);
+  let count = 0;
+  let from: Uint8Array | undefined = clusterKeyOf(range.start);
+  while (from !== undefined && compareKeys(from, end) < 0) {
+    const routed: Uint8Array = from;
+    const bounds = { startKey: userKeyOf(routed) ?? range.start, endKey: range.end };
+    const build = (context: kvrpcpb.Context) => {
+      return kvrpcpb.VisitEntriesRequest.create({ ...bounds, context, version, deletes, passLocks: reader.passLocks });
+    };
+    noteUse();
+    from = await withinTime(deps, options, async (time) => {
+      while (true) {
+        const { kvVisitEntries } = flotillapb.Transactions;
+        const { region, response } = await deps.requests.byClusterKey(
+          deletes ? 'clear' : 'count',
+          routed,
+          kvVisitEntries,
+          build,
+          time.options,
+        );
+        const { errors, resumeKey } = response;
+        count += response.count;
+        if (errors.length === 0) return resumeKey.length > 0 ? clusterKeyOf(successorOf(resumeKey)) : keyBehind(region);
+        const locks = errors.flatMap(({ locked }) => locked ?? []);
+        if (!deletes || locks.length === 0) await reader.settle(errors, time);
+        else
+          for (const own of byTransaction(locks))
+            await yieldTo(own, { start: version, primary: undefined }, deps, time);
+      }
+    });
+  }
+  return count;
+}
+
+/** A commit under way ends within this time. One user's lock must not fail the listing for all. */
+const maxLockWaitMs = 1_000;
+
+/** The names of the collections that hold keys, or a key that stays locked. */
+export async function listCollections(
+  deps: ClientDependencies,
+  options: CollectionCallOptions = {},
+  namePrefix = '',
+): Promise<string[]> {
+  return (await findCollections(deps, options, namePrefix)).names.sort();
+}
+
+/** The names of the collections that have or had an index, whether or not they hold keys. */
+export async function listIndexedCollections(
+  deps: ClientDependencies,
+  options: CollectionCallOptions = {},
+): Promise<string[]> {
+  return (await findCollections(deps, options, '')).indexed.sort();
+}
+
+/** Each collection costs one scan for its first key, and one for its catalog of indexes. */
+async function findCollections(deps: ClientDependencies, options: CollectionCallOptions, namePrefix: string) {
+  checkOptions('collections', options, callOptions);
+  const reader = await withinTime(deps, options, (time) => freshReader(deps, time));
+  const names: string[] = [];
+  const indexed: string[] = [];
+  const first = Buffer.concat([entriesPrefix, Buffer.from(namePrefix)]);
+  for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+    const range: ByteRange = { start, end: prefixEnd(first), isReverse: false, keysOnly: true, maxLockWaitMs };
+    start = undefined;
+    for await (const key of scanEntries(deps, reader, range, { ...options, limit: 1 }, (pair) => pair.key)) {
+      const name = splitEntryKey(key)?.name;
+      const behind = name === undefined ? key : prefixEnd(collectionPrefix(name));
+      const isEntry = name !== undefined && compareKeys(behind, key) > 0;
+      if (isEntry) names.push(name);
+      const ofCatalog = name === undefined ? collectionOfIndexRange(key, successorOf(key)) : undefined;
+      if (ofCatalog !== undefined) indexed.push(ofCatalog);
+      start = isEntry ? behind : successorOf(key);
+    }
+  }
+  return { names, indexed };
+}
+
+/** The first key of the next region; `undefined` behind the last one. */
+export function keyBehind({ endKey }: metapb.Region): Uint8Array | undefined {
+  return endKey.length === 0 ? undefined : endKey;
+}

@@ -1,0 +1,52 @@
+export { type CollectionCallOptions, callOptions, checkOptions, invalid, maxSpanMs, shown } from './call-options.ts';
+export type {
+  BatchWrite,
+  Change,
+  Collection,
+  CollectionFactory,
+  Condition,
+  Entry,
+  EntryRange,
+  ExpiryOptions,
+  IndexedCollection,
+  KeyRange,
+  Values,
+  WatchOptions,
+  WholeCollectionFactory,
+} from './collection-calls.ts';
+export type { CollectionDependencies } from './collection-dependencies.ts';
+export {
+  type CollectionCalls,
+  joinTransaction,
+  type Snapshot,
+  WholeSnapshot,
+  WholeTransaction,
+} from './collection-readers.ts';
+export { CollectionView, TransactionCollection } from './collection-view.ts';
+export { type CollectionOptions, CollectionShape, type WholeCollectionOptions } from './entries/collection-shape.ts';
+export { ConditionError } from './entries/condition-error.ts';
+export { listCollections, listIndexedCollections, scanEntries } from './entries/entry-ranges.ts';
+export { parseVersion, versionBehind } from './entries/version.ts';
+export { DuplicateError } from './indexes/duplicate-error.ts';
+export { fieldOfText, textOfField } from './indexes/field-text.ts';
+export type {
+  Index,
+  IndexCheck,
+  IndexInfo,
+  IndexOptions,
+  IndexPart,
+  IndexPath,
+  IndexProgress,
+  IndexRange,
+  IndexScan,
+  IndexValue,
+} from './indexes/index-calls.ts';
+export { IndexKeeper } from './indexes/index-keeper.ts';
+export { indexFieldsOf } from './indexes/index-row.ts';
+export { IndexWork } from './indexes/index-work.ts';
+export { RoutedCollection } from './routed-collection.ts';
+export { structuredText } from './values/structured-value.ts';
+export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
+export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
+export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
+export { ChangeFeeds } from './watch/change-feed.ts';

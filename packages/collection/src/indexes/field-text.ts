@@ -1,0 +1,34 @@
+import { types } from 'node:util';
+import { invalid, shown } from '../call-options.ts';
+import type { IndexPart } from './index-calls.ts';
+
+/**
+ * A field of an index as people type it: `7`, `true`, `12n`, `0x00ff`, `Date(2024-05-01T12:00Z)`, or any other text as it is.
+ * Double quotes make a text of any of these.
+ *
+ * @throws {TransactionError} with code `invalidArgument` for a date that cannot be read.
+ */
+export function fieldOfText(text: string): IndexPart {
+  if (/^0x([0-9a-f]{2})*$/i.test(text)) return Buffer.from(text.slice(2), 'hex');
+  if (/^-?\d+n$/.test(text)) return BigInt(text.slice(0, -1));
+  const [, time] = /^Date\((.*)\)$/.exec(text) ?? [];
+  if (time !== undefined) {
+    if (Number.isNaN(Date.parse(time)))
+      throw invalid(`${shown(text)} is no date; write it like Date(2024-05-01T12:00Z)`);
+    return new Date(time);
+  }
+  try {
+    const parsed: unknown = JSON.parse(text);
+    return typeof parsed === 'object' ? text : (parsed as IndexPart);
+  } catch {
+    return text;
+  }
+}
+
+/** The text from which `fieldOfText` makes the same field. */
+export function textOfField(field: IndexPart): string {
+  if (types.isUint8Array(field)) return `0x${Buffer.from(field).toString('hex')}`;
+  if (types.isDate(field)) return `Date(${field.toISOString()})`;
+  if (typeof field === 'bigint') return `${field}n`;
+  return typeof field === 'number' ? String(field).replace('Infinity', '1e999') : JSON.stringify(field);
+}

@@ -1,0 +1,170 @@
+// Creating, listing and dropping the indexes of a collection.
+
+import { TransactionError } from '@flotilla/txn-client';
+import type { IndexCatalog, IndexJob, StoredIndex } from '@flotilla/txn-format';
+import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
+import type { CollectionDependencies } from '../collection-dependencies.ts';
+import type { CollectionShape } from '../entries/collection-shape.ts';
+import { visitEntries } from '../entries/entry-ranges.ts';
+import { withinTime } from '../entries/timed-call.ts';
+import { bytesOfText } from '../values/value-codec.ts';
+import { DuplicateError } from './duplicate-error.ts';
+import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
+import { IndexRows } from './index-row.ts';
+import { type IndexState, IndexWork, without } from './index-work.ts';
+
+type Shape = CollectionShape<unknown, unknown>;
+type Definition = Omit<StoredIndex, 'id' | 'isReady'>;
+
+/** The names of `IndexWorkOptions`. */
+export const workOptions: object = { ...callOptions, onProgress: true };
+
+const maxNameLength = 128;
+const maxFields = 16;
+const maxPathLength = 256;
+const maxIndexes = 64;
+
+/** See `IndexCalls.createIndex`. */
+export async function createIndex(
+  deps: CollectionDependencies,
+  shape: Shape,
+  name: string,
+  options: IndexOptions,
+): Promise<IndexInfo> {
+  const wanted = definitionOf(shape, name, options);
+  const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
+  const work = new IndexWork(deps, shape.name, limits);
+  let index = existing((await work.read()).catalog, wanted, shape);
+  if (index?.isReady === true) return infoOf(index, undefined);
+  await withinTime(deps, limits, (time) => deps.requireIndexes(time) ?? Promise.resolve());
+  const report = await reporterOf(deps, shape, options);
+  await work.change((catalog, generation) => {
+    index = existing(catalog, wanted, shape);
+    if (index !== undefined) return undefined;
+    if (catalog.indexes.length >= maxIndexes)
+      throw invalid(`createIndex: a collection has up to ${maxIndexes} indexes`);
+    index = { ...wanted, id: generation, isReady: false };
+    return { ...catalog, generation, indexes: [...catalog.indexes, index] };
+  });
+  const { id } = index as StoredIndex;
+  report(0);
+  const catalog = await work.run((state) => {
+    if (state.job?.filling?.id === id) report(state.job.filling.entries);
+    return isSettled(state, id);
+  });
+  const built = catalog.indexes.find((one) => one.id === id);
+  if (built?.isReady !== true) throw failureOf(catalog, new IndexRows(shape.name, index as StoredIndex));
+  report('all');
+  return infoOf(built, undefined);
+}
+
+/** See `IndexCalls.dropIndex`. */
+export async function dropIndex(
+  deps: CollectionDependencies,
+  shape: Shape,
+  name: string,
+  options: CollectionCallOptions = {},
+): Promise<boolean> {
+  checkOptions('dropIndex', options, callOptions);
+  checkIndexName(name);
+  const work = new IndexWork(deps, shape.name, options);
+  let id: string | undefined;
+  await work.change((catalog, generation) => {
+    const index = catalog.indexes.find((one) => one.name === name);
+    id = index?.id;
+    return index && without(catalog, index, generation);
+  });
+  if (id !== undefined) await work.run((state) => isSettled(state, id as string));
+  return id !== undefined;
+}
+
+/** See `IndexCalls.indexes`. */
+export async function listIndexes(
+  deps: CollectionDependencies,
+  shape: Shape,
+  options: CollectionCallOptions = {},
+): Promise<IndexInfo[]> {
+  checkOptions('indexes', options, callOptions);
+  const { catalog, job } = await new IndexWork(deps, shape.name, options).read();
+  return catalog.indexes.map((index) => infoOf(index, job));
+}
+
+/** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
+export async function reporterOf(
+  deps: CollectionDependencies,
+  shape: Shape,
+  { onProgress, signal, timeoutMs }: IndexWorkOptions,
+): Promise<(done: number | 'all') => void> {
+  if (onProgress === undefined) return () => {};
+  if (typeof onProgress !== 'function') throw invalid(`onProgress: must be a function, got ${shown(onProgress)}`);
+  let last: IndexProgress = {
+    done: -1,
+    total: await visitEntries(deps, shape.storedRange({}), false, { signal, timeoutMs }),
+  };
+  return (count) => {
+    const done = count === 'all' ? last.total : count;
+    if (done <= last.done) return;
+    last = { done, total: Math.max(done, last.total) };
+    onProgress(last);
+  };
+}
+
+/** @throws {TransactionError} with code `invalidArgument`. */
+export function checkIndexName(name: string): void {
+  if (typeof name !== 'string' || name === '' || name.length > maxNameLength) {
+    throw invalid(`name: an index's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
+  }
+  bytesOfText('name', name);
+}
+
+function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
+  checkIndexName(name);
+  checkOptions('createIndex', options, { ...workOptions, on: true, unique: true });
+  const { on: given, unique = false } = options ?? {};
+  const on: unknown[] = Array.isArray(given) ? [...given] : [given];
+  if (on.length === 0 || on.length > maxFields || !on.every(isPath)) {
+    const wanted = `a path such as 'email' or 'profile.joined', or an array of 1 to ${maxFields} paths`;
+    throw invalid(`on: expected ${wanted}; got ${shown(given)}`);
+  }
+  if (typeof unique !== 'boolean') throw invalid(`unique: must be true or false, got ${shown(unique)}`);
+  if (shape.hasOwnCodec) {
+    const reason = 'every program that writes the collection has to read the fields, and only this one has the codec';
+    throw invalid(`createIndex: an index needs JSON or structured values, because ${reason}`);
+  }
+  return { name, on, unique, keys: shape.keyKind };
+}
+
+function isPath(path: unknown): path is string {
+  return typeof path === 'string' && path.length <= maxPathLength && !path.split('.').includes('');
+}
+
+/** @throws {TransactionError} with code `invalidArgument` if the index of that name is another one. */
+function existing({ indexes }: IndexCatalog, wanted: Definition, shape: Shape): StoredIndex | undefined {
+  const index = indexes.find(({ name }) => name === wanted.name);
+  const textOf = ({ on, unique }: Definition) => `{ on: ${JSON.stringify(on)}, unique: ${unique} }`;
+  if (index === undefined || textOf(index) === textOf(wanted)) return index;
+  const place = `index ${shown(index.name)} of collection ${shown(shape.name)}`;
+  throw invalid(`createIndex: ${place} exists as ${textOf(index)}; drop it first, or choose another name`);
+}
+
+/** Whether an index is ready, or gone with all its rows. */
+function isSettled({ catalog }: IndexState, id: string): boolean {
+  return catalog.indexes.find((index) => index.id === id)?.isReady ?? !catalog.dropped.includes(id);
+}
+
+function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionError {
+  const { id, name } = rows.index;
+  const failure = failures.find((one) => one.id === id);
+  if (failure === undefined)
+    return new TransactionError('cancelled', `index ${shown(name)} was dropped during its build`);
+  if (failure.keys === undefined) return invalid(failure.message);
+  const [first, second] = failure.keys;
+  const error = new DuplicateError(rows, [Buffer.from(first, 'base64'), Buffer.from(second, 'base64')], '');
+  error.message = `${failure.message}; the index was not created`;
+  return error;
+}
+
+function infoOf({ id, isReady, name, on, unique }: StoredIndex, job: IndexJob | undefined): IndexInfo {
+  if (isReady) return { name, on, unique, state: 'ready' };
+  return { name, on, unique, state: 'building', done: job?.filling?.id === id ? job.filling.entries : 0 };
+}

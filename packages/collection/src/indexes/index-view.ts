@@ -1,0 +1,226 @@
+import { compareKeys, indexCatalogKey, successorOf } from '@flotilla/region';
+import type { BytePair, PairReader } from '@flotilla/txn-client';
+import { TransactionError } from '@flotilla/txn-client';
+import { decodeCatalog, expiryOf } from '@flotilla/txn-format';
+import { type CollectionCallOptions, checkOptions, invalid, shown } from '../call-options.ts';
+import type { Entry } from '../collection-calls.ts';
+import { boundOptions, type CollectionShape, checkedLimit, type StoredRange } from '../entries/collection-shape.ts';
+import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
+import { checkIndexName } from './index-management.ts';
+import { fieldsIn, isRange, rowRange } from './index-range.ts';
+import { IndexRows, indexedEntry } from './index-row.ts';
+import { ownRowsOf } from './own-rows.ts';
+
+/** Where the lookups of an index read. */
+export interface LookupSource {
+  /** The names of the options that a call takes. */
+  readonly options: object;
+  readonly reader: (options: CollectionCallOptions) => PairReader | Promise<PairReader>;
+  /** The unique indexes that the client has looked up in, if the reader has no writes of its own. */
+  readonly uniqueIndexes?: Map<string, IndexRows>;
+}
+
+/** A row, which may have outlived its entry. */
+type FoundRow = Pick<BytePair, 'key' | 'value'>;
+
+/** The entries of a page are in memory together. */
+const [firstPageRows, maxPageRows] = [32, 256];
+const countedPerPage = 1_024;
+
+/**
+ * The index of that name in a snapshot.
+ *
+ * @throws {TransactionError} with code `invalidArgument` if there is none, and `unavailable` while it is being built.
+ */
+export async function readyIndex(reader: PairReader, collection: string, name: string): Promise<IndexRows> {
+  const [stored] = await reader.readPairs([indexCatalogKey(collection)]);
+  const { indexes } = decodeCatalog(stored?.value);
+  const index = indexes.find((one) => one.name === name);
+  if (index?.isReady === true) return new IndexRows(collection, index);
+  if (index !== undefined) {
+    const text = `index ${shown(name)} of collection ${shown(collection)} is still being built; createIndex waits for it`;
+    throw new TransactionError('unavailable', text);
+  }
+  const others = indexes.length === 0 ? '' : `; it has ${indexes.map((one) => shown(one.name)).join(', ')}`;
+  throw invalid(`collection ${shown(collection)} has no index ${shown(name)}${others}`);
+}
+
+/** The entries of rows, with `undefined` for a row that its entry no longer accounts for. */
+export async function entriesOfRows(
+  reader: PairReader,
+  rows: IndexRows,
+  found: readonly FoundRow[],
+): Promise<(BytePair | undefined)[]> {
+  const pairs = found.length === 0 ? [] : await reader.readPairs(found.map(({ value }) => rows.entryKeyOf(value)));
+  return pairs.map((pair, at) => {
+    const row = rows.rowOf(pair && indexedEntry(pair));
+    return row !== undefined && compareKeys(row.key, (found[at] as FoundRow).key) === 0 ? pair : undefined;
+  });
+}
+
+/** The stored pairs of a range, in pages of `first` pairs and then of more, up to `most`. */
+export async function* pagesOf(reader: PairReader, range: StoredRange, first: number, most: number) {
+  let rest = range;
+  for (let size = first; ; size = Math.min(4 * size, most)) {
+    const page: BytePair[] = [];
+    for await (const pair of reader.scanPairs(rest, size)) page.push(pair);
+    yield page;
+    const last = page[size - 1]?.key;
+    if (last === undefined) return;
+    rest = range.isReverse ? { ...rest, end: last } : { ...rest, start: successorOf(last) };
+  }
+}
+
+/** The entry that has all fields of a unique index. */
+async function uniqueEntry(reader: PairReader, rows: IndexRows, call: string, fields: readonly unknown[]) {
+  const key = rows.keyOf(call, fields);
+  const [row] = rows.fits({ key }) ? await reader.readPairs([key]) : [];
+  return row && (await entriesOfRows(reader, rows, [row]))[0];
+}
+
+/** The first argument of a call. A field that is `undefined` by mistake must not select everybody's entries. */
+function givenIn(call: string, args: readonly unknown[]): unknown {
+  if (args.length === 0) return {};
+  if (args[0] !== undefined) return args[0];
+  throw invalid(`${call}: expected fields or a range, got undefined; ${call}() and ${call}({}) take the whole index`);
+}
+
+/** The lookups of one index, in new snapshots or in that of a transaction. */
+export class IndexView<Value, Key, Options> implements Index<Value, Key, Options> {
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #name: string;
+  readonly #source: LookupSource;
+
+  /** @throws {TransactionError} with code `invalidArgument` for what is no name. */
+  constructor(shape: CollectionShape<Value, Key>, name: string, source: LookupSource) {
+    checkIndexName(name);
+    this.#shape = shape;
+    this.#name = name;
+    this.#source = source;
+  }
+
+  async get(fields: IndexValue, options?: Options): Promise<Value | undefined> {
+    const pair = await this.#find('get', fields, options);
+    return pair && this.#shape.decode(pair.key, pair.value);
+  }
+
+  async getEntry(fields: IndexValue, options?: Options): Promise<Entry<Value, Key> | undefined> {
+    const pair = await this.#find('getEntry', fields, options);
+    return pair && this.#shape.entryOf(pair);
+  }
+
+  async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
+    const { range, reader, rows } = await this.#open('count', givenIn('count', args), boundOptions, args[1]);
+    let count = 0;
+    for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
+      const mortal = page.filter(({ value }) => expiryOf(value) !== undefined);
+      count += page.length;
+      for (let from = 0; from < mortal.length; from += maxPageRows) {
+        const entries = await entriesOfRows(reader, rows, mortal.slice(from, from + maxPageRows));
+        count -= entries.filter((pair) => pair === undefined).length;
+      }
+    }
+    return count;
+  }
+
+  scan(
+    ...args: [given?: IndexValue | (IndexScan<Key> & Options), options?: Options]
+  ): AsyncGenerator<Entry<Value, Key>> {
+    // A copy, because the generator reads its arguments only at its first step.
+    return this.#scan(isRange(args[0]) ? [{ ...args[0] }, args[1]] : args);
+  }
+
+  async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
+    const known = { ...boundOptions, limit: true, reverse: true };
+    const { limit, range, reader, rows, signal } = await this.#open('scan', givenIn('scan', args), known, args[1]);
+    for await (const pair of this.#entries(reader, rows, range, limit)) {
+      if (signal?.aborted === true)
+        throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
+      yield this.#shape.entryOf(pair);
+    }
+  }
+
+  async #find(call: string, given: IndexValue, options: Options | undefined): Promise<BytePair | undefined> {
+    const fields = fieldsIn(given);
+    const { uniqueIndexes } = this.#source;
+    const knownAs = JSON.stringify([this.#shape.name, this.#name]);
+    const known = uniqueIndexes?.get(knownAs);
+    checkOptions(call, options, this.#source.options);
+    const reader = await this.#source.reader({ ...options });
+    // A hit needs no look at the catalog: the rows of a dropped index are gone before `dropIndex` resolves, and before a namesake is built.
+    const hit = known?.index.on.length === fields.length ? await uniqueEntry(reader, known, call, fields) : undefined;
+    if (hit !== undefined) return hit;
+    const rows = await readyIndex(reader, this.#shape.name, this.#name);
+    const range = rowRange(
+      rows,
+      this.#shape as CollectionShape<unknown, Key>,
+      { prefix: fields as IndexValue },
+      false,
+      call,
+    );
+    const { name, on, unique } = rows.index;
+    if (fields.length < on.length) {
+      throw invalid(`${call}: index ${shown(name)} has the fields ${shown(on)}, got ${shown(given)}; scan takes fewer`);
+    }
+    if (unique) uniqueIndexes?.set(knownAs, rows);
+    else uniqueIndexes?.delete(knownAs);
+    if (rows.index.id === known?.index.id || !rows.fits({ key: range.start })) return undefined;
+    if (unique && ownRowsOf(reader.ownWrites, rows) === undefined) return uniqueEntry(reader, rows, call, fields);
+    for await (const pair of this.#entries(reader, rows, range, 1)) return pair;
+    return undefined;
+  }
+
+  async #open(call: string, given: unknown, known: object, options: Options | undefined) {
+    const bounds: IndexScan<Key> & CollectionCallOptions = isRange(given)
+      ? given
+      : { prefix: fieldsIn(given) as IndexValue };
+    checkOptions(call, bounds, { ...known, ...this.#source.options });
+    checkOptions(call, options, this.#source.options);
+    const limit = checkedLimit(bounds);
+    const limits = { signal: bounds.signal, timeoutMs: bounds.timeoutMs, ...options };
+    const reader = await this.#source.reader(limits);
+    const rows = await readyIndex(reader, this.#shape.name, this.#name);
+    const shape = this.#shape as CollectionShape<unknown, Key>;
+    const range = rowRange(rows, shape, bounds, bounds.reverse === true, isRange(given) ? 'prefix' : call);
+    return { limit, range, reader, rows, signal: limits.signal };
+  }
+
+  async *#entries(reader: PairReader, rows: IndexRows, range: StoredRange, limit: number): AsyncGenerator<BytePair> {
+    let left = limit;
+    if (left === 0) return;
+    const first = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
+    for await (const page of this.#rowPages(reader, rows, range, first, maxPageRows)) {
+      for (const pair of await entriesOfRows(reader, rows, page)) {
+        if (pair === undefined) continue;
+        yield pair;
+        left -= 1;
+        if (left === 0) return;
+      }
+    }
+  }
+
+  /** The rows of a range, with those of a transaction's own writes in their places. */
+  async *#rowPages(reader: PairReader, rows: IndexRows, range: StoredRange, first: number, most: number) {
+    const own = ownRowsOf(reader.ownWrites, rows);
+    if (own === undefined) return yield* pagesOf(reader, range, first, most);
+    const order = (left: FoundRow, right: FoundRow) => compareKeys(left.key, right.key) * (range.isReverse ? -1 : 1);
+    const ownRows = own.within(range);
+    let next = ownRows.next().value;
+    const merged: FoundRow[] = [];
+    /** Yields the full pages that the own rows before `bound` make. */
+    function* upTo(bound: FoundRow | undefined): Generator<FoundRow[]> {
+      for (; next !== undefined && (bound === undefined || order(next, bound) < 0); next = ownRows.next().value) {
+        if (merged.push(next) >= first) yield merged.splice(0);
+      }
+    }
+    for await (const page of pagesOf(reader, range, first, most)) {
+      for (const row of page) {
+        yield* upTo(row);
+        if (!own.hasWritten(rows.entryKeyOf(row.value))) merged.push(row);
+      }
+      yield merged.splice(0);
+    }
+    yield* upTo(undefined);
+    yield merged;
+  }
+}

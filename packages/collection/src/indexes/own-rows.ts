@@ -1,0 +1,67 @@
+// A transaction's own writes get their rows only at the commit. Its lookups find them here, where each write is decoded once for an index.
+import { collectionPrefix, compareKeys, createKeyTextMap, type KeyTextMap, keyText } from '@flotilla/region';
+import type { WriteBuffer } from '@flotilla/txn-client';
+import type { StoredRange } from '../entries/collection-shape.ts';
+import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
+
+/** A transaction's writes to a collection at one moment, as one of its indexes sees them. */
+export interface OwnRows {
+  /** Whether the transaction has written the entry with this stored key, so that the entry's stored row no longer counts. */
+  hasWritten(entryKey: Uint8Array): boolean;
+  /** The rows of a range, in its order. */
+  within(range: StoredRange): Iterator<Row, undefined>;
+}
+
+interface Table {
+  /** The length of the journal up to which the table is complete. */
+  length: number;
+  /** By the `keyText` of each written entry, the place of its row. */
+  readonly places: KeyTextMap<string | undefined>;
+  /** A place is the row's key. In a unique index the entry's key follows, since two entries may share a row until the commit refuses that. */
+  readonly rows: KeyTextMap<Row>;
+}
+
+/** For each transaction, by the `keyText` of an index's prefix. */
+const tables = new WeakMap<WriteBuffer, Map<string, Table>>();
+
+/** `undefined` where the reader has written nothing to the collection. */
+export function ownRowsOf(writes: WriteBuffer | undefined, index: IndexRows): OwnRows | undefined {
+  if (writes === undefined || writes.size === 0) return undefined;
+  const table = updatedTable(writes, index);
+  if (table.places.size === 0) return undefined;
+  // These copies share their nodes with the table until it changes.
+  const [places, rows] = [table.places.clone(), table.rows.clone()];
+  return { hasWritten: (entryKey) => places.has(keyText(entryKey)), within: (range) => rowsWithin(rows, range) };
+}
+
+function updatedTable(writes: WriteBuffer, index: IndexRows): Table {
+  const ofTransaction = tables.get(writes) ?? new Map<string, Table>();
+  const table = ofTransaction.get(keyText(index.prefix)) ?? {
+    length: 0,
+    places: createKeyTextMap(),
+    rows: createKeyTextMap(),
+  };
+  tables.set(writes, ofTransaction.set(keyText(index.prefix), table));
+  const prefix = keyText(collectionPrefix(index.collection));
+  for (const name of new Set(writes.journal.slice(table.length))) {
+    const write = name.startsWith(prefix) ? writes.byKey.get(name) : undefined;
+    if (write === undefined) continue;
+    const former = table.places.get(name);
+    if (former !== undefined) table.rows.delete(former);
+    const row = index.rowOf(write.value && indexedEntry({ key: write.key, value: write.value }));
+    const place = row && keyText(row.key) + (index.index.unique ? `\0${name}` : '');
+    table.places.set(name, place);
+    if (row !== undefined && place !== undefined) table.rows.set(place, row);
+  }
+  table.length = writes.journal.length;
+  return table;
+}
+
+function* rowsWithin(rows: KeyTextMap<Row>, { end, isReverse, start }: StoredRange): Generator<Row, undefined> {
+  // A row's place may lie a little behind its key, and so behind the end.
+  for (const [, row] of isReverse ? rows.entriesReversed(`${keyText(end)}\u{100}`) : rows.entries(keyText(start))) {
+    const [isBelow, isAbove] = [compareKeys(row.key, start) < 0, compareKeys(row.key, end) >= 0];
+    if (isReverse ? isBelow : isAbove) return;
+    if (!isBelow && !isAbove) yield row;
+  }
+}

@@ -1,0 +1,345 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { successorOf } from '@flotilla/region';
+import { retryPauseMs, runBounded } from '@flotilla/runtime';
+import type { BytePair } from '@flotilla/txn-client';
+import { CallTime, maxReadsUnderWay, TransactionError } from '@flotilla/txn-client';
+import { entryValue } from '@flotilla/txn-format';
+import {
+  callOptions,
+  checkedTtl,
+  checkOptions,
+  invalid,
+  type CollectionCallOptions as Options,
+  shown,
+} from './call-options.ts';
+import type {
+  BatchWrite,
+  Bound,
+  Change,
+  Condition,
+  Entry,
+  EntryRange,
+  ExpiryOptions,
+  IndexedCollection,
+  KeyRange,
+  WatchOptions,
+} from './collection-calls.ts';
+import type { CollectionDependencies } from './collection-dependencies.ts';
+import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
+import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
+import { registerCollection } from './entries/collection-home.ts';
+import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
+import { ConditionError } from './entries/condition-error.ts';
+import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
+import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
+import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
+import { freshReader, withinTime } from './entries/timed-call.ts';
+import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
+import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
+import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
+import { checkIndex } from './indexes/index-check.ts';
+import { createIndex, dropIndex, listIndexes } from './indexes/index-management.ts';
+import { IndexView } from './indexes/index-view.ts';
+import { clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
+import { CollectionWatch } from './watch/collection-watch.ts';
+
+/** A write with the value that it has stored; `undefined` for a deletion. */
+type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
+
+const { EntryOp } = kvrpcpb;
+const known = {
+  put: { ...callOptions, ...expiryOptions, ifVersion: true },
+  delete: { ...callOptions, ifVersion: true },
+  change: { ...callOptions, ...expiryOptions },
+  scan: { ...callOptions, ...scanOptions },
+  count: { ...callOptions, ...boundOptions },
+  watch: { ...callOptions, after: true, initial: true },
+  watched: { ...callOptions, ...boundOptions, key: true, initial: true },
+};
+
+/** A collection whose calls go to the regions of their keys. */
+export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Key> {
+  readonly name: string;
+  readonly #shape: CollectionShape<Value, Key>;
+  readonly #deps: CollectionDependencies;
+
+  constructor(shape: CollectionShape<Value, Key>, deps: CollectionDependencies) {
+    this.name = shape.name;
+    this.#shape = shape;
+    this.#deps = deps;
+    registerCollection(this, shape, deps.home);
+  }
+
+  async get(key: Key, options?: Options): Promise<Value | undefined> {
+    const pair = await this.#read('get', key, options);
+    return pair && this.#shape.decode(pair.key, pair.value);
+  }
+
+  async has(key: Key, options?: Options): Promise<boolean> {
+    return (await this.#read('has', key, options)) !== undefined;
+  }
+
+  async getEntry(key: Key, options?: Options): Promise<Entry<Value, Key> | undefined> {
+    const pair = await this.#read('getEntry', key, options);
+    return pair && this.#shape.entryOf(pair);
+  }
+
+  async getMany(keys: readonly Key[], options?: Options): Promise<(Value | undefined)[]> {
+    checkOptions('getMany', options, callOptions);
+    if (!Array.isArray(keys)) throw invalid(`keys: must be an array, got ${shown(keys)}`);
+    const stored = Array.from(keys, (key, at) => this.#shape.storedKey(key, `keys[${at}]`));
+    return withinTime(this.#deps, options, async (time) => {
+      const reader = await freshReader(this.#deps, time);
+      const values = new Array<Value | undefined>(stored.length);
+      await runBounded(stored, maxReadsUnderWay, async (key, at) => {
+        const value = await reader.get(key, time);
+        values[at] = value && this.#shape.decode(key, value);
+      });
+      return values;
+    });
+  }
+
+  async put(key: Key, value: Value, options?: Options & ExpiryOptions & Condition): Promise<string> {
+    checkOptions('put', options, known.put);
+    const storedKey = this.#shape.storedKey(key);
+    const expiry = expiryOfWrite('put', options);
+    const stored = this.#shape.storedValue(value, expiry);
+    const write = { op: EntryOp.PutEntry, key: storedKey, value: stored instanceof Promise ? await stored : stored };
+    const { answer, startTs } = await (expiry.keeps
+      ? this.#putKeepingExpiry(write, options)
+      : this.#write(write, options));
+    return formatVersion(answer.commitTs, startTs);
+  }
+
+  async delete(key: Key, options?: Options & Condition): Promise<void> {
+    checkOptions('delete', options, known.delete);
+    await this.#write({ op: EntryOp.DeleteEntry, key: this.#shape.storedKey(key) }, options);
+  }
+
+  async increment(key: Key, by = 1, options?: Options & ExpiryOptions): Promise<number> {
+    checkOptions('increment', options, known.change);
+    checkStep(by);
+    const storedKey = this.#shape.storedKey(key);
+    const expiry = expiryOfWrite('increment', options);
+    if (this.#shape.hasPlainNumbers && expiry.keeps) {
+      const write = { op: EntryOp.IncrementEntry, key: storedKey, value: withExpiry('', expiry), increment: by };
+      return (await this.#write(write, options)).answer.number;
+    }
+    // The leader knows neither schemas nor codecs.
+    const { value = noBytes } = await this.#change(storedKey, incrementing(this.#shape, by, expiry), options);
+    return this.#shape.numberIn(storedKey, value) as number;
+  }
+
+  async touch(key: Key, ttlMs: number, options?: Options): Promise<boolean> {
+    checkOptions('touch', options, callOptions);
+    const write = { op: EntryOp.TouchEntry, key: this.#shape.storedKey(key), value: entryValue('', checkedTtl(ttlMs)) };
+    return (await this.#write(write, options)).answer.commitTs > 0n;
+  }
+
+  async update<Next extends Value | undefined>(
+    key: Key,
+    change: (value: Value | undefined) => Next | Promise<Next>,
+    options?: Options & ExpiryOptions,
+  ): Promise<Next> {
+    checkOptions('update', options, known.change);
+    const update = updating(this.#shape, change, expiryOfWrite('update', options));
+    const storedKey = this.#shape.storedKey(key);
+    const { value } = await this.#change(storedKey, update, options);
+    return (value && this.#shape.decode(storedKey, value)) as Next;
+  }
+
+  async batch(writes: readonly BatchWrite<Value, Key>[], options: Options = {}): Promise<string> {
+    checkOptions('batch', options, callOptions);
+    const stored = await storedWrites(this.#shape, writes);
+    const { committed } = await this.#deps.transact(async (tx) => {
+      await applyBatch(tx.entries(), this.#shape, stored);
+      return tx;
+    }, options);
+    return formatVersion(committed?.commit ?? 0n, committed?.start ?? 0n);
+  }
+
+  scan(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Entry<Value, Key>> {
+    return this.#walk('scan', range, options, (pair) => this.#shape.entryOf(pair));
+  }
+
+  keys(range?: Options & EntryRange<Bound<Key>>, options?: Options): AsyncGenerator<Key> {
+    return this.#walk('keys', range, options, ({ key }) => this.#shape.keyOf(key));
+  }
+
+  count(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
+    return this.#visit('count', range, options);
+  }
+
+  clear(range?: Options & KeyRange<Bound<Key>>, options?: Options): Promise<number> {
+    return this.#visit('clear', range, options);
+  }
+
+  watch(
+    range: (KeyRange<Bound<Key>> | { readonly key: Key }) & WatchOptions = {},
+    options?: WatchOptions,
+  ): AsyncIterableIterator<Change<Value, Key>> {
+    try {
+      checkOptions('watch', range, known.watched);
+      checkOptions('watch', options, known.watch);
+      const { after, end, key, prefix, start } = range as KeyRange<Bound<Key>> & { readonly key?: Key };
+      if (typeof after === 'string' && looksLikeVersion(after)) {
+        throw invalid(
+          'after: in the first argument this is a key; to resume behind a version, call watch(range, { after })',
+        );
+      }
+      if ('key' in range && [after, end, prefix, start].some((bound) => bound !== undefined)) {
+        throw invalid('key: cannot be combined with the bounds of a range');
+      }
+      const one = 'key' in range ? this.#shape.storedKey(key as Key) : undefined;
+      const stored = one
+        ? { start: one, end: successorOf(one), isReverse: false }
+        : this.#shape.storedRange({ after, end, prefix, start });
+      const { initial, signal, timeoutMs } = range;
+      return new CollectionWatch(this.#deps, this.#deps.feeds, this.#shape, stored, {
+        initial,
+        signal,
+        timeoutMs,
+        ...options,
+      });
+    } catch (error) {
+      return failingWith(error);
+    }
+  }
+
+  createIndex(name: string, options: IndexOptions<Value>): Promise<IndexInfo> {
+    return createIndex(this.#deps, this.#shape, name, options as IndexOptions);
+  }
+
+  dropIndex(name: string, options?: Options): Promise<boolean> {
+    return dropIndex(this.#deps, this.#shape, name, options);
+  }
+
+  indexes(options?: Options): Promise<IndexInfo[]> {
+    return listIndexes(this.#deps, this.#shape, options);
+  }
+
+  checkIndex(name: string, options?: IndexWorkOptions): Promise<IndexCheck<Key>> {
+    return checkIndex(this.#deps, this.#shape, name, options);
+  }
+
+  by(name: string): Index<Value, Key> {
+    const { indexes, snapshotReader: reader } = this.#deps;
+    return new IndexView(this.#shape, name, { options: callOptions, reader, uniqueIndexes: indexes.uniqueIndexes });
+  }
+
+  #read(call: string, key: Key, options: Options | undefined): Promise<BytePair | undefined> {
+    checkOptions(call, options, callOptions);
+    const stored = this.#shape.storedKey(key);
+    return withinTime(this.#deps, options, (time) => readEntry(this.#deps, stored, time));
+  }
+
+  #write(write: EntryWrite, options: (Options & Condition) | undefined): Promise<WrittenEntry> {
+    const ifVersion = options?.ifVersion;
+    const send = (whole: EntryWrite) =>
+      withinTime(this.#deps, options, (time) => writeAnyEntry(this.#deps, whole, time));
+    if (ifVersion === undefined) return send(write);
+    const { commit, start } = ifVersion === null ? absent : parseVersion('ifVersion', ifVersion);
+    // Spelled out, because a spread with further fields takes several microseconds.
+    const { key, op = EntryOp.PutEntry, value = noBytes } = write;
+    return send({ op, value, key, hasCondition: true, ifCommitTs: commit, ifStartTs: start }).then((written) => {
+      const { isConditionFailed, present } = written.answer;
+      if (!isConditionFailed) return written;
+      throw new ConditionError(this.#shape.describe(write.key), ifVersion, present && this.#shape.entryOf(present));
+    });
+  }
+
+  #putKeepingExpiry(
+    { key, value }: { readonly key: Uint8Array; readonly value: Uint8Array },
+    options: (Options & Condition) | undefined,
+  ): Promise<WrittenEntry> {
+    const ifVersion = options?.ifVersion;
+    if (ifVersion !== undefined && ifVersion !== null) parseVersion('ifVersion', ifVersion);
+    const change: EntryChange = (present) => {
+      if (ifVersion !== undefined) checkCondition(this.#shape, key, ifVersion, present);
+      return keepingExpiry(value, present);
+    };
+    return this.#change(key, change, options);
+  }
+
+  /** Runs a change after this client's earlier changes of the key. */
+  async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
+    const ticket = this.#deps.turns.ticket();
+    // The default time counts from the turn on, so that any number of this client's updates get through.
+    const { signal, timeoutMs } = options ?? {};
+    const time = new CallTime(this.#deps, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    try {
+      await time
+        .waitFor("this client's earlier updates of the key", () => ticket.awaitTurn([key]))
+        .catch((error: TransactionError) => {
+          throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
+        });
+      return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#deps, options) : time);
+    } finally {
+      ticket.leave();
+    }
+  }
+
+  /** Reads, changes and writes a key on the condition that it is unchanged, until that holds. */
+  async #swap(key: Uint8Array, change: EntryChange, time: CallTime): Promise<ChangedEntry> {
+    const deps = this.#deps;
+    const read = () => withinTime(deps, time, () => readEntry(deps, key, time));
+    const overtaken = () => new TransactionError('conflict', 'update: others kept changing the key');
+    let pair = await read();
+    for (let conflicts = 0; ; conflicts += 1) {
+      const value = await change(pair);
+      // A write that the deadline cuts off would have an unknown outcome.
+      if (time.isTooLateToAsk) throw time.explain(time.late('no time was left when the function of update returned'));
+      const write = {
+        op: value === undefined ? EntryOp.DeleteEntry : EntryOp.PutEntry,
+        value: value ?? noBytes,
+        key,
+        hasCondition: true,
+        ifCommitTs: pair?.commitTs ?? 0n,
+        ifStartTs: pair?.startTs ?? 0n,
+      };
+      const { answer, startTs } = await withinTime(deps, time, () => writeAnyEntry(deps, write, time));
+      if (!answer.isConditionFailed) return { answer, startTs, value };
+      time.heldUpBy(overtaken);
+      pair = answer.present;
+      // The refusal has the newest entry, which a pause would let grow stale. So only every fourth conflict is followed by one.
+      if (conflicts % 4 !== 3) continue;
+      await deps.runtime.timers.sleep(
+        retryPauseMs(1 + (conflicts >> 2), { retryInitialMs: 2, retryMaxMs: 50 }, deps.runtime.random),
+      );
+      pair = await read();
+    }
+  }
+
+  #walk<Item>(
+    call: 'scan' | 'keys',
+    range: Options & EntryRange<Bound<Key>> = {},
+    options: Options | undefined,
+    itemOf: (pair: BytePair) => Item,
+  ): AsyncGenerator<Item> {
+    const deps = this.#deps;
+    return preparedNow(() => {
+      checkOptions(call, range, known.scan);
+      checkOptions(call, options, callOptions);
+      const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options, limit: checkedLimit(range) };
+      const stored = { ...this.#shape.storedRange(range, range.reverse), keysOnly: call === 'keys' };
+      return scanEntries(deps, undefined, stored, limits, itemOf);
+    });
+  }
+
+  async #visit(
+    call: 'count' | 'clear',
+    range: Options & KeyRange<Bound<Key>> = {},
+    options: Options | undefined,
+  ): Promise<number> {
+    checkOptions(call, range, known.count);
+    checkOptions(call, options, callOptions);
+    const limits = { signal: range.signal, timeoutMs: range.timeoutMs, ...options };
+    const stored = this.#shape.storedRange(range);
+    return call === 'clear'
+      ? clearAnyEntries(this.#deps, stored, limits)
+      : visitEntries(this.#deps, stored, false, limits);
+  }
+}
+
+const noBytes = new Uint8Array(0);
+const absent = { commit: 0n, start: 0n };

@@ -1,0 +1,95 @@
+import { types } from 'node:util';
+import { copyToBuffer, utf8TextOf } from '@flotilla/runtime';
+import { TransactionError, toBytes } from '@flotilla/txn-client';
+import { invalid, shown } from '../call-options.ts';
+import { exactJson } from './exact-json.ts';
+import { decodeStructured, encodeStructured, isStructured } from './structured-value.ts';
+import { isSchema, type ValueSchema } from './value-schema.ts';
+
+/** Turns values into what is stored, and back. Both functions are synchronous. */
+export interface ValueCodec<Value = unknown> {
+  /** A text is stored as UTF-8. */
+  encode(value: Value): string | Uint8Array;
+  /** Gets the stored bytes, also where `encode` gave a text. */
+  decode(content: Buffer): Value;
+}
+
+/** How a collection's values are given and returned. */
+export type ValueKind = 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | ValueCodec;
+
+/** A codec whose `decode` gets a view, which it must not keep. */
+export interface ContentCodec {
+  encode(value: unknown): string | Uint8Array;
+  decode(content: Uint8Array): unknown;
+}
+
+const json: ContentCodec = {
+  encode: exactJson,
+  decode(content) {
+    if (isStructured(content))
+      throw invalid("the stored value is no JSON; open the collection with values: 'structured'");
+    const text = textOf(content, 'value');
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw invalid("the stored value is no JSON; open the collection with values: 'text' or 'bytes'");
+    }
+  },
+};
+
+const codecs: Readonly<Record<string, ContentCodec>> = {
+  json,
+  // JSON is read too, so that a collection can change to structured values, and the tools can write to it.
+  structured: {
+    encode: encodeStructured,
+    decode: (content) => (isStructured(content) ? decodeStructured(content) : json.decode(content)),
+  },
+  text: { encode: (value) => bytesOfText('value', value), decode: (content) => textOf(content, 'value') },
+  bytes: { encode: (value) => checkedBytes('value', value), decode: copyToBuffer },
+};
+
+/** @throws {TransactionError} with code `invalidArgument` for an unknown kind. */
+export function contentCodecOf(kind: ValueKind): ContentCodec {
+  if (typeof kind === 'string' && Object.hasOwn(codecs, kind)) return codecs[kind] as ContentCodec;
+  // First, because the schemas of zod have `encode` and `decode` too.
+  if (isSchema(kind)) return json;
+  const own = kind as ValueCodec | null;
+  if (typeof own?.encode === 'function' && typeof own.decode === 'function') {
+    return { encode: (value) => encodeBy(own, value), decode: (content) => own.decode(copyToBuffer(content)) };
+  }
+  const kinds = "'json', 'structured', 'text', 'bytes', { encode, decode } or a Standard Schema";
+  throw invalid(`values: must be ${kinds}, got ${shown(kind)}`);
+}
+
+/** @throws {TransactionError} with code `invalidArgument` for what is no well-formed string. */
+export function bytesOfText(field: string, text: unknown): Uint8Array {
+  if (typeof text === 'string') return toBytes(field, text);
+  throw invalid(`${field}: must be a string in this collection, got ${shown(text)}`);
+}
+
+/** @throws {TransactionError} with code `invalidArgument` for what is no Uint8Array. */
+export function checkedBytes(field: string, bytes: unknown): Uint8Array {
+  if (types.isUint8Array(bytes)) return bytes;
+  throw invalid(`${field}: must be bytes in this collection, got ${shown(bytes)}`);
+}
+
+/** @throws {TransactionError} with code `invalidArgument` for bytes that are no UTF-8. */
+export function textOf(bytes: Uint8Array, what: 'key' | 'value'): string {
+  const text = utf8TextOf(bytes);
+  if (text !== undefined) return text;
+  throw invalid(
+    `the stored ${what} is no text; open the collection with ${what}s: 'bytes'${what === 'key' ? " or 'tuple'" : ''}`,
+  );
+}
+
+function encodeBy(codec: ValueCodec, value: unknown): Uint8Array {
+  let content: unknown;
+  try {
+    content = codec.encode(value);
+  } catch (cause) {
+    throw new TransactionError('invalidArgument', `value: encode failed: ${(cause as Error)?.message}`, { cause });
+  }
+  if (typeof content === 'string') return toBytes('value', content);
+  if (types.isUint8Array(content)) return content;
+  throw invalid(`values: encode must return a string or bytes, got ${shown(content)}`);
+}

@@ -1,0 +1,326 @@
+import { flotillapb, kvrpcpb, type metapb } from '@flotilla/protocol';
+import { compareKeys } from '@flotilla/region';
+import type { TimerHandle } from '@flotilla/runtime';
+import type { ClientDependencies } from '@flotilla/txn-client';
+import { CallTime, TransactionError } from '@flotilla/txn-client';
+import { clusterKeyOf, earlierOf, laterOf } from '@flotilla/txn-format';
+import type { StoredRange } from '../entries/collection-shape.ts';
+import { keyBehind } from '../entries/entry-ranges.ts';
+import { batchOf, boundsOf, type ChangeBatch, sizeOf } from './change-round.ts';
+import type { FeedStreams, Subscriber, Subscription } from './feed-stream.ts';
+
+/** The keys of the range that lie in one region, as far as the client knows. */
+interface FollowedTile {
+  readonly from: Uint8Array;
+  to: Uint8Array;
+  /** Earlier subscriptions have brought all changes up to here, and this watermark. */
+  upTo: bigint;
+  watermark: kvrpcpb.Watermark | undefined;
+  subscription: Subscription | undefined;
+  /** Whether a request for a subscription is under way. */
+  isAsking: boolean;
+  /** Whether the tile's store has no feeds, or no room in them. Such a store only tells that there is something to read. */
+  isPolled: boolean;
+}
+
+interface Waiter {
+  readonly woken: Promise<void>;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+/** The changes that may gather before their watermark comes, or while the reader works. */
+const maxPendingBytes = 16 * 1024 * 1024;
+/** A reader that has not asked for this long holds only a few changes, and reads the others when it is back. */
+const pausedMs = 1_000;
+const maxPausedBytes = 64 * 1024;
+/** When a lock has held the range back for so long, a read deals with it: soon where changes wait, and later for the lock's own change. */
+const heldChangesMs = 50;
+const heldMs = 250;
+/** The pause between a poll and its read, in which further changes gather. */
+const pollGapMs = 10;
+/** A polled range is read this often, so that its place stays within the history that is kept. */
+const idleReadMs = 120_000;
+/** A store's notice of a subscription has this long to follow its answer. */
+const noticeMs = 5_000;
+const unknownRegion = 0;
+
+/**
+ * Gathers the changes that the leaders of a range push, and cuts them into batches at the lowest of their watermarks. Whatever the leaders
+ * leave out, and whatever a lock holds back for long, the caller reads from the regions.
+ */
+export class PushedRange implements Subscriber {
+  readonly #deps: ClientDependencies;
+  readonly #range: StoredRange;
+  readonly #streams: FeedStreams;
+  readonly #keep: (batch: ChangeBatch) => void;
+  /** Empty while the range is not followed. */
+  #tiles: FollowedTile[] = [];
+  /** The next batch begins after this timestamp. */
+  #floor = 0n;
+  #pending: kvrpcpb.EntryChange[] = [];
+  #bytes = 0;
+  #isReadDue = false;
+  /** Whether a request has failed since the last batch. An empty batch then tells the watchers that the range is back. */
+  #hasFailed = false;
+  #askedAtMs = 0;
+  #readAtMs = 0;
+  #hold: { readonly timer: TimerHandle; readonly waitMs: number } | undefined;
+  /** By the signals that end their watchers. With one promise for all, a quiet range would keep its ended watchers in memory. */
+  readonly #waiting = new Map<AbortSignal, Waiter>();
+
+  /** `keep` is given each batch that is cut. */
+  constructor(deps: ClientDependencies, range: StoredRange, streams: FeedStreams, keep: (batch: ChangeBatch) => void) {
+    this.#deps = deps;
+    this.#range = range;
+    this.#streams = streams;
+    this.#keep = keep;
+  }
+
+  /**
+   * Takes a step towards the changes after `position`. Returns `read` if the caller has to read them. Otherwise the caller looks for a batch
+   * when the promise resolves, and calls again if there is none.
+   */
+  advance(position: bigint, watcher: AbortSignal): 'read' | Promise<void> {
+    this.#follow(position);
+    if (position < this.#floor) return 'read';
+    const upTo = this.#upTo;
+    const hasChanges = this.#pending.some(({ commitTs }) => commitTs <= upTo);
+    if (!hasChanges && this.#pending.length > 0 && this.#tiles.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
+    // A read begins where the watermarks have got to, since the history of a quiet range's last change may be gone.
+    const isCutDue = hasChanges || this.#isReadDue || (this.#hasFailed && this.#isOpen);
+    if (upTo > this.#floor && isCutDue) return Promise.resolve(this.#cut());
+    if (this.#isReadDue) return 'read';
+    const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), 0n);
+    for (const tile of this.#tiles) if (this.#upToOf(tile) < latest) tile.subscription?.awaitWatermark();
+    if (this.#isHeld) this.#limitHold(latest > 0n ? heldChangesMs : heldMs);
+    return this.#wait(watcher);
+  }
+
+  /** Follows the range from `position` on. Returns `undefined` once each leader has answered; until then the caller waits and calls again. */
+  open(position: bigint, watcher: AbortSignal): Promise<void> | undefined {
+    this.#follow(position);
+    return this.#isOpen ? undefined : this.#wait(watcher);
+  }
+
+  /** Takes in that the caller has read the changes up to a timestamp. */
+  noteRead(upTo: bigint): void {
+    this.#isReadDue = false;
+    this.#readAtMs = this.#nowMs;
+    this.#raiseFloor(upTo);
+    this.wake();
+  }
+
+  /** Ends the subscriptions. The next step begins anew. */
+  close(): void {
+    for (const { subscription } of this.#tiles) subscription?.close();
+    this.#tiles = [];
+    this.#pending = [];
+    this.#bytes = 0;
+    this.#isReadDue = false;
+    this.#hold?.timer.cancel();
+    this.#hold = undefined;
+    this.wake();
+  }
+
+  take(change: kvrpcpb.EntryChange): void {
+    if (change.commitTs <= this.#floor) return;
+    const isPaused = this.#bytes > maxPausedBytes && this.#nowMs - this.#askedAtMs > pausedMs;
+    if (this.#bytes > maxPendingBytes || isPaused) {
+      if (!isPaused) this.#cut();
+      this.close();
+      return;
+    }
+    this.#pending.push(change);
+    this.#bytes += sizeOf(change);
+    this.wake();
+  }
+
+  miss(upTo: bigint): void {
+    if (upTo <= this.#floor) return;
+    this.#cut();
+    this.#raiseFloor(upTo);
+  }
+
+  wake(): void {
+    if (this.#waiting.size === 0) return;
+    this.#askedAtMs = this.#nowMs;
+    for (const { resolve } of this.#waiting.values()) resolve();
+    this.#waiting.clear();
+  }
+
+  /** Ends the wait of a watcher that has ended. */
+  release(watcher: AbortSignal): void {
+    this.#waiting.get(watcher)?.resolve();
+    this.#waiting.delete(watcher);
+  }
+
+  get #nowMs(): number {
+    return this.#deps.runtime.clock.monotonicMs();
+  }
+
+  /** All changes after the floor and up to this timestamp are pending. */
+  get #upTo(): bigint {
+    const all = this.#tiles.map((tile) => this.#upToOf(tile));
+    return all.reduce(earlierOf, all[0] ?? this.#floor);
+  }
+
+  get #isOpen(): boolean {
+    return this.#tiles.every(({ isPolled, subscription }) => isPolled || subscription?.isRunning === true);
+  }
+
+  get #isHeld(): boolean {
+    return this.#tiles.some(({ subscription }) => subscription?.isHeld === true);
+  }
+
+  #upToOf({ subscription, upTo }: FollowedTile): bigint {
+    return laterOf(laterOf(this.#floor, upTo), subscription?.upTo ?? 0n);
+  }
+
+  #follow(position: bigint): void {
+    this.#askedAtMs = this.#nowMs;
+    if (this.#tiles.length > 0) return;
+    this.#floor = position;
+    this.#readAtMs = this.#askedAtMs;
+    this.#tiles = [tileOf(clusterKeyOf(this.#range.start), clusterKeyOf(this.#range.end), position, undefined)];
+  }
+
+  #cut(): void {
+    const upTo = this.#upTo;
+    if (upTo <= this.#floor) return;
+    const changes = this.#pending.filter(({ commitTs }) => commitTs <= upTo);
+    this.#keep(batchOf(changes, this.#floor, upTo, true));
+    this.#raiseFloor(upTo);
+  }
+
+  #raiseFloor(floor: bigint): void {
+    if (floor <= this.#floor) return;
+    this.#floor = floor;
+    this.#hasFailed = false;
+    this.#pending = this.#pending.filter(({ commitTs }) => commitTs > floor);
+    this.#bytes = this.#pending.reduce((sum, change) => sum + sizeOf(change), 0);
+    this.#hold?.timer.cancel();
+    this.#hold = undefined;
+  }
+
+  #limitHold(waitMs: number): void {
+    if (this.#hold !== undefined && this.#hold.waitMs <= waitMs) return;
+    this.#hold?.timer.cancel();
+    const timer = this.#deps.runtime.timers.after(waitMs, () => {
+      this.#hold = undefined;
+      this.#isReadDue ||= this.#isHeld;
+      this.wake();
+    });
+    this.#hold = { timer, waitMs };
+  }
+
+  /** Asks for the subscriptions that are missing, and waits for news. Rejects with the failure of such a request. */
+  #wait(watcher: AbortSignal): Promise<void> {
+    for (const tile of this.#tiles) {
+      if (tile.isAsking || tile.subscription?.isEnded === false) continue;
+      tile.isAsking = true;
+      void this.#ask(tile)
+        .catch((error: unknown) => {
+          this.#leave(tile);
+          if (!this.#tiles.includes(tile)) return;
+          this.#hasFailed = true;
+          for (const { reject } of this.#waiting.values()) reject(error);
+        })
+        .then(() => {
+          tile.isAsking = false;
+          this.wake();
+        });
+    }
+    const waiter = this.#waiting.get(watcher) ?? newWaiter();
+    this.#waiting.set(watcher, waiter);
+    return waiter.woken;
+  }
+
+  async #ask(tile: FollowedTile): Promise<void> {
+    const { historyStart, maxWaitMs, requests, runtime, timestamps } = this.#deps;
+    const time = new CallTime(this.#deps);
+    const unique = await this.#streams.uniqueTimestamp(() => time.timestamp(timestamps));
+    const build = (context: kvrpcpb.Context, region: metapb.Region) => {
+      // Ends the retries of a tile that is no longer followed.
+      if (!this.#tiles.includes(tile)) throw new TransactionError('cancelled', 'the watch has ended');
+      this.#leave(tile);
+      this.#fit(tile, region);
+      tile.subscription = this.#streams.add(context.peer?.storeId ?? 0, this, unique);
+      const { id, stream } = tile.subscription;
+      const { logIndex = 0, regionId = 0 } = tile.watermark ?? {};
+      return kvrpcpb.AwaitChangeRequest.create({
+        ...{ context, ...boundsOf(tile, this.#range), after: this.#upToOf(tile) },
+        ...{ waitMs: tile.isPolled ? maxWaitMs : 0, subscription: { feed: stream.name, id, regionId, logIndex } },
+      });
+    };
+    this.miss(await time.waitFor("the scheduler's safe point", historyStart));
+    const { kvAwaitChange } = flotillapb.Transactions;
+    const send = () => requests.byClusterKey('watch', tile.from, kvAwaitChange, build, time.options);
+    // A poll waits in the store, and would keep its turn all that time.
+    const { response } = await (tile.isPolled ? send() : this.#inTurn(tile, time, send));
+    if (tile.subscription === undefined) return;
+    tile.isPolled = response.isSubscribed !== true;
+    if (!tile.isPolled) return this.#awaitNotice(tile.subscription);
+    this.#leave(tile);
+    if (response.latest <= this.#floor && !this.#hasFailed && this.#nowMs - this.#readAtMs < idleReadMs) return;
+    await runtime.timers.sleep(pollGapMs);
+    this.#isReadDue ||= this.#tiles.includes(tile);
+  }
+
+  async #inTurn<Answer>({ from }: FollowedTile, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
+    const [{ requests }, { turns }] = [this.#deps, this.#streams];
+    // The request itself reports why a region cannot be found.
+    const lookUp = () => time.waitFor('its region', () => requests.regionOf(from)).catch(() => undefined);
+    const regionId = requests.leaderOf({ clusterKey: from })?.regionId ?? (await turns.run(unknownRegion, lookUp))?.id;
+    return turns.run(regionId ?? unknownRegion, send);
+  }
+
+  async #awaitNotice(subscription: Subscription): Promise<void> {
+    subscription.stream.open();
+    if (await subscription.begins(this.#deps.runtime.timers, noticeMs)) return;
+    throw new TransactionError('unavailable', 'watch: the stream of changes was lost');
+  }
+
+  /** Ends a tile's subscription, and keeps how far it has got. */
+  #leave(tile: FollowedTile): void {
+    tile.upTo = this.#upToOf(tile);
+    tile.watermark = tile.subscription?.watermarkUpTo(tile.upTo) ?? tile.watermark;
+    tile.subscription?.close();
+    tile.subscription = undefined;
+  }
+
+  /** Makes a tile end where its region does: after a merge it takes its neighbours in, and after a split it leaves the rest to a new tile. */
+  #fit(tile: FollowedTile, region: metapb.Region): void {
+    const end = keyBehind(region);
+    const isBeyond = (key: Uint8Array): boolean => end !== undefined && compareKeys(key, end) > 0;
+    const next = this.#tiles.indexOf(tile) + 1;
+    for (let other = this.#tiles[next]; other !== undefined && !isBeyond(other.to); other = this.#tiles[next]) {
+      this.#leave(other);
+      this.#tiles.splice(next, 1);
+      tile.to = other.to;
+      tile.upTo = earlierOf(tile.upTo, other.upTo);
+      tile.watermark = undefined;
+    }
+    if (end === undefined || !isBeyond(tile.to)) return;
+    this.#tiles.splice(next, 0, tileOf(end, tile.to, tile.upTo, tile.watermark));
+    tile.to = end;
+    this.wake();
+  }
+}
+
+function tileOf(
+  from: Uint8Array,
+  to: Uint8Array,
+  upTo: bigint,
+  watermark: kvrpcpb.Watermark | undefined,
+): FollowedTile {
+  return { from, to, upTo, watermark, subscription: undefined, isAsking: false, isPolled: false };
+}
+
+function newWaiter(): Waiter {
+  let [resolve, reject] = [(): void => {}, (_error: unknown): void => {}];
+  const woken = new Promise<void>((...settle) => {
+    [resolve, reject] = settle;
+  });
+  return { woken, resolve, reject };
+}
