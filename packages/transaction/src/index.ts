@@ -43,6 +43,21 @@ export {
   textOfField,
 } from '@flotilla/collection';
 export type {
+  FailedJob,
+  FailedRange,
+  Job,
+  JobOptions,
+  NewJob,
+  Queue,
+  QueueCalls,
+  QueueCounts,
+  QueueFactory,
+  QueueWorker,
+  TransactionQueue,
+  WorkOptions,
+} from '@flotilla/queue';
+export { queueCollectionPrefix, type SurveyedQueue, surveyQueues } from '@flotilla/queue';
+export type {
   BeginOptions,
   Collection,
   DataInput,
@@ -78,22 +93,6 @@ export {
   versionOf,
 } from '@flotilla/txn-format';
 export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.ts';
-export type {
-  FailedJob,
-  FailedRange,
-  Job,
-  JobOptions,
-  NewJob,
-  Queue,
-  QueueCalls,
-  QueueCounts,
-  QueueFactory,
-  QueueWorker,
-  TransactionQueue,
-  WorkOptions,
-} from './queue/queue-calls.ts';
-export { queueCollectionPrefix } from './queue/queue-records.ts';
-export { type SurveyedQueue, surveyQueues } from './queue/queue-survey.ts';
 export {
   createTransactionClient,
   type IndexingClient,

@@ -19,6 +19,15 @@ import {
   WholeSnapshot,
   WholeTransaction,
 } from '@flotilla/collection';
+import type {
+  Queue,
+  QueueCalls,
+  QueueDependencies,
+  QueueFactory,
+  QueueOptions,
+  TransactionQueue,
+} from '@flotilla/queue';
+import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
 import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
 import type { ClientDependencies, ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
@@ -53,11 +62,6 @@ import {
   toTransactionError,
 } from '@flotilla/txn-client';
 import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import { QueueActivity } from './queue/queue-activity.ts';
-import type { Queue, QueueCalls, QueueFactory, TransactionQueue } from './queue/queue-calls.ts';
-import { queueCollectionPrefix } from './queue/queue-records.ts';
-import type { QueueDependencies, QueueOptions } from './queue/queue-store.ts';
-import { StoredQueue } from './queue/stored-queue.ts';
 
 /** The dependencies of a client of transactions. */
 export interface TransactionClientOptions extends ClusterReach {

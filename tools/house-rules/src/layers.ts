@@ -24,6 +24,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
   mvcc: ['runtime', 'protocol', 'engine', 'region', 'raftstore', 'txn-format'],
   'txn-client': ['runtime', 'protocol', 'region', 'scheduler-client', 'client', 'txn-format'],
   collection: ['runtime', 'protocol', 'region', 'client', 'txn-format', 'txn-client'],
+  queue: ['runtime', 'txn-format', 'txn-client', 'collection'],
   transaction: [
     'runtime',
     'protocol',
@@ -37,6 +38,7 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'mvcc',
     'txn-client',
     'collection',
+    'queue',
   ],
   server: [
     'runtime',

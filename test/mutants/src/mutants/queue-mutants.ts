@@ -2,7 +2,7 @@ import type { Mutant } from '../mutant.ts';
 
 /** A bug that is one edit in a module of `transaction/src/queue`. */
 function bug(id: string, description: string, module: string, find: string, replace: string): Mutant {
-  return { id, description, profile: 'queues', edits: [{ module: `transaction/queue/${module}`, find, replace }] };
+  return { id, description, profile: 'queues', edits: [{ module: `queue/${module}`, find, replace }] };
 }
 
 /** Bugs in queues: who holds a job, what returns it, and what is counted. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { JobPace } from '../src/queue/job-pace.ts';
+import { JobPace } from '../src/job-pace.ts';
 
 function paceAfter(jobs: number, ms: number): JobPace {
   const pace = new JobPace(8);
