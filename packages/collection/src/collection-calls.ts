@@ -1,73 +1,13 @@
 import type { CollectionCallOptions } from './call-options.ts';
+import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import type { Entry } from './entries/entry.ts';
+import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import type { ExpiryOptions } from './entries/write-expiry.ts';
 import type { IndexCalls } from './indexes/index-calls.ts';
 import type { TupleKey } from './values/tuple-key.ts';
 import type { ValueCodec } from './values/value-codec.ts';
 import type { TypedSchema, ValueSchema } from './values/value-schema.ts';
-
-export type { Entry, ExpiryOptions };
-
-/** The shorter tuples with which a tuple begins. */
-type Beginning<Key> = Key extends readonly [...infer Head, unknown]
-  ? Readonly<Head> | Beginning<Head>
-  : Key extends readonly [infer First, ...infer Rest]
-    ? readonly [] | readonly [First, ...Partial<Rest>]
-    : never;
-
-/** A bound of a range: a key, or the first parts of a tuple. */
-export type Bound<Key> = Key | Beginning<Key>;
-
-/** The keys that lie within all given bounds. */
-export interface KeyRange<Key = string> {
-  /** The keys that begin with this. A tuple matches whole parts. */
-  readonly prefix?: Key | undefined;
-  /** The lowest key, included. */
-  readonly start?: Key | undefined;
-  /** The lowest key, excluded. */
-  readonly after?: Key | undefined;
-  /** The highest key, excluded. */
-  readonly end?: Key | undefined;
-}
-
-/** Which entries a scan gives. */
-export interface EntryRange<Key = string> extends KeyRange<Key> {
-  readonly limit?: number | undefined;
-  /** Reads the same range in descending order. */
-  readonly reverse?: boolean | undefined;
-}
-
-/** A condition for a write. */
-export interface Condition {
-  /** The version that the key must have; `null` if the key must be absent. */
-  readonly ifVersion?: string | null | undefined;
-}
-
-/** One write of a batch. */
-export type BatchWrite<Value, Key = string> =
-  | ({ readonly type: 'put'; readonly key: Key; readonly value: Value } & ExpiryOptions & Condition)
-  | ({ readonly type: 'delete'; readonly key: Key } & Condition);
-
-/**
- * What a watch gives. `current` says that the watch has caught up. `reset` says that the history is gone: the watcher forgets what it
- * knows, and gets the present entries as puts, and then `current`.
- */
-export type Change<Value, Key = string> =
-  | { readonly type: 'put'; readonly key: Key; readonly value: Value; readonly version: string }
-  | { readonly type: 'delete' | 'expire'; readonly key: Key; readonly version: string }
-  | { readonly type: 'current' | 'reset'; readonly version: string };
-
-/** Where a watch begins; unless given, at the call. */
-export interface WatchOptions {
-  /** Resumes behind this version. */
-  readonly after?: string | undefined;
-  /** First gives the present entries as puts, in the order of their keys. */
-  readonly initial?: boolean | undefined;
-  /** Ends the iteration, without an error. */
-  readonly signal?: AbortSignal | undefined;
-  /** How long the cluster may be unavailable before the watch fails. Unless given, the watch keeps trying. */
-  readonly timeoutMs?: number | undefined;
-}
+import type { Change, WatchOptions } from './watch/watch-calls.ts';
 
 type Options<More = object> = More & CollectionCallOptions;
 

@@ -1,10 +1,11 @@
 import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from './call-options.ts';
 import type { ChangeTurns } from './change-turns.ts';
-import type { Bound, Entry, EntryRange, KeyRange } from './collection-calls.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
+import type { Entry } from './entries/entry.ts';
 import { checkStep, type EntryChange, incrementing, updating } from './entries/entry-change.ts';
+import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { Index } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';

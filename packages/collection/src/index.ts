@@ -1,17 +1,9 @@
 export { type CollectionCallOptions, callOptions, checkOptions, invalid, maxSpanMs, shown } from './call-options.ts';
 export type {
-  BatchWrite,
-  Change,
   Collection,
   CollectionFactory,
-  Condition,
-  Entry,
-  EntryRange,
-  ExpiryOptions,
   IndexedCollection,
-  KeyRange,
   Values,
-  WatchOptions,
   WholeCollectionFactory,
 } from './collection-calls.ts';
 export type { CollectionDependencies } from './collection-dependencies.ts';
@@ -23,10 +15,14 @@ export {
   WholeTransaction,
 } from './collection-readers.ts';
 export { CollectionView, TransactionCollection } from './collection-view.ts';
+export type { BatchWrite, Condition } from './entries/batch-write.ts';
 export { type CollectionOptions, CollectionShape, type WholeCollectionOptions } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
+export type { Entry } from './entries/entry.ts';
 export { listCollections, listIndexedCollections, scanEntries } from './entries/entry-ranges.ts';
+export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
+export type { ExpiryOptions } from './entries/write-expiry.ts';
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, textOfField } from './indexes/field-text.ts';
 export type {
@@ -50,3 +46,4 @@ export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';
 export { bytesOfText, type ValueCodec } from './values/value-codec.ts';
 export type { InputOf, OutputOf, ValueSchema } from './values/value-schema.ts';
 export { ChangeFeeds } from './watch/change-feed.ts';
+export type { Change, WatchOptions } from './watch/watch-calls.ts';

@@ -12,29 +12,22 @@ import {
   type CollectionCallOptions as Options,
   shown,
 } from './call-options.ts';
-import type {
-  BatchWrite,
-  Bound,
-  Change,
-  Condition,
-  Entry,
-  EntryRange,
-  ExpiryOptions,
-  IndexedCollection,
-  KeyRange,
-  WatchOptions,
-} from './collection-calls.ts';
+import type { IndexedCollection } from './collection-calls.ts';
 import type { CollectionDependencies } from './collection-dependencies.ts';
 import { failingWith, preparedNow, scanOptions } from './collection-view.ts';
+import type { BatchWrite, Condition } from './entries/batch-write.ts';
 import { applyBatch, checkCondition, storedWrites } from './entries/collection-batch.ts';
 import { registerCollection } from './entries/collection-home.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import { ConditionError } from './entries/condition-error.ts';
+import type { Entry } from './entries/entry.ts';
 import { type EntryWrite, readEntry, type WrittenEntry } from './entries/entry-calls.ts';
 import { checkStep, type EntryChange, incrementing, keepingExpiry, updating } from './entries/entry-change.ts';
 import { scanEntries, visitEntries } from './entries/entry-ranges.ts';
+import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { freshReader, withinTime } from './entries/timed-call.ts';
 import { formatVersion, looksLikeVersion, parseVersion } from './entries/version.ts';
+import type { ExpiryOptions } from './entries/write-expiry.ts';
 import { expiryOfWrite, expiryOptions, withExpiry } from './entries/write-expiry.ts';
 import type { Index, IndexCheck, IndexInfo, IndexOptions, IndexWorkOptions } from './indexes/index-calls.ts';
 import { checkIndex } from './indexes/index-check.ts';
@@ -42,6 +35,7 @@ import { createIndex, dropIndex, listIndexes } from './indexes/index-management.
 import { IndexView } from './indexes/index-view.ts';
 import { clearAnyEntries, writeAnyEntry } from './indexes/indexed-writes.ts';
 import { CollectionWatch } from './watch/collection-watch.ts';
+import type { Change, WatchOptions } from './watch/watch-calls.ts';
 
 /** A write with the value that it has stored; `undefined` for a deletion. */
 type ChangedEntry = WrittenEntry & { readonly value: Uint8Array | undefined };
@@ -263,19 +257,19 @@ export class RoutedCollection<Value, Key> implements IndexedCollection<Value, Ke
 
   /** Runs a change after this client's earlier changes of the key. */
   async #change(key: Uint8Array, change: EntryChange, options: Options | undefined): Promise<ChangedEntry> {
-    const ticket = this.#deps.turns.ticket();
-    // The default time counts from the turn on, so that any number of this client's updates get through.
+    const permit = this.#deps.retryQueue.permit();
+    // The default time counts from the end of the wait, so that any number of this client's updates get through.
     const { signal, timeoutMs } = options ?? {};
     const time = new CallTime(this.#deps, { signal, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
     try {
       await time
-        .waitFor("this client's earlier updates of the key", () => ticket.awaitTurn([key]))
+        .waitFor("this client's earlier updates of the key", () => permit.acquire([key]))
         .catch((error: TransactionError) => {
           throw error.code === 'cancelled' ? error : new TransactionError('lockTimeout', error.message);
         });
       return await this.#swap(key, change, timeoutMs === undefined ? new CallTime(this.#deps, options) : time);
     } finally {
-      ticket.leave();
+      permit.release();
     }
   }
 

@@ -129,7 +129,7 @@ export class LeasingWorker<Value> implements QueueWorker {
   async #round(mayTake: boolean): Promise<void> {
     const [runner, { clock, random }] = [this.#runner, this.#store.runtime];
     const { attempts, leaseMs } = this.#settings;
-    const turn = mayTake ? await this.#store.awaitTurn() : undefined;
+    const turn = mayTake ? await this.#store.acquire() : undefined;
     const startMs = clock.monotonicMs();
     const [kept, outcomes] = [runner.kept, new Map(runner.outcomes)];
     const wanted = mayTake ? { slots: runner.freeSlots, ahead: runner.wantedAhead } : { slots: 0, ahead: 0 };
@@ -159,7 +159,7 @@ export class LeasingWorker<Value> implements QueueWorker {
         return playRound(edit, { ...plan, leaseKey: this.#leaseKey, nextClaim });
       }, oneAttempt);
     } finally {
-      turn?.leave();
+      turn?.release();
       const isSlow = clock.monotonicMs() - startMs > leaseMs * slowRoundShare;
       this.#reach = isSlow ? Math.max(minReach, this.#reach >> 1) : Math.min(maxReach, this.#reach + minReach);
     }

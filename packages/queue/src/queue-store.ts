@@ -13,7 +13,7 @@ import {
   type WholeCollectionOptions,
 } from '@flotilla/collection';
 import type { Runtime } from '@flotilla/runtime';
-import type { RetryTicket } from '@flotilla/txn-client';
+import type { RetryPermit } from '@flotilla/txn-client';
 import type { QueueActivity } from './queue-activity.ts';
 import { type QueueCollections, QueueEdit } from './queue-edit.ts';
 import { prefixOf, queueCollectionPrefix } from './queue-records.ts';
@@ -24,7 +24,7 @@ export type QueueOptions = Omit<WholeCollectionOptions, 'keys'>;
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 
 /** What the queues of one client share. */
-export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'turns'> {
+export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime' | 'retryQueue'> {
   readonly activity: QueueActivity;
   readonly collection: WholeCollectionFactory;
   readonly transact: <Result>(
@@ -77,10 +77,10 @@ export class QueueStore<Value> implements QueueCollections {
   }
 
   /** Lets the workers of one client take their jobs in turns, so that they do not conflict. */
-  async awaitTurn(): Promise<RetryTicket> {
-    const ticket = this.#deps.turns.ticket();
-    await ticket.awaitTurn([this.shape.storedKey(prefixOf.due)]);
-    return ticket;
+  async acquire(): Promise<RetryPermit> {
+    const permit = this.#deps.retryQueue.permit();
+    await permit.acquire([this.shape.storedKey(prefixOf.due)]);
+    return permit;
   }
 
   onCounted(): void {

@@ -171,7 +171,7 @@ const checkOptionsOf = {
 };
 
 /** The longest that one retry keeps others of the client waiting. */
-const maxTurnMs = 1_000;
+const maxHoldMs = 1_000;
 
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, QueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
@@ -206,9 +206,9 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
     const indexes = new IndexKeeper(() => this.#deps);
-    const asideQueue = new RetryQueue(runtime.timers, maxTurnMs);
+    const asideQueue = new RetryQueue(runtime.timers, maxHoldMs);
     this.#codec = codec;
-    this.#retryQueue = new RetryQueue(runtime.timers, maxTurnMs);
+    this.#retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
     this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
     this.#routing = routing;
     this.#schedulerClient = schedulerClient;
@@ -243,7 +243,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
         clusterId: schedulerClient.clusterId,
         soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
       },
-      turns: this.#retryQueue,
+      retryQueue: this.#retryQueue,
       feeds: new ChangeFeeds(this.#deps, routing.channels),
       transact: (body, options) => this.#run(body, options),
       transactAside: (body, options) => this.#run(body, options, asideQueue),
@@ -253,7 +253,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     };
     this.#queues = {
       runtime,
-      turns: this.#retryQueue,
+      retryQueue: this.#retryQueue,
       activity: new QueueActivity(),
       collection: this.collection,
       transact: (body, options) => this.#run(body, options),
@@ -328,7 +328,7 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
           if (failure !== undefined) failure.attempts = attempt;
           const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
           if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(retryQueue.ticket(), this.#deps, time, isolation !== 'serializable');
+          retries ??= new Retries(retryQueue.permit(), this.#deps, time, isolation !== 'serializable');
           const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
           if (!isOver() && !reservation.claimRun()) await retries.after(tx);
           time.heldUpBy(() => failure);

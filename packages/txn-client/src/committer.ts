@@ -8,9 +8,9 @@ import {
   type CommitPlan,
   type LeftByConflict,
   LockLostError,
-  type PlacedMutation,
   type PrewriteMode,
   Prewriter,
+  type RoutableMutation,
   refusalOf,
   sizeOf,
 } from './prewriter.ts';
@@ -23,7 +23,7 @@ import { TransactionError, toTransactionError } from './transaction-error.ts';
 export type Validation = (commit: bigint, round: number, time: CallTime) => Promise<void>;
 
 /** The mutations of a transaction, in batches that each fit into a request. */
-type Groups = readonly (readonly PlacedMutation[])[];
+type Groups = readonly (readonly RoutableMutation[])[];
 
 const { TinyKv } = tinykvpb;
 
@@ -122,8 +122,8 @@ export class Committer {
   async #commitPrimary(groups: Groups, time: CallTime, mayBeCommitted: boolean): Promise<void> {
     const { requests, timestamps } = this.#deps;
     const { primary, start } = this.#plan;
-    const isPrimary = ({ mutation }: PlacedMutation) => compareKeys(mutation.key, primary) === 0;
-    const first = groups.find((group) => group.some(isPrimary)) as readonly PlacedMutation[];
+    const isPrimary = ({ mutation }: RoutableMutation) => compareKeys(mutation.key, primary) === 0;
+    const first = groups.find((group) => group.some(isPrimary)) as readonly RoutableMutation[];
     const ordered = [...first.filter(isPrimary), ...first.filter((one) => !isPrimary(one))];
     let hasLostAnswer = false;
     const onUnknownOutcome = (): void => {
@@ -154,9 +154,9 @@ export class Committer {
     }
   }
 
-  #commitRequest(commitVersion: bigint): GroupRequest<PlacedMutation, kvrpcpb.CommitRequest, kvrpcpb.CommitResponse> {
+  #commitRequest(commitVersion: bigint): GroupRequest<RoutableMutation, kvrpcpb.CommitRequest, kvrpcpb.CommitResponse> {
     const { start: startVersion } = this.#plan;
-    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => {
+    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context) => {
       const keys = items.map(({ mutation }) => mutation.key);
       return kvrpcpb.CommitRequest.create({ context, startVersion, keys, commitVersion });
     };

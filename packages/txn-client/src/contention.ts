@@ -77,7 +77,7 @@ export class Contention {
 
   /** A transaction first waits for its client's others on the same keys, so that those of one hot key do not take all places. */
   admit(keys: readonly Uint8Array[]): Admission {
-    const ticket = this.#turns.ticket();
+    const permit = this.#turns.permit();
     let state: 'waiting' | 'admitted' | 'left' = 'waiting';
     let enter = (): void => {};
     const granted = new Promise<void>((resolve) => {
@@ -87,7 +87,7 @@ export class Contention {
         resolve();
       };
     });
-    void ticket.awaitTurn(keys).then(() => {
+    void permit.acquire(keys).then(() => {
       if (state === 'waiting') this.#waiting.add(enter);
       this.#admitNext();
     });
@@ -95,7 +95,7 @@ export class Contention {
       if (state === 'admitted') this.#admittedKeys -= keys.length;
       state = 'left';
       this.#waiting.delete(enter);
-      ticket.leave();
+      permit.release();
       this.#admitNext();
     };
     const notePrewrite = (hasConflict: boolean): void => {

@@ -28,7 +28,7 @@ export { RegionRequests } from './region-requests.ts';
 export { Reservation } from './reservation.ts';
 export { isRestoring } from './restore-mark.ts';
 export { Retries } from './retries.ts';
-export { RetryQueue, type RetryTicket } from './retry-queue.ts';
+export { type RetryPermit, RetryQueue } from './retry-queue.ts';
 export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
 export { type BytePair, type ByteRange, SnapshotReader } from './snapshot-reader.ts';

@@ -3,7 +3,7 @@ import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { yieldTo } from './lock-wait.ts';
 import { refusalOf } from './prewriter.ts';
-import { type PlacedKey, placed, without } from './region-requests.ts';
+import { type PlacedKey, routable, without } from './region-requests.ts';
 
 /** A transaction that locks keys before it reads anything. */
 export interface EarlyLocker {
@@ -23,7 +23,7 @@ export async function lockAhead(
 ): Promise<void> {
   const { requests, timestamps } = deps;
   const [primaryLock] = keys as readonly [Uint8Array];
-  let open: readonly PlacedKey[] = keys.map((key) => placed({ key }));
+  let open: readonly PlacedKey[] = keys.map((key) => routable({ key }));
   while (open.length > 0) {
     const forUpdateTs = await time.timestamp(timestamps);
     const build = (some: readonly PlacedKey[], context: kvrpcpb.Context) => {

@@ -3,7 +3,7 @@ import { asBuffer, flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import type { TransactionFate } from '@flotilla/txn-format';
 import { laterOf, maxTimestamp, physicalOf } from '@flotilla/txn-format';
 import type { CallTime } from './call-time.ts';
-import { type PlacedKey, placed, type RegionRequests, without } from './region-requests.ts';
+import { type PlacedKey, type RegionRequests, routable, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
 import type { TimestampSource } from './timestamp-source.ts';
 
@@ -99,7 +99,7 @@ export class LockResolver {
       });
     };
     const request = { name: 'resolve lock', method: TinyKv.kvResolveLock, build };
-    const batches = await this.#requests.batchByRegion(locks.map(placed), ({ key }) => key.length, time);
+    const batches = await this.#requests.batchByRegion(locks.map(routable), ({ key }) => key.length, time);
     await eachBatch(batches, (batch) => this.#requests.sendAll(batch, request, time.options));
   }
 
@@ -152,7 +152,7 @@ export class LockResolver {
     const isExpired = currentTs === maxTimestamp || physicalOf(start) + status.lockTtl < physicalOf(currentTs);
     if (!isExpired) return { type: 'alive', mayPass: false };
     let commit = status.lockInfo?.minCommitTs ?? 0n;
-    let open: readonly PlacedKey[] = (status.lockInfo?.secondaries ?? []).map((key) => placed({ key }));
+    let open: readonly PlacedKey[] = (status.lockInfo?.secondaries ?? []).map((key) => routable({ key }));
     while (open.length > 0) {
       const { items, response } = await this.#requests.group(
         open,

@@ -6,18 +6,18 @@ import { BatchWaits } from './batch-waits.ts';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction } from './lock-resolver.ts';
-import { type GroupAnswer, type Placed, without } from './region-requests.ts';
+import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import type { Reservation } from './reservation.ts';
 import { eachBatch } from './side-by-side.ts';
 import { IndexMismatchError, TransactionError, toTransactionError } from './transaction-error.ts';
 
-/** A mutation with its place in the cluster. */
-export interface PlacedMutation extends Placed {
+/** A mutation with its key in the cluster. */
+export interface RoutableMutation extends Routable {
   readonly mutation: kvrpcpb.Mutation;
 }
 
 /** The bytes of a mutation in a request. */
-export function sizeOf({ clusterKey, mutation }: PlacedMutation): number {
+export function sizeOf({ clusterKey, mutation }: RoutableMutation): number {
   return clusterKey.length + mutation.value.length;
 }
 
@@ -25,7 +25,7 @@ export function sizeOf({ clusterKey, mutation }: PlacedMutation): number {
 export interface CommitPlan {
   readonly start: bigint;
   readonly primary: Uint8Array;
-  readonly mutations: readonly PlacedMutation[];
+  readonly mutations: readonly RoutableMutation[];
   /** Whether the transaction began and commits within one call, without waiting: then it may commit as of its start. */
   readonly commitsAtStart: boolean;
   /** Whether the transaction is run again after a conflict. */
@@ -89,9 +89,9 @@ export class Prewriter {
   }
 
   /** @throws {TransactionError} with code `conflict`, `deadlock`, `lockTimeout` or `snapshotExpired`; or what a request failed of. */
-  run(groups: readonly (readonly PlacedMutation[])[]): Promise<void> {
-    if (groups.length === 1) return this.#prewrite(groups[0] as readonly PlacedMutation[]);
-    const prewriteBatch = async (group: readonly PlacedMutation[]): Promise<void> => {
+  run(groups: readonly (readonly RoutableMutation[])[]): Promise<void> {
+    if (groups.length === 1) return this.#prewrite(groups[0] as readonly RoutableMutation[]);
+    const prewriteBatch = async (group: readonly RoutableMutation[]): Promise<void> => {
       await this.#prewrite(group);
       this.time = this.time.renewed();
     };
@@ -105,18 +105,18 @@ export class Prewriter {
     return { committedAt: isCommitted ? this.#latest : undefined, hasLocks: true };
   }
 
-  async #prewrite(group: readonly PlacedMutation[]): Promise<void> {
+  async #prewrite(group: readonly RoutableMutation[]): Promise<void> {
     const { time } = this;
     const { requests } = this.#deps;
     const { kvPrewrite: method } = tinykvpb.TinyKv;
-    const build = (items: readonly PlacedMutation[], context: kvrpcpb.Context) => this.#request(items, context, time);
+    const build = (items: readonly RoutableMutation[], context: kvrpcpb.Context) => this.#request(items, context, time);
     const onUnknownOutcome = (): void => {
       this.hasLostAnswer = true;
     };
     const request = { name: 'prewrite', method, build, onUnknownOutcome };
     let open = group;
     while (open.length > 0) {
-      let answer: GroupAnswer<PlacedMutation, kvrpcpb.WholePrewriteResponse>;
+      let answer: GroupAnswer<RoutableMutation, kvrpcpb.WholePrewriteResponse>;
       try {
         answer = await requests.group(open, request, time.options);
       } catch (error) {
@@ -138,7 +138,7 @@ export class Prewriter {
     }
   }
 
-  #request(items: readonly PlacedMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
+  #request(items: readonly RoutableMutation[], context: kvrpcpb.Context, time: CallTime): kvrpcpb.PrewriteRequest {
     const { commitsAtStart, mutations, primary, start, ttlMs } = this.#plan;
     const { isAsync, mayCommitAtOnce, minCommitTs } = this.#mode;
     const sent: kvrpcpb.Mutation[] = [];

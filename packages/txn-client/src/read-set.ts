@@ -5,7 +5,7 @@ import { clusterKeyOf, transactionKeyEnd, transactionKeyStart, userKeyOf } from 
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { refusalOf } from './prewriter.ts';
-import { type PlacedKey, placed, without } from './region-requests.ts';
+import { type PlacedKey, routable, without } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
 import { type ByteRange, SnapshotReader } from './snapshot-reader.ts';
 import { TransactionError } from './transaction-error.ts';
@@ -69,7 +69,7 @@ export class ReadSet {
       await reader.settle([error], step);
       return false;
     };
-    const keys = [...this.#keys.values()].map(placed);
+    const keys = [...this.#keys.values()].map(routable);
     const groups = await deps.requests.batchByRegion(keys, ({ key }) => key.length, time);
     const base = { startVersion: start, version: commit };
     const checkKeys = async (group: readonly PlacedKey[]): Promise<void> => {

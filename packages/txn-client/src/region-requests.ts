@@ -23,17 +23,17 @@ export interface GroupAnswer<Item, Response> {
 }
 
 /** Something with a key of the cluster. */
-export interface Placed {
+export interface Routable {
   readonly clusterKey: Uint8Array;
 }
 
 /** A user's key with its key of the cluster. */
-export interface PlacedKey extends Placed {
+export interface PlacedKey extends Routable {
   readonly key: Uint8Array;
 }
 
-/** Gives a user's key its place in the cluster. */
-export function placed({ key }: { readonly key: Uint8Array }): PlacedKey {
+/** Pairs a user's key with its key in the cluster, by which requests are routed. */
+export function routable({ key }: { readonly key: Uint8Array }): PlacedKey {
   return { key, clusterKey: clusterKeyOf(key) };
 }
 
@@ -80,7 +80,7 @@ export class RegionRequests {
    * Asks the region of the first item, for as many of the items as it holds. Which they are is looked at again for each attempt:
    * after a split fewer go along.
    */
-  group<Item extends Placed, Request, Response extends RegionResponse>(
+  group<Item extends Routable, Request, Response extends RegionResponse>(
     items: readonly Item[],
     { build, method, name, onUnknownOutcome }: GroupRequest<Item, Request, Response>,
     options: CallOptions,
@@ -101,7 +101,7 @@ export class RegionRequests {
   }
 
   /** Sends a request for all items of a batch, to several regions in a row if the batch's region has split. Answers are not looked at. */
-  async sendAll<Item extends Placed, Request, Response extends RegionResponse>(
+  async sendAll<Item extends Routable, Request, Response extends RegionResponse>(
     batch: readonly Item[],
     request: GroupRequest<Item, Request, Response>,
     options: CallOptions,
@@ -110,7 +110,7 @@ export class RegionRequests {
   }
 
   /** The context of a request to the leader of an item's region, if the client knows that leader. */
-  leaderOf({ clusterKey }: Placed): kvrpcpb.Context | undefined {
+  leaderOf({ clusterKey }: Routable): kvrpcpb.Context | undefined {
     const known = this.#directory.cache.find(clusterKey);
     if (known?.leader === undefined) return undefined;
     return kvrpcpb.Context.create({
@@ -126,7 +126,7 @@ export class RegionRequests {
   }
 
   /** Groups items by the regions that hold them, so that each batch fits into a request. Waits only for regions that are not cached. */
-  batchByRegion<Item extends Placed>(
+  batchByRegion<Item extends Routable>(
     items: readonly Item[],
     sizeOf: (item: Item) => number,
     time?: CallTime,
@@ -139,7 +139,7 @@ export class RegionRequests {
   }
 
   /** Returns the position of the first item whose region is not cached. */
-  #batchKnown<Item extends Placed>(items: readonly Item[], from: number, batching: Batching<Item>): number {
+  #batchKnown<Item extends Routable>(items: readonly Item[], from: number, batching: Batching<Item>): number {
     let known: CachedRegion | undefined;
     for (let at = from; at < items.length; at += 1) {
       const item = items[at] as Item;
@@ -152,7 +152,7 @@ export class RegionRequests {
     return items.length;
   }
 
-  async #batchAll<Item extends Placed>(items: readonly Item[], batching: Batching<Item>): Promise<Item[][]> {
+  async #batchAll<Item extends Routable>(items: readonly Item[], batching: Batching<Item>): Promise<Item[][]> {
     for (
       let at = this.#batchKnown(items, 0, batching);
       at < items.length;

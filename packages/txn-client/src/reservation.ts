@@ -3,10 +3,10 @@ import { compareKeys } from '@flotilla/region';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import type { Admission, Contention } from './contention.ts';
-import { type GroupAnswer, type Placed, without } from './region-requests.ts';
+import { type GroupAnswer, type Routable, without } from './region-requests.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
 
-interface WrittenKey extends Placed {
+interface WrittenKey extends Routable {
   readonly mutation: { readonly key: Uint8Array };
 }
 
@@ -144,8 +144,8 @@ export class Reservation {
 
   #inOrderOfStores(groups: Groups): Groups {
     const storeOf = ([first]: Group) => this.#deps.requests.leaderOf(first as WrittenKey)?.peer?.storeId ?? 0;
-    const placed = groups.map((group) => ({ group, storeId: storeOf(group) }));
-    return placed.sort((one, other) => one.storeId - other.storeId).map(({ group }) => group);
+    const routable = groups.map((group) => ({ group, storeId: storeOf(group) }));
+    return routable.sort((one, other) => one.storeId - other.storeId).map(({ group }) => group);
   }
 
   /** Asks the leader of the first group, also for the other groups that its store leads. */

@@ -1,7 +1,7 @@
 import { retryPauseMs } from '@flotilla/runtime';
 import type { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import type { RetryTicket } from './retry-queue.ts';
+import type { RetryPermit } from './retry-queue.ts';
 
 /** A run of a closure that has met a conflict or a deadlock. */
 export interface LostRun {
@@ -10,20 +10,20 @@ export interface LostRun {
   readonly ownKeys: readonly Uint8Array[];
 }
 
-/** A run that wrote more keys than this takes no turn and locks none ahead. */
+/** A run that wrote more keys than this waits for none of them and locks none ahead. */
 const maxContendedKeys = 64;
 
-/** The steps between the runs of one closure: back off, wait for a turn, and in the end lock the keys first. */
+/** The steps between the runs of one closure: back off, wait in the retry queue, and in the end lock the keys first. */
 export class Retries {
   /** The keys that the next run locks before it reads. */
   keysAhead: readonly Uint8Array[] = [];
-  readonly #ticket: RetryTicket;
+  readonly #permit: RetryPermit;
   readonly #deps: ClientDependencies;
   readonly #time: CallTime;
   readonly #mayLockAhead: boolean;
 
-  constructor(ticket: RetryTicket, deps: ClientDependencies, time: CallTime, mayLockAhead: boolean) {
-    this.#ticket = ticket;
+  constructor(permit: RetryPermit, deps: ClientDependencies, time: CallTime, mayLockAhead: boolean) {
+    this.#permit = permit;
     this.#deps = deps;
     this.#time = time;
     this.#mayLockAhead = mayLockAhead;
@@ -39,13 +39,12 @@ export class Retries {
     if (this.#mayLockAhead && attempt >= this.#deps.config.lockAheadAfter) this.keysAhead = keys;
     if (attempt > 1) await this.#backOff(attempt - 1);
     // Without reads, the second run is too short to be likely to meet another writer.
-    if (attempt > 1 || hasRead)
-      await this.#time.waitFor('its turn', () => this.#ticket.awaitTurn(keys)).catch(() => {});
+    if (attempt > 1 || hasRead) await this.#time.waitFor('its turn', () => this.#permit.acquire(keys)).catch(() => {});
     this.#time.throwIfCancelled();
   }
 
   end(): void {
-    this.#ticket.leave();
+    this.#permit.release();
   }
 
   /** Waits longer each time and with jitter, so that transactions of different clients do not collide again. */

@@ -11,7 +11,7 @@ import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts'
 import { HeartBeat } from './heart-beat.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
-import { type PlacedMutation, refusalOf } from './prewriter.ts';
+import { type RoutableMutation, refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 import type { Reservation } from './reservation.ts';
@@ -277,7 +277,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const mayHaveLocks = isSecondTry || this.#locked.size > 0;
     this.#isFixed = true;
     const mutations = this.#mutations();
-    const primary = this.#primary ?? (mutations[0] as PlacedMutation).mutation.key;
+    const primary = this.#primary ?? (mutations[0] as RoutableMutation).mutation.key;
     this.#primary = primary;
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
@@ -586,12 +586,12 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   /** In the order of their keys, so that the smallest is the primary where none is locked. */
-  #mutations(): PlacedMutation[] {
+  #mutations(): RoutableMutation[] {
     const writes = this.#writes.byKey;
     const names = [...writes.keys()];
     for (const name of this.#locked.keys()) if (!writes.has(name)) names.push(name);
     assert(names.length > 0, 'a commit has something to write');
-    const mutations: PlacedMutation[] = [];
+    const mutations: RoutableMutation[] = [];
     for (const name of names.sort()) {
       const write = writes.get(name);
       const key = write?.key ?? (this.#locked.get(name) as Uint8Array);

@@ -2,7 +2,7 @@ import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
-import { type PlacedKey, placed } from './region-requests.ts';
+import { type PlacedKey, routable } from './region-requests.ts';
 import { eachBatch } from './side-by-side.ts';
 
 /** A transaction that is being rolled back. */
@@ -32,7 +32,7 @@ export async function undo(
     const fate = await resolver.finish(start, primary, new CallTime(deps, options));
     if (fate.type !== 'rolledBack') return;
   }
-  const items: readonly PlacedKey[] = keys.map((key) => placed({ key }));
+  const items: readonly PlacedKey[] = keys.map((key) => routable({ key }));
   const groups = await requests.batchByRegion(items, ({ key }) => key.length);
   const keysOf = (some: readonly PlacedKey[]) => some.map(({ key }) => key);
   const rollBack = {

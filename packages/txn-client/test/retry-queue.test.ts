@@ -2,22 +2,22 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { RetryQueue } from '../src/retry-queue.ts';
 
-/** Retries are named by their keys, which are single letters. A turn lasts 100 ms at most. */
+/** Retries are named by their keys, which are single letters. A retry holds its keys for 100 ms at most. */
 function queueUp(...names: string[]) {
   const world = new SimulatedWorld(1);
   const queue = new RetryQueue(world.createRuntime('client').timers, 100);
-  const tickets = Object.fromEntries(names.map((name) => [name, queue.ticket()]));
+  const permits = Object.fromEntries(names.map((name) => [name, queue.permit()]));
   const ran: string[] = [];
   const enter = (name: string) => {
     const keys = [...name].map((key) => Buffer.from(key));
-    void tickets[name]!.awaitTurn(keys).then(() => ran.push(name));
+    void permits[name]!.acquire(keys).then(() => ran.push(name));
   };
   const ranWithin = async (ms: number) => {
     await world.advance(ms);
     return ran.splice(0);
   };
   names.forEach(enter);
-  return { enter, leave: (name: string) => tickets[name]!.leave(), ranWithin };
+  return { enter, leave: (name: string) => permits[name]!.release(), ranWithin };
 }
 
 test('a retry runs once all its keys are free, and holds nobody up while it waits', async () => {
@@ -46,7 +46,7 @@ test('the oldest retry is not overtaken while one of its keys is free', async ()
   expect(await ranWithin(1)).toEqual(['ac']);
 });
 
-test('a turn that lasts too long passes to the next retry alone, and its late end frees nothing', async () => {
+test('keys that are held too long pass to the next retry alone, and their late release frees nothing', async () => {
   const { leave, ranWithin } = queueUp('a', 'ab', 'ac');
   expect(await ranWithin(150)).toEqual(['a', 'ab']);
   leave('a');

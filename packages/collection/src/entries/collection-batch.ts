@@ -1,7 +1,7 @@
 import type { BytePair, EntryAccess } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from '../call-options.ts';
-import type { BatchWrite } from '../collection-calls.ts';
+import type { BatchWrite } from './batch-write.ts';
 import type { CollectionShape } from './collection-shape.ts';
 import { ConditionError } from './condition-error.ts';
 import { keepingExpiry } from './entry-change.ts';

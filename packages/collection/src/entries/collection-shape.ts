@@ -4,7 +4,6 @@ import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { contentOf, expiryOf, numberIn } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from '../call-options.ts';
-import type { Bound, Entry, KeyRange } from '../collection-calls.ts';
 import { decodeTuple, encodeTuple } from '../values/tuple-key.ts';
 import {
   bytesOfText,
@@ -16,6 +15,8 @@ import {
 } from '../values/value-codec.ts';
 import { revisedOutput } from '../values/value-revision.ts';
 import { isSchema, outputOf, type ValueSchema } from '../values/value-schema.ts';
+import type { Entry } from './entry.ts';
+import type { Bound, KeyRange } from './key-range.ts';
 import { formatVersion } from './version.ts';
 import { type WriteExpiry, withExpiry } from './write-expiry.ts';
 

@@ -1,5 +1,5 @@
 import { TransactionError } from '@flotilla/txn-client';
-import type { Entry } from '../collection-calls.ts';
+import type { Entry } from './entry.ts';
 
 /** A write whose `ifVersion` did not hold. Its code is `conflict`, and nothing was written. */
 export class ConditionError<Value = unknown, Key = unknown> extends TransactionError {

@@ -1,9 +1,9 @@
 import { compareKeys, prefixEnd } from '@flotilla/region';
 import { expiryOf } from '@flotilla/txn-format';
 import { checkOptions } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import type { IndexCheck, IndexWorkOptions } from './index-calls.ts';
+import type { IndexDependencies } from './index-dependencies.ts';
 import { checkIndexName, reporterOf, workOptions } from './index-management.ts';
 import { indexedEntry } from './index-row.ts';
 import { entriesOfRows, pagesOf, readyIndex } from './index-view.ts';
@@ -13,7 +13,7 @@ const maxNamedFaults = 100;
 
 /** Compares an index with its collection in one snapshot: looks up the row of each entry, and then the entry of each row. */
 export async function checkIndex<Key>(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   shape: CollectionShape<unknown, Key>,
   name: string,
   options: IndexWorkOptions = {},

@@ -3,13 +3,13 @@
 import { TransactionError } from '@flotilla/txn-client';
 import type { IndexCatalog, IndexJob, StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { withinTime } from '../entries/timed-call.ts';
 import { bytesOfText } from '../values/value-codec.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
+import type { IndexDependencies } from './index-dependencies.ts';
 import { IndexRows } from './index-row.ts';
 import { type IndexState, IndexWork, without } from './index-work.ts';
 
@@ -26,7 +26,7 @@ const maxIndexes = 64;
 
 /** See `IndexCalls.createIndex`. */
 export async function createIndex(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   shape: Shape,
   name: string,
   options: IndexOptions,
@@ -60,7 +60,7 @@ export async function createIndex(
 
 /** See `IndexCalls.dropIndex`. */
 export async function dropIndex(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   shape: Shape,
   name: string,
   options: CollectionCallOptions = {},
@@ -80,7 +80,7 @@ export async function dropIndex(
 
 /** See `IndexCalls.indexes`. */
 export async function listIndexes(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   shape: Shape,
   options: CollectionCallOptions = {},
 ): Promise<IndexInfo[]> {
@@ -91,7 +91,7 @@ export async function listIndexes(
 
 /** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
 export async function reporterOf(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   shape: Shape,
   { onProgress, signal, timeoutMs }: IndexWorkOptions,
 ): Promise<(done: number | 'all') => void> {

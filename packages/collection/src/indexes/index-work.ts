@@ -19,10 +19,10 @@ import {
   type StoredIndex,
 } from '@flotilla/txn-format';
 import type { CollectionCallOptions } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import { keyBehind, visitEntries } from '../entries/entry-ranges.ts';
 import { withinTime } from '../entries/timed-call.ts';
 import { DuplicateError } from './duplicate-error.ts';
+import type { IndexDependencies } from './index-dependencies.ts';
 import { IndexRows, indexedEntry, type Row, rowsPrefixOf } from './index-row.ts';
 import { rowWrites } from './row-writes.ts';
 
@@ -66,14 +66,14 @@ export function without(catalog: IndexCatalog, { id }: StoredIndex, generation: 
 
 /** One client's part in the work on the indexes of one collection. */
 export class IndexWork {
-  readonly #deps: CollectionDependencies;
+  readonly #deps: IndexDependencies;
   readonly #collection: string;
   readonly #options: CollectionCallOptions;
   readonly #pollMs: number;
   readonly #runner: number;
 
   /** `options` limit each step. `pollMs` is the pause between looks at a job that another client runs. */
-  constructor(deps: CollectionDependencies, collection: string, options: CollectionCallOptions, pollMs = 100) {
+  constructor(deps: IndexDependencies, collection: string, options: CollectionCallOptions, pollMs = 100) {
     this.#deps = deps;
     this.#collection = collection;
     this.#options = options;

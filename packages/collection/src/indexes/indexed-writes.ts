@@ -5,17 +5,17 @@ import type { BytePair, CallTime } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
 import { ruleOf, stamped } from '@flotilla/txn-format';
 import { type CollectionCallOptions, invalid } from '../call-options.ts';
-import type { CollectionDependencies } from '../collection-dependencies.ts';
 import type { StoredRange } from '../entries/collection-shape.ts';
 import { type EntryWrite, type WrittenEntry, writeEntry } from '../entries/entry-calls.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { mismatchIn } from '../entries/index-mismatch.ts';
 import { withinTime } from '../entries/timed-call.ts';
+import type { IndexDependencies } from './index-dependencies.ts';
 
 const clearedPerTransaction = 256;
 
 /** As `writeEntry`, for a collection with or without indexes. */
-export function writeAnyEntry(deps: CollectionDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
+export function writeAnyEntry(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   if (deps.indexes.covers(write.key)) return writeInTransaction(deps, write, time);
   return writeEntry(deps, write, time).catch(async (error: unknown) => {
     if (!(await deps.indexes.learnFrom(error, time))) throw error;
@@ -25,7 +25,7 @@ export function writeAnyEntry(deps: CollectionDependencies, write: EntryWrite, t
 
 /** Deletes the entries of a range of a collection with or without indexes, and resolves with their number. */
 export async function clearAnyEntries(
-  deps: CollectionDependencies,
+  deps: IndexDependencies,
   range: StoredRange,
   options: CollectionCallOptions,
 ): Promise<number> {
@@ -57,11 +57,7 @@ export async function clearAnyEntries(
 }
 
 /** Applies the rule that a leader has for the write. */
-async function writeInTransaction(
-  deps: CollectionDependencies,
-  write: EntryWrite,
-  time: CallTime,
-): Promise<WrittenEntry> {
+async function writeInTransaction(deps: IndexDependencies, write: EntryWrite, time: CallTime): Promise<WrittenEntry> {
   const request = kvrpcpb.WriteEntryRequest.create(write);
   const { hasCondition, key, op, value } = request;
   const isBlind = op === kvrpcpb.EntryOp.PutEntry && !hasCondition;

@@ -27,7 +27,7 @@ export interface ChangeBatch {
 }
 
 /** Keys of the cluster that lie in one region, as far as the client knows. */
-export interface Tile {
+export interface Span {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
 }
@@ -71,19 +71,19 @@ export class ChangeRound {
 
   /** @throws {TransactionError} with code `snapshotExpired` if the history is gone; or what a request failed of. */
   async run(): Promise<ChangeBatch> {
-    await runBounded(await tilesOf(this.#deps, this.#range, this.#signal), regionsAtOnce, (tile) => this.#read(tile));
+    await runBounded(await spansOf(this.#deps, this.#range, this.#signal), regionsAtOnce, (span) => this.#read(span));
     this.#keepUpTo(this.#upTo);
-    // A region that has merged meanwhile may have answered for two tiles.
+    // A region that has merged meanwhile may have answered for two spans.
     return batchOf(this.#changes, this.#after, this.#upTo, this.#upTo === this.#reader.version);
   }
 
-  async #read(tile: Tile): Promise<void> {
+  async #read(span: Span): Promise<void> {
     const { requests } = this.#deps;
     let firstAfter = 0n;
     let isResumed = false;
     let time = new CallTime(this.#deps, { signal: this.#signal });
-    for (let from: Uint8Array | undefined = tile.from; from !== undefined && compareKeys(from, tile.to) < 0; ) {
-      const { endKey, startKey } = boundsOf({ from, to: tile.to }, this.#range);
+    for (let from: Uint8Array | undefined = span.from; from !== undefined && compareKeys(from, span.to) < 0; ) {
+      const { endKey, startKey } = boundsOf({ from, to: span.to }, this.#range);
       const build = (context: kvrpcpb.Context) => {
         const { passLocks } = this.#reader;
         return kvrpcpb.ReadChangesRequest.create({
@@ -150,21 +150,21 @@ export function batchOf(found: kvrpcpb.EntryChange[], after: bigint, upTo: bigin
 }
 
 /** Cuts a range at the bounds of its regions. */
-async function tilesOf({ requests }: ClientDependencies, range: StoredRange, signal: AbortSignal): Promise<Tile[]> {
+async function spansOf({ requests }: ClientDependencies, range: StoredRange, signal: AbortSignal): Promise<Span[]> {
   const end = clusterKeyOf(range.end);
-  const tiles: Tile[] = [];
+  const spans: Span[] = [];
   for (let from = clusterKeyOf(range.start); compareKeys(from, end) < 0; ) {
     const region = await requests.regionOf(from, signal);
     const behind = region && keyBehind(region);
     const to = behind !== undefined && compareKeys(behind, end) < 0 ? behind : end;
-    tiles.push({ from, to });
+    spans.push({ from, to });
     from = to;
   }
-  return tiles;
+  return spans;
 }
 
-/** A tile as transactional keys. A region's bound need not stand for one; the store reads no further than its region. */
-export function boundsOf({ from, to }: Tile, range: StoredRange): kvrpcpb.ReadRange {
+/** A span as transactional keys. A region's bound need not stand for one; the store reads no further than its region. */
+export function boundsOf({ from, to }: Span, range: StoredRange): kvrpcpb.ReadRange {
   return { startKey: userKeyOf(from) ?? range.start, endKey: userKeyOf(to) ?? range.end };
 }
 

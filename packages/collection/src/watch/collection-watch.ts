@@ -5,12 +5,12 @@ import type { ClientDependencies } from '@flotilla/txn-client';
 import { type BytePair, CallTime, SnapshotReader, TransactionError, toTransactionError } from '@flotilla/txn-client';
 import { contentOf, maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
-import type { Change, WatchOptions } from '../collection-calls.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import { formatVersion, parseVersion, type Timestamps, versionBehind } from '../entries/version.ts';
 import type { ChangeFeed, ChangeFeeds } from './change-feed.ts';
 import type { FetchedChange } from './change-round.ts';
 import { FlattenedPages } from './flattened-pages.ts';
+import type { Change, WatchOptions } from './watch-calls.ts';
 
 const { EntryChangeKind: Kind } = kvrpcpb;
 /** A reader that waits for nothing else would keep the event loop from turning for a whole batch. */

@@ -10,7 +10,7 @@ import { batchOf, boundsOf, type ChangeBatch, sizeOf } from './change-round.ts';
 import type { FeedStreams, Subscriber, Subscription } from './feed-stream.ts';
 
 /** The keys of the range that lie in one region, as far as the client knows. */
-interface FollowedTile {
+interface FollowedSpan {
   readonly from: Uint8Array;
   to: Uint8Array;
   /** Earlier subscriptions have brought all changes up to here, and this watermark. */
@@ -19,7 +19,7 @@ interface FollowedTile {
   subscription: Subscription | undefined;
   /** Whether a request for a subscription is under way. */
   isAsking: boolean;
-  /** Whether the tile's store has no feeds, or no room in them. Such a store only tells that there is something to read. */
+  /** Whether the span's store has no feeds, or no room in them. Such a store only tells that there is something to read. */
   isPolled: boolean;
 }
 
@@ -55,7 +55,7 @@ export class PushedRange implements Subscriber {
   readonly #streams: FeedStreams;
   readonly #keep: (batch: ChangeBatch) => void;
   /** Empty while the range is not followed. */
-  #tiles: FollowedTile[] = [];
+  #spans: FollowedSpan[] = [];
   /** The next batch begins after this timestamp. */
   #floor = 0n;
   #pending: kvrpcpb.EntryChange[] = [];
@@ -86,13 +86,13 @@ export class PushedRange implements Subscriber {
     if (position < this.#floor) return 'read';
     const upTo = this.#upTo;
     const hasChanges = this.#pending.some(({ commitTs }) => commitTs <= upTo);
-    if (!hasChanges && this.#pending.length > 0 && this.#tiles.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
+    if (!hasChanges && this.#pending.length > 0 && this.#spans.some(({ isPolled }) => isPolled)) this.#isReadDue = true;
     // A read begins where the watermarks have got to, since the history of a quiet range's last change may be gone.
     const isCutDue = hasChanges || this.#isReadDue || (this.#hasFailed && this.#isOpen);
     if (upTo > this.#floor && isCutDue) return Promise.resolve(this.#cut());
     if (this.#isReadDue) return 'read';
     const latest = this.#pending.reduce((most, { commitTs }) => laterOf(most, commitTs), 0n);
-    for (const tile of this.#tiles) if (this.#upToOf(tile) < latest) tile.subscription?.awaitWatermark();
+    for (const span of this.#spans) if (this.#upToOf(span) < latest) span.subscription?.awaitWatermark();
     if (this.#isHeld) this.#limitHold(latest > 0n ? heldChangesMs : heldMs);
     return this.#wait(watcher);
   }
@@ -113,8 +113,8 @@ export class PushedRange implements Subscriber {
 
   /** Ends the subscriptions. The next step begins anew. */
   close(): void {
-    for (const { subscription } of this.#tiles) subscription?.close();
-    this.#tiles = [];
+    for (const { subscription } of this.#spans) subscription?.close();
+    this.#spans = [];
     this.#pending = [];
     this.#bytes = 0;
     this.#isReadDue = false;
@@ -161,28 +161,28 @@ export class PushedRange implements Subscriber {
 
   /** All changes after the floor and up to this timestamp are pending. */
   get #upTo(): bigint {
-    const all = this.#tiles.map((tile) => this.#upToOf(tile));
+    const all = this.#spans.map((span) => this.#upToOf(span));
     return all.reduce(earlierOf, all[0] ?? this.#floor);
   }
 
   get #isOpen(): boolean {
-    return this.#tiles.every(({ isPolled, subscription }) => isPolled || subscription?.isRunning === true);
+    return this.#spans.every(({ isPolled, subscription }) => isPolled || subscription?.isRunning === true);
   }
 
   get #isHeld(): boolean {
-    return this.#tiles.some(({ subscription }) => subscription?.isHeld === true);
+    return this.#spans.some(({ subscription }) => subscription?.isHeld === true);
   }
 
-  #upToOf({ subscription, upTo }: FollowedTile): bigint {
+  #upToOf({ subscription, upTo }: FollowedSpan): bigint {
     return laterOf(laterOf(this.#floor, upTo), subscription?.upTo ?? 0n);
   }
 
   #follow(position: bigint): void {
     this.#askedAtMs = this.#nowMs;
-    if (this.#tiles.length > 0) return;
+    if (this.#spans.length > 0) return;
     this.#floor = position;
     this.#readAtMs = this.#askedAtMs;
-    this.#tiles = [tileOf(clusterKeyOf(this.#range.start), clusterKeyOf(this.#range.end), position, undefined)];
+    this.#spans = [spanOf(clusterKeyOf(this.#range.start), clusterKeyOf(this.#range.end), position, undefined)];
   }
 
   #cut(): void {
@@ -216,18 +216,18 @@ export class PushedRange implements Subscriber {
 
   /** Asks for the subscriptions that are missing, and waits for news. Rejects with the failure of such a request. */
   #wait(watcher: AbortSignal): Promise<void> {
-    for (const tile of this.#tiles) {
-      if (tile.isAsking || tile.subscription?.isEnded === false) continue;
-      tile.isAsking = true;
-      void this.#ask(tile)
+    for (const span of this.#spans) {
+      if (span.isAsking || span.subscription?.isEnded === false) continue;
+      span.isAsking = true;
+      void this.#ask(span)
         .catch((error: unknown) => {
-          this.#leave(tile);
-          if (!this.#tiles.includes(tile)) return;
+          this.#leave(span);
+          if (!this.#spans.includes(span)) return;
           this.#hasFailed = true;
           for (const { reject } of this.#waiting.values()) reject(error);
         })
         .then(() => {
-          tile.isAsking = false;
+          span.isAsking = false;
           this.wake();
         });
     }
@@ -236,38 +236,38 @@ export class PushedRange implements Subscriber {
     return waiter.woken;
   }
 
-  async #ask(tile: FollowedTile): Promise<void> {
+  async #ask(span: FollowedSpan): Promise<void> {
     const { historyStart, maxWaitMs, requests, runtime, timestamps } = this.#deps;
     const time = new CallTime(this.#deps);
     const unique = await this.#streams.uniqueTimestamp(() => time.timestamp(timestamps));
     const build = (context: kvrpcpb.Context, region: metapb.Region) => {
-      // Ends the retries of a tile that is no longer followed.
-      if (!this.#tiles.includes(tile)) throw new TransactionError('cancelled', 'the watch has ended');
-      this.#leave(tile);
-      this.#fit(tile, region);
-      tile.subscription = this.#streams.add(context.peer?.storeId ?? 0, this, unique);
-      const { id, stream } = tile.subscription;
-      const { logIndex = 0, regionId = 0 } = tile.watermark ?? {};
+      // Ends the retries of a span that is no longer followed.
+      if (!this.#spans.includes(span)) throw new TransactionError('cancelled', 'the watch has ended');
+      this.#leave(span);
+      this.#fit(span, region);
+      span.subscription = this.#streams.add(context.peer?.storeId ?? 0, this, unique);
+      const { id, stream } = span.subscription;
+      const { logIndex = 0, regionId = 0 } = span.watermark ?? {};
       return kvrpcpb.AwaitChangeRequest.create({
-        ...{ context, ...boundsOf(tile, this.#range), after: this.#upToOf(tile) },
-        ...{ waitMs: tile.isPolled ? maxWaitMs : 0, subscription: { feed: stream.name, id, regionId, logIndex } },
+        ...{ context, ...boundsOf(span, this.#range), after: this.#upToOf(span) },
+        ...{ waitMs: span.isPolled ? maxWaitMs : 0, subscription: { feed: stream.name, id, regionId, logIndex } },
       });
     };
     this.miss(await time.waitFor("the scheduler's safe point", historyStart));
     const { kvAwaitChange } = flotillapb.Transactions;
-    const send = () => requests.byClusterKey('watch', tile.from, kvAwaitChange, build, time.options);
+    const send = () => requests.byClusterKey('watch', span.from, kvAwaitChange, build, time.options);
     // A poll waits in the store, and would keep its turn all that time.
-    const { response } = await (tile.isPolled ? send() : this.#inTurn(tile, time, send));
-    if (tile.subscription === undefined) return;
-    tile.isPolled = response.isSubscribed !== true;
-    if (!tile.isPolled) return this.#awaitNotice(tile.subscription);
-    this.#leave(tile);
+    const { response } = await (span.isPolled ? send() : this.#inTurn(span, time, send));
+    if (span.subscription === undefined) return;
+    span.isPolled = response.isSubscribed !== true;
+    if (!span.isPolled) return this.#awaitNotice(span.subscription);
+    this.#leave(span);
     if (response.latest <= this.#floor && !this.#hasFailed && this.#nowMs - this.#readAtMs < idleReadMs) return;
     await runtime.timers.sleep(pollGapMs);
-    this.#isReadDue ||= this.#tiles.includes(tile);
+    this.#isReadDue ||= this.#spans.includes(span);
   }
 
-  async #inTurn<Answer>({ from }: FollowedTile, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
+  async #inTurn<Answer>({ from }: FollowedSpan, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
     const [{ requests }, { turns }] = [this.#deps, this.#streams];
     // The request itself reports why a region cannot be found.
     const lookUp = () => time.waitFor('its region', () => requests.regionOf(from)).catch(() => undefined);
@@ -281,39 +281,39 @@ export class PushedRange implements Subscriber {
     throw new TransactionError('unavailable', 'watch: the stream of changes was lost');
   }
 
-  /** Ends a tile's subscription, and keeps how far it has got. */
-  #leave(tile: FollowedTile): void {
-    tile.upTo = this.#upToOf(tile);
-    tile.watermark = tile.subscription?.watermarkUpTo(tile.upTo) ?? tile.watermark;
-    tile.subscription?.close();
-    tile.subscription = undefined;
+  /** Ends a span's subscription, and keeps how far it has got. */
+  #leave(span: FollowedSpan): void {
+    span.upTo = this.#upToOf(span);
+    span.watermark = span.subscription?.watermarkUpTo(span.upTo) ?? span.watermark;
+    span.subscription?.close();
+    span.subscription = undefined;
   }
 
-  /** Makes a tile end where its region does: after a merge it takes its neighbours in, and after a split it leaves the rest to a new tile. */
-  #fit(tile: FollowedTile, region: metapb.Region): void {
+  /** Makes a span end where its region does: after a merge it takes its neighbours in, and after a split it leaves the rest to a new span. */
+  #fit(span: FollowedSpan, region: metapb.Region): void {
     const end = keyBehind(region);
     const isBeyond = (key: Uint8Array): boolean => end !== undefined && compareKeys(key, end) > 0;
-    const next = this.#tiles.indexOf(tile) + 1;
-    for (let other = this.#tiles[next]; other !== undefined && !isBeyond(other.to); other = this.#tiles[next]) {
+    const next = this.#spans.indexOf(span) + 1;
+    for (let other = this.#spans[next]; other !== undefined && !isBeyond(other.to); other = this.#spans[next]) {
       this.#leave(other);
-      this.#tiles.splice(next, 1);
-      tile.to = other.to;
-      tile.upTo = earlierOf(tile.upTo, other.upTo);
-      tile.watermark = undefined;
+      this.#spans.splice(next, 1);
+      span.to = other.to;
+      span.upTo = earlierOf(span.upTo, other.upTo);
+      span.watermark = undefined;
     }
-    if (end === undefined || !isBeyond(tile.to)) return;
-    this.#tiles.splice(next, 0, tileOf(end, tile.to, tile.upTo, tile.watermark));
-    tile.to = end;
+    if (end === undefined || !isBeyond(span.to)) return;
+    this.#spans.splice(next, 0, spanOf(end, span.to, span.upTo, span.watermark));
+    span.to = end;
     this.wake();
   }
 }
 
-function tileOf(
+function spanOf(
   from: Uint8Array,
   to: Uint8Array,
   upTo: bigint,
   watermark: kvrpcpb.Watermark | undefined,
-): FollowedTile {
+): FollowedSpan {
   return { from, to, upTo, watermark, subscription: undefined, isAsking: false, isPolled: false };
 }
 
