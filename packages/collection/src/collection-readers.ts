@@ -2,10 +2,10 @@
 
 import type { FenceHolder } from '@flotilla/txn-client';
 import { CallTime, ClientTransaction, type ReadView, ViewReader } from '@flotilla/txn-client';
-import { ChangeTurns } from './change-turns.ts';
 import type { Collection } from './collection-calls.ts';
 import { CollectionView, TransactionCollection } from './collection-view.ts';
 import { type Home, shapeOf } from './entries/collection-home.ts';
+import { PendingUpdates } from './pending-updates.ts';
 
 /** A snapshot of the transactional keys and of all collections. */
 export interface Snapshot<Data> extends ReadView<Data> {
@@ -47,7 +47,7 @@ export class WholeSnapshot<Data> extends ViewReader<Data> implements Snapshot<Da
 export class WholeTransaction<Data> extends ClientTransaction<Data> implements CollectionCalls {
   readonly #home: Home;
   readonly #time: () => CallTime;
-  #turns: ChangeTurns | undefined;
+  #updates: PendingUpdates | undefined;
   #numbers = 0;
 
   constructor(home: Home, ...[begin, options, codec, deps]: ConstructorParameters<typeof ClientTransaction<Data>>) {
@@ -62,8 +62,8 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
     const joinable = target as Partial<Joinable<unknown>> | undefined;
     if (joinable?.[joinTransaction] !== undefined) return joinable[joinTransaction](this);
     const collection = target as Collection<Value, Key, Input>;
-    const turns = () => (this.#turns ??= new ChangeTurns(this.#time));
-    return new TransactionCollection(shapeOf<Value, Key>(collection, this.#home), this.entries(), turns);
+    const updates = () => (this.#updates ??= new PendingUpdates(this.#time));
+    return new TransactionCollection(shapeOf<Value, Key>(collection, this.#home), this.entries(), updates);
   }
 
   /** Counts from 0. With the start timestamp, the number names something that this transaction makes. */
@@ -73,8 +73,8 @@ export class WholeTransaction<Data> extends ClientTransaction<Data> implements C
 
   /** An update or increment that nobody has awaited belongs to the commit, as a put does. */
   override commit(): Promise<void> {
-    if (this.#turns === undefined || this.#turns.isIdle) return super.commit();
-    return this.#turns.finish().then(
+    if (this.#updates === undefined || this.#updates.isEmpty) return super.commit();
+    return this.#updates.finish().then(
       () => super.commit(),
       (error: unknown) => this.rollback().then(() => Promise.reject(error)),
     );

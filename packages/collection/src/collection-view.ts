@@ -1,6 +1,5 @@
 import type { BytePair, EntryAccess, LockOptions, PairReader } from '@flotilla/txn-client';
 import { checkOptions, invalid, shown } from './call-options.ts';
-import type { ChangeTurns } from './change-turns.ts';
 import { writeKeepingExpiry } from './entries/collection-batch.ts';
 import { boundOptions, type CollectionShape, checkedLimit } from './entries/collection-shape.ts';
 import type { Entry } from './entries/entry.ts';
@@ -9,6 +8,7 @@ import type { Bound, EntryRange, KeyRange } from './entries/key-range.ts';
 import { type ExpiryOptions, expiryOfWrite, expiryOptions } from './entries/write-expiry.ts';
 import type { Index } from './indexes/index-calls.ts';
 import { IndexView } from './indexes/index-view.ts';
+import type { PendingUpdates } from './pending-updates.ts';
 
 /** The names of the options of a scan. */
 export const scanOptions: object = { ...boundOptions, limit: true, reverse: true };
@@ -94,14 +94,14 @@ export class CollectionView<Value, Key = string> {
 export class TransactionCollection<Value, Key = string, Input = Value> extends CollectionView<Value, Key> {
   readonly #shape: CollectionShape<Value, Key>;
   readonly #writer: EntryAccess;
-  readonly #turns: () => ChangeTurns;
+  readonly #updates: () => PendingUpdates;
 
   /** For `tx.in`. */
-  constructor(shape: CollectionShape<Value, Key>, writer: EntryAccess, turns: () => ChangeTurns) {
+  constructor(shape: CollectionShape<Value, Key>, writer: EntryAccess, updates: () => PendingUpdates) {
     super(shape, writer.reader);
     this.#shape = shape;
     this.#writer = writer;
-    this.#turns = turns;
+    this.#updates = updates;
   }
 
   /** Reads a key and keeps others from writing it until the transaction ends. */
@@ -154,11 +154,11 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
   /** An earlier change that ended after this write would undo it. */
   #writableKey(call: string, key: Key): Uint8Array {
     const storedKey = this.#shape.storedKey(key);
-    if (!this.#turns().isOpen(storedKey)) return storedKey;
+    if (!this.#updates().has(storedKey)) return storedKey;
     throw invalid(`${call}: an update or increment of ${this.#shape.describe(storedKey)} is under way; await it first`);
   }
 
-  /** Runs a change in its turn. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
+  /** Runs a change after the earlier ones of its key. This is not `async`, because the commit has to wait for the very promise that the caller gets. */
   #change<Result>(
     key: Key,
     prepare: () => EntryChange,
@@ -167,7 +167,7 @@ export class TransactionCollection<Value, Key = string, Input = Value> extends C
     try {
       const change = prepare();
       const storedKey = this.#shape.storedKey(key);
-      return this.#turns().run(storedKey, async () => {
+      return this.#updates().run(storedKey, async () => {
         const [present] = await (await this.#writer.reader()).readPairs([storedKey]);
         const value = await change(present);
         this.#writer.write(storedKey, value);

@@ -38,6 +38,7 @@ export type { Random } from './random.ts';
 export { runBounded } from './run-bounded.ts';
 export type { Runtime } from './runtime.ts';
 export { createSeededRandom } from './seeded-random.ts';
+export { type Permit, Semaphore } from './semaphore.ts';
 export { withSharedBeat } from './shared-beat.ts';
 export { silentLogger } from './silent-logger.ts';
 export { SimulatedClock } from './simulated-clock.ts';

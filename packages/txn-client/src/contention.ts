@@ -1,13 +1,13 @@
 import { keyText } from '@flotilla/region';
-import { type Runtime, TransientMap } from '@flotilla/runtime';
+import { type Permit, type Runtime, Semaphore, TransientMap } from '@flotilla/runtime';
 import { RetryQueue } from './retry-queue.ts';
 
-/** A transaction's place among those of its client that reserve keys. */
+/** A transaction's claim to be among those of its client that reserve keys. */
 export interface Admission {
   /** Resolves when the transaction may ask the leaders. */
   readonly granted: Promise<void>;
-  /** Gives the place up, or ends the wait for it. */
-  leave(): void;
+  /** Gives the claim up, granted or not. */
+  release(): void;
   /** Takes in how the prewrite has ended. */
   notePrewrite(hasConflict: boolean): void;
 }
@@ -21,30 +21,27 @@ const unsupportedMs = 60_000;
 /** The keys of a client's admitted transactions. More would wait in one region for so long that their reservations in another run out. */
 const maxAdmittedKeys = 256;
 const minAdmittedKeys = 16;
-const maxTurnMs = 1_000;
+const maxHoldMs = 1_000;
 
 /** Tells whether a client's transactions over several regions meet so many conflicts that they reserve their keys, and admits them to that. */
 export class Contention {
   readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #highShare: number;
-  readonly #turns: RetryQueue;
-  /** In the order of arrival. */
-  readonly #waiting = new Set<() => void>();
+  readonly #sameKeys: RetryQueue;
   /** The `keyText` of the keys that are being prewritten without a reservation. */
   readonly #unreserved = new TransientMap<string, true>();
-  #admittedKeys = 0;
   /**
    * A prewrite loses in spite of its reservation when the stores are so busy that reservations run out. Lost prewrites make them busier
-   * still, so each halves this limit, and successes raise it slowly.
+   * still, so each halves this capacity, and successes raise it slowly.
    */
-  #keyLimit = maxAdmittedKeys;
+  readonly #admittedKeys = new Semaphore(maxAdmittedKeys);
   #share = 0;
   #unsupportedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, highPercent: number = defaultHighPercent) {
     this.#runtime = runtime;
     this.#highShare = highPercent / 100;
-    this.#turns = new RetryQueue(runtime.timers, maxTurnMs);
+    this.#sameKeys = new RetryQueue(runtime.timers, maxHoldMs);
   }
 
   get isHigh(): boolean {
@@ -75,41 +72,25 @@ export class Contention {
     this.#unsupportedUntilMs = this.#runtime.clock.monotonicMs() + unsupportedMs;
   }
 
-  /** A transaction first waits for its client's others on the same keys, so that those of one hot key do not take all places. */
+  /** A transaction first waits for its client's others on the same keys, so that those of one hot key do not take the whole capacity. */
   admit(keys: readonly Uint8Array[]): Admission {
-    const permit = this.#turns.permit();
-    let state: 'waiting' | 'admitted' | 'left' = 'waiting';
-    let enter = (): void => {};
-    const granted = new Promise<void>((resolve) => {
-      enter = () => {
-        state = 'admitted';
-        this.#admittedKeys += keys.length;
-        resolve();
-      };
+    const keysPermit = this.#sameKeys.permit();
+    let share: Permit | undefined;
+    let isReleased = false;
+    const granted = keysPermit.acquire(keys).then(() => {
+      if (!isReleased) share = this.#admittedKeys.acquire(undefined, keys.length);
+      return share?.wait;
     });
-    void permit.acquire(keys).then(() => {
-      if (state === 'waiting') this.#waiting.add(enter);
-      this.#admitNext();
-    });
-    const leave = (): void => {
-      if (state === 'admitted') this.#admittedKeys -= keys.length;
-      state = 'left';
-      this.#waiting.delete(enter);
-      permit.release();
-      this.#admitNext();
+    const release = (): void => {
+      isReleased = true;
+      keysPermit.release();
+      share?.release();
     };
     const notePrewrite = (hasConflict: boolean): void => {
-      const limit = hasConflict ? this.#keyLimit / 2 : this.#keyLimit + keys.length / 4;
-      this.#keyLimit = Math.min(Math.max(limit, minAdmittedKeys), maxAdmittedKeys);
+      const { capacity } = this.#admittedKeys;
+      const wanted = hasConflict ? capacity / 2 : capacity + keys.length / 4;
+      this.#admittedKeys.capacity = Math.min(Math.max(wanted, minAdmittedKeys), maxAdmittedKeys);
     };
-    return { granted, leave, notePrewrite };
-  }
-
-  #admitNext(): void {
-    for (const enter of this.#waiting) {
-      if (this.#admittedKeys >= this.#keyLimit) return;
-      this.#waiting.delete(enter);
-      enter();
-    }
+    return { granted, release, notePrewrite };
   }
 }

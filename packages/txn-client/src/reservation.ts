@@ -80,7 +80,7 @@ export class Reservation {
 
   /** Gives up the keys that no prewrite has taken. Nobody waits for the answer, since a reservation ends by itself. */
   release(): void {
-    this.#admission?.leave();
+    this.#admission?.release();
     this.#admission = undefined;
     this.#endUnreserved?.();
     this.#endUnreserved = undefined;

@@ -16,7 +16,7 @@ test('a client admits fewer transactions after reserved prewrites have lost, and
     await world.advance(1);
     const count = granted.length;
     for (const hasConflict of outcomes) granted[0]?.notePrewrite(hasConflict);
-    for (const admission of all) admission.leave();
+    for (const admission of all) admission.release();
     return count;
   };
   expect(await admitted([true])).toBe(16);

@@ -1,8 +1,10 @@
 import type { StoreChannels, StoreStream } from '@flotilla/client';
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import type { TimerHandle, Timers } from '@flotilla/runtime';
+import { Semaphore, type TimerHandle, type Timers } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
-import { SubscriptionTurns } from './subscription-turns.ts';
+
+/** The requests for subscriptions that a client has under way for one region. */
+const maxRequestsPerRegion = 64;
 
 /** Hears what a store says about one subscription. */
 export interface Subscriber {
@@ -278,7 +280,12 @@ function sourceOf(id: number): Source {
 
 /** The streams of one client, by store. */
 export class FeedStreams {
-  readonly turns = new SubscriptionTurns();
+  /**
+   * Limits the requests for subscriptions, by the id of their region. After an election or a split all watches of a region ask at once, and
+   * thousands that each repeated a refused request would leave no time for the region to become ready. A region without a majority holds up
+   * no other. A wait needs no time limit, because the requests ahead have earlier deadlines.
+   */
+  readonly subscribing = new Semaphore<number>(maxRequestsPerRegion);
   readonly #channels: StoreChannels;
   readonly #timers: Timers;
   readonly #streams = new Map<number, FeedStream>();

@@ -249,15 +249,18 @@ export class PushedRange implements Subscriber {
       const { id, stream } = span.subscription;
       const { logIndex = 0, regionId = 0 } = span.watermark ?? {};
       return kvrpcpb.AwaitChangeRequest.create({
-        ...{ context, ...boundsOf(span, this.#range), after: this.#upToOf(span) },
-        ...{ waitMs: span.isPolled ? maxWaitMs : 0, subscription: { feed: stream.name, id, regionId, logIndex } },
+        context,
+        ...boundsOf(span, this.#range),
+        after: this.#upToOf(span),
+        waitMs: span.isPolled ? maxWaitMs : 0,
+        subscription: { feed: stream.name, id, regionId, logIndex },
       });
     };
     this.miss(await time.waitFor("the scheduler's safe point", historyStart));
     const { kvAwaitChange } = flotillapb.Transactions;
     const send = () => requests.byClusterKey('watch', span.from, kvAwaitChange, build, time.options);
     // A poll waits in the store, and would keep its turn all that time.
-    const { response } = await (span.isPolled ? send() : this.#inTurn(span, time, send));
+    const { response } = await (span.isPolled ? send() : this.#withPermit(span, time, send));
     if (span.subscription === undefined) return;
     span.isPolled = response.isSubscribed !== true;
     if (!span.isPolled) return this.#awaitNotice(span.subscription);
@@ -267,12 +270,14 @@ export class PushedRange implements Subscriber {
     this.#isReadDue ||= this.#spans.includes(span);
   }
 
-  async #inTurn<Answer>({ from }: FollowedSpan, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
-    const [{ requests }, { turns }] = [this.#deps, this.#streams];
+  async #withPermit<Answer>({ from }: FollowedSpan, time: CallTime, send: () => Promise<Answer>): Promise<Answer> {
+    const { requests } = this.#deps;
+    const { subscribing } = this.#streams;
     // The request itself reports why a region cannot be found.
     const lookUp = () => time.waitFor('its region', () => requests.regionOf(from)).catch(() => undefined);
-    const regionId = requests.leaderOf({ clusterKey: from })?.regionId ?? (await turns.run(unknownRegion, lookUp))?.id;
-    return turns.run(regionId ?? unknownRegion, send);
+    const regionId =
+      requests.leaderOf({ clusterKey: from })?.regionId ?? (await subscribing.run(unknownRegion, lookUp))?.id;
+    return subscribing.run(regionId ?? unknownRegion, send);
   }
 
   async #awaitNotice(subscription: Subscription): Promise<void> {
