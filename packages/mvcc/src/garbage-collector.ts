@@ -1,5 +1,5 @@
 import type { errorpb } from '@flotilla/protocol';
-import { maxTimestamp } from '@flotilla/txn-format';
+import { laterOf, maxTimestamp } from '@flotilla/txn-format';
 import type { TransactionLimits } from './limits.ts';
 import type { RegionKnowledge } from './memory/region-knowledge.ts';
 import {
@@ -11,6 +11,7 @@ import {
 import { KeyVersions } from './records/key-versions.ts';
 import type { RecordChanges } from './records/record-changes.ts';
 import { scanLocks } from './records/region-locks.ts';
+import { recordSafePoint } from './records/safe-point-record.ts';
 import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
 import type { ShortcutHits, TransactionCounts } from './transaction-figures.ts';
 
@@ -71,12 +72,13 @@ export class GarbageCollector {
 
   async #collect(safePoint: bigint, region: CollectedRegion): Promise<Refusal> {
     const refusal = await region.change([], (changes, view) => {
-      const change = this.#knowledge.raiseSafePoint(view, safePoint);
+      const change = recordSafePoint(view, laterOf(this.#knowledge.safePoint(view), safePoint));
       if (change !== undefined) changes.list.push(change);
     });
     if (refusal !== undefined) return refusal;
     const before = region.view();
     if (before.type === 'refused') return before.error;
+    this.#knowledge.raiseSafePoint(before.value, safePoint);
     // Every write that ends from now on makes the region unclean, this run's too: the next one finds nothing, and leaves it clean.
     const noteUnclean = this.#knowledge.presumeClean(before.value);
     const memory = this.#knowledge.memory(before.value);

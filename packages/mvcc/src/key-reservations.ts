@@ -3,7 +3,8 @@ import { keyText } from '@flotilla/region';
 import { type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { clusterKeyOf, physicalOf } from '@flotilla/txn-format';
 import type { KeyRecords } from './records/key-records.ts';
-import { contextOf, type RegionSteps } from './region-steps.ts';
+import type { RegionSteps } from './region-steps.ts';
+import type { RegionOutcome } from './region-storage.ts';
 
 interface Reservation {
   readonly start: bigint;
@@ -39,28 +40,25 @@ export class KeyReservations {
   /** Takes all keys of a request at once, and holds none of them while it waits. */
   async answer(request: kvrpcpb.ReserveKeysRequest): Promise<kvrpcpb.ReserveKeysResponse> {
     const { releases, startVersion: start, waitMs } = request;
-    const { runtime, storage, waiters } = this.#steps;
-    const parts = [request, ...request.further];
-    const keys = parts.flatMap((part) => part.keys);
-    const names = keys.map(keyText);
+    const { runtime, waiters } = this.#steps;
+    let entered = this.#enter(request);
+    if (entered.type === 'refused') return create({ regionError: entered.error });
     // A repeated request does not wait for its first copy.
-    for (const name of names) this.#endOf(name, start);
+    for (const { name } of entered.value.flat()) this.#endOf(name, start);
     if (releases) return create();
     const endMs = runtime.clock.monotonicMs() + waitMs;
     /** A lock that outlasts half of the wait may be that of a client that has died. The prewrite finds out. */
     let heedsLocks = true;
     for (let hasWaited = false; ; hasWaited = true) {
-      const view = storage.view(contextOf(request));
-      if (view.type === 'refused') return create({ regionError: view.error });
-      const reserved = keys[names.findIndex((name) => this.#reserved.has(name))];
+      const regions = entered.value;
+      const all = regions.flat();
+      const reserved = all.find(({ name }) => this.#reserved.has(name))?.key;
       let locked: Uint8Array | undefined;
       if (reserved === undefined) {
-        const regions = this.#recordsOf(parts, names);
-        const all = regions.flat();
         locked = heedsLocks ? all.find((records) => isBeingCommitted(records, start))?.key : undefined;
         if (locked === undefined) {
           const changed = all.find(({ newest }) => newest.commit > start);
-          const changedKey = changed === undefined ? 0 : names.indexOf(changed.name) + 1;
+          const changedKey = changed === undefined ? 0 : positionOf(changed.key, request) + 1;
           for (const region of regions) this.#reserve(region, start);
           return create({ isReserved: true, changedKey, commitVersion: changed?.newest.commit ?? 0n, hasWaited });
         }
@@ -70,6 +68,8 @@ export class KeyReservations {
       const limitMs = Math.min(endMs - nowMs, locked === undefined ? waitMs : waitMs / 2);
       await waiters.wait(clusterKeyOf((reserved ?? locked) as Uint8Array), Math.ceil(limitMs));
       if (locked !== undefined && runtime.clock.monotonicMs() - nowMs >= waitMs / 2 - 1) heedsLocks = false;
+      entered = this.#enter(request);
+      if (entered.type === 'refused') return create({ regionError: entered.error });
     }
   }
 
@@ -83,17 +83,19 @@ export class KeyReservations {
     for (const reservation of new Set(this.#reserved.values())) this.#end(reservation);
   }
 
-  /** The keys' records, for each region that the store leads. `names` are those of all keys in their order. */
-  #recordsOf(parts: readonly kvrpcpb.RegionKeys[], names: readonly string[]): KeyRecords[][] {
-    let next = 0;
-    return parts.map((part) => {
-      const first = next;
-      next += part.keys.length;
-      const view = this.#steps.storage.view(contextOf(part));
-      if (view.type === 'refused') return [];
+  /** The keys' records, by region. A further region that refuses its keys is left out: the client only believes that this store leads it. */
+  #enter(request: kvrpcpb.ReserveKeysRequest): RegionOutcome<KeyRecords[][]> {
+    const regions: KeyRecords[][] = [];
+    for (const region of [request, ...request.further]) {
+      const view = this.#steps.enter(region, { keys: region.keys });
+      if (view.type === 'refused') {
+        if (region === request) return view;
+        continue;
+      }
       const scope = this.#steps.scopeOf(view.value);
-      return part.keys.map((key, at) => scope.records(key, names[first + at]));
-    });
+      regions.push(region.keys.map((key) => scope.records(key)));
+    }
+    return { type: 'done', value: regions };
   }
 
   /** Reserves the keys that one prewrite will take. A store without room reserves nothing, and lets the transaction go on. */
@@ -123,6 +125,11 @@ export class KeyReservations {
       this.#steps.waiters.wake(clusterKeyOf(key));
     }
   }
+}
+
+/** The position of a key among those of all regions of a request. */
+function positionOf(key: Uint8Array, request: kvrpcpb.ReserveKeysRequest): number {
+  return [request, ...request.further].flatMap(({ keys }) => keys).indexOf(key);
 }
 
 /** Whether a key has the lock of a commit whose ttl was not over at `start`. Any other lock is left to the prewrite, which finds out about its transaction. */

@@ -11,6 +11,7 @@ import type { LockedKeys } from './memory/locked-keys.ts';
 import { ReadHorizon } from './memory/read-horizon.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent } from './records/record-changes.ts';
+import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { type IndexRefusal, RequestScope, type SharedState } from './request-scope.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
@@ -24,7 +25,12 @@ interface Answer {
 interface Change<Response> {
   /** Whether the step stores users' values. */
   readonly addsData?: boolean;
+  /** The users' keys that the step reads or changes. They are latched. */
   readonly keys: readonly Uint8Array[];
+  /** A further latch, for a record of the region itself. No request has that key, and it need not lie in the region. */
+  readonly recordLatch?: Uint8Array;
+  /** Runs once the region has let the request in, before anything else. */
+  readonly whenEntered?: () => void;
   /** Decides by the records as they are, and adds what is to change. Waits for nothing. */
   readonly decide: (scope: RequestScope, view: RegionView) => Response;
   /** The timestamp from which on readers are to wait for the changes; none unless given. */
@@ -126,6 +132,11 @@ export class RegionSteps {
     return expiresAtMs !== undefined && expiresAtMs <= this.nowMs();
   }
 
+  /** The first thing that each call does: see `region-door.ts`. `change` does it by itself. */
+  enter(request: { readonly context: kvrpcpb.Context | undefined }, named: NamedKeys): RegionOutcome<RegionView> {
+    return enterRegion(this.storage, contextOf(request), named);
+  }
+
   scopeOf(view: RegionView): RequestScope {
     return new RequestScope(view, this.knowledge.safePoint(view), this.knowledge.memory(view), this.#shared);
   }
@@ -153,13 +164,16 @@ export class RegionSteps {
     create: (fields: Partial<Response>) => Response,
     change: Change<Response>,
   ): Promise<Response> {
-    const { computed, decide, isFinal, keys, needsSafePoint = false } = change;
+    const { computed, decide, isFinal, keys, needsSafePoint = false, recordLatch } = change;
     const context = contextOf(request);
     const refuse = (regionError: errorpb.Error) => create({ regionError } as Partial<Response>);
-    const preparing = this.prepared(context);
+    const entered = this.enter(request, change);
+    if (entered.type === 'refused') return refuse(entered.error);
+    change.whenEntered?.();
+    const preparing = this.prepared(context, entered);
     const prepared = preparing instanceof Promise ? await preparing : preparing;
     if (prepared.type === 'refused') return refuse(prepared.error);
-    const latched = this.latches.acquire(keys);
+    const latched = this.latches.acquire(recordLatch === undefined ? keys : [...keys, recordLatch]);
     const queuedAtMs = latched instanceof Promise ? this.runtime.clock.monotonicMs() : undefined;
     const held = latched instanceof Promise ? await latched : latched;
     let settled: Promise<void> | undefined;

@@ -1,5 +1,6 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, keyText } from '@flotilla/region';
+import { compareKeys, isKeyInRegion, keyText } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
@@ -67,7 +68,9 @@ export class RequestScope implements Histories {
   records(key: Uint8Array, name: string = keyText(key)): KeyRecords {
     const known = this.#shared.known.get(name, this.#view);
     if (known !== undefined) this.#shared.hits.knownKeys += 1;
-    return new KeyRecords(key, name, this.#view, this, known);
+    const records = new KeyRecords(key, name, this.#view, this, known);
+    assert(isKeyInRegion(records.clusterKey, this.#view), 'a request reads and changes only keys of its region');
+    return records;
   }
 
   mayBeLocked(name: string): boolean {

@@ -24,10 +24,14 @@ export class SnapshotReads {
     const steps = this.#steps;
     const { create } = kvrpcpb.GetResponse;
     const context = contextOf(request);
+    let seen = steps.enter(request, { keys: [request.key] });
+    if (seen.type === 'refused') return create({ regionError: seen.error });
     steps.horizon.raise(request.version);
     const before = steps.horizon.beforeKey(request.key, request.version);
-    if (before !== undefined) await before;
-    let seen = steps.storage.view(context);
+    if (before !== undefined) {
+      await before;
+      seen = steps.storage.view(context);
+    }
     if (seen.type === 'refused' || seen.value.confirmAtOnce?.() !== true) {
       const regionError = await steps.storage.confirm(context);
       if (regionError !== undefined) return create({ regionError });
@@ -50,6 +54,8 @@ export class SnapshotReads {
     const { create } = kvrpcpb.ScanResponse;
     const { endKey, startKey, version } = request;
     const context = contextOf(request);
+    const entered = steps.enter(request, { ranges: [request] });
+    if (entered.type === 'refused') return create({ regionError: entered.error });
     steps.horizon.raise(version);
     await steps.horizon.beforeRange(startKey, endKey, version);
     const view = steps.storage.view(context);

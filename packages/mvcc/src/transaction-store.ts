@@ -51,6 +51,8 @@ export interface TransactionStoreOptions {
 /** No search for deadlocks sees a prewrite that waits in the store, so the wait is short whatever the client allows. */
 const maxPrewriteWaitMs = 100;
 
+const openEnd = new Uint8Array(0);
+
 /**
  * The store's side of transactions: answers the requests of `tinykvpb.TinyKv` and `flotillapb.Transactions` for the regions that
  * the store leads. A store needs exactly one such object, since all its requests have to share latches and the memory of reads.
@@ -132,12 +134,14 @@ export class TransactionStore {
 
   async prewrite(given: kvrpcpb.PrewriteRequest): Promise<kvrpcpb.WholePrewriteResponse> {
     const request = complete(kvrpcpb.PrewriteRequest, given);
-    if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
     let computed = 0n;
     let lock: kvrpcpb.LockInfo | undefined;
     const keys = request.mutations.map(({ key }) => key);
     const response = await this.#steps.change(request, kvrpcpb.PrewriteResponse.create, {
       keys,
+      whenEntered: () => {
+        if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
+      },
       decide: (scope, view) => {
         const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.horizon.maxReadTs : undefined;
         const outcome = prewrite(withExpiries(request, this.#steps.nowMs()), scope, maxReadTs);
@@ -151,8 +155,10 @@ export class TransactionStore {
       needsSafePoint: true,
     });
     this.#counts.prewritten(response);
-    if (lock === undefined) this.#reservations.end(keys);
-    return lock === undefined || response.regionError !== undefined ? response : this.#prewriteBehind(lock, request);
+    if (response.regionError !== undefined) return response;
+    if (lock !== undefined) return this.#prewriteBehind(lock, request);
+    this.#reservations.end(keys);
+    return response;
   }
 
   async #prewriteBehind(
@@ -183,10 +189,12 @@ export class TransactionStore {
 
   async checkTxnStatus(given: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
     const request = complete(kvrpcpb.CheckTxnStatusRequest, given);
-    for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.horizon.raise(read);
+    const whenEntered = (): void => {
+      for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.horizon.raise(read);
+    };
     const decide = (scope: RequestScope) => checkTxnStatus(request, scope);
     const create = kvrpcpb.CheckTxnStatusResponse.create;
-    const response = await this.#steps.change(request, create, { keys: [request.primaryKey], decide });
+    const response = await this.#steps.change(request, create, { keys: [request.primaryKey], whenEntered, decide });
     this.#counts.checked(response);
     return response;
   }
@@ -194,6 +202,9 @@ export class TransactionStore {
   async resolveLock(given: kvrpcpb.ResolveLockRequest): Promise<kvrpcpb.ResolveLockResponse> {
     const request = complete(kvrpcpb.ResolveLockRequest, given);
     const answer = kvrpcpb.ResolveLockResponse.create;
+    // All keys are checked before the first step, so that a refused request has resolved none.
+    const entered = this.#steps.enter(request, { keys: request.keys });
+    if (entered.type === 'refused') return answer({ regionError: entered.error });
     let keys = distinctKeys(request.keys);
     if (keys.length === 0) {
       const found = await this.locksOf(request);
@@ -240,10 +251,12 @@ export class TransactionStore {
 
   async pessimisticLock(request: kvrpcpb.PessimisticLockRequest): Promise<kvrpcpb.PessimisticLockResponse> {
     const { forUpdateTs, keys, returnValues } = request;
-    if (returnValues) this.#steps.horizon.raise(forUpdateTs);
+    const whenEntered = (): void => {
+      if (returnValues) this.#steps.horizon.raise(forUpdateTs);
+    };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
-    const response = await this.#steps.change(request, create, { keys, decide, needsSafePoint: true });
+    const response = await this.#steps.change(request, create, { keys, whenEntered, decide, needsSafePoint: true });
     this.#counts.failed(response.errors[0]);
     const isGone = (value: Uint8Array, at: number) =>
       isEntryKey(keys[at] as Uint8Array) && this.#steps.hasExpired(value);
@@ -261,13 +274,15 @@ export class TransactionStore {
 
   checkSecondaryLocks(request: kvrpcpb.CheckSecondaryLocksRequest): Promise<kvrpcpb.CheckSecondaryLocksResponse> {
     const { keys, startVersion } = request;
-    this.#steps.horizon.raise(startVersion);
+    const whenEntered = (): void => this.#steps.horizon.raise(startVersion);
     const decide = (scope: RequestScope) => checkSecondaryLocks(request, scope);
-    return this.#steps.change(request, kvrpcpb.CheckSecondaryLocksResponse.create, { keys, decide });
+    return this.#steps.change(request, kvrpcpb.CheckSecondaryLocksResponse.create, { keys, whenEntered, decide });
   }
 
   /** Locks of transactions that may have been forgotten. */
   async scanLocks(request: kvrpcpb.ScanLocksRequest): Promise<kvrpcpb.ScanLocksResponse> {
+    const entered = this.#steps.enter(request, { ranges: [{ startKey: request.startKey, endKey: openEnd }] });
+    if (entered.type === 'refused') return kvrpcpb.ScanLocksResponse.create({ regionError: entered.error });
     // A transaction that locks after this look commits above the safe point.
     this.#steps.horizon.raise(request.maxVersion);
     // Each garbage collection begins here, and converts the region once the cluster is upgraded.
@@ -288,6 +303,8 @@ export class TransactionStore {
    */
   async validateReads(request: kvrpcpb.ValidateReadsRequest): Promise<kvrpcpb.ValidateReadsResponse> {
     const { keys, ranges, version } = request;
+    const entered = this.#steps.enter(request, { keys, ranges });
+    if (entered.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: entered.error });
     this.#steps.horizon.raise(version);
     for (const key of keys) await this.#steps.horizon.beforeKey(key, version);
     for (const { endKey, startKey } of ranges) await this.#steps.horizon.beforeRange(startKey, endKey, version);
@@ -309,7 +326,7 @@ export class TransactionStore {
   }
 
   async awaitUnlock(request: kvrpcpb.AwaitUnlockRequest): Promise<kvrpcpb.AwaitUnlockResponse> {
-    const view = this.#steps.storage.view(contextOf(request));
+    const view = this.#steps.enter(request, { keys: [request.key] });
     if (view.type === 'refused') return kvrpcpb.AwaitUnlockResponse.create({ regionError: view.error });
     const { lock } = this.#steps.scopeOf(view.value).records(request.key);
     if (lock?.start === request.lockVersion) await this.#steps.waiters.wait(clusterKeyOf(request.key), request.waitMs);
@@ -321,14 +338,16 @@ export class TransactionStore {
   }
 
   async txnWait(request: kvrpcpb.TxnWaitRequest): Promise<kvrpcpb.TxnWaitResponse> {
-    const view = this.#steps.storage.view(contextOf(request));
-    if (view.type === 'refused') return kvrpcpb.TxnWaitResponse.create({ regionError: view.error });
     const { waiter } = request;
+    const view = this.#steps.enter(request, { keys: waiter === undefined ? [] : [waiter.primaryLock] });
+    if (view.type === 'refused') return kvrpcpb.TxnWaitResponse.create({ regionError: view.error });
     if (waiter === undefined) return kvrpcpb.TxnWaitResponse.create();
     if (request.holder !== undefined) this.#waits.note(waiter, request.holder);
     if (request.isAlive) this.#waits.noteAlive(waiter);
-    const [holder, isAlive] = [this.#waits.holderOf(waiter), this.#waits.isAlive(waiter)];
-    return kvrpcpb.TxnWaitResponse.create({ holder, isAlive });
+    return kvrpcpb.TxnWaitResponse.create({
+      holder: this.#waits.holderOf(waiter),
+      isAlive: this.#waits.isAlive(waiter),
+    });
   }
 
   /** Forgets a region's runs of deleted keys, in memory and in its data, because a restore may have written keys into them. */
@@ -346,7 +365,7 @@ export class TransactionStore {
   /** Forgets versions that no snapshot from the safe point on can see. The locks of earlier transactions are resolved already. */
   async gc(given: kvrpcpb.GcRequest): Promise<kvrpcpb.GcResponse> {
     const { create } = kvrpcpb.GcResponse;
-    const seen = this.#steps.storage.view(contextOf(given));
+    const seen = this.#steps.enter(given, {});
     if (seen.type === 'refused') return create({ regionError: seen.error });
     // A run ends with its term, since another leader may move or collect what the run has found.
     const context = { ...contextOf(given), term: seen.value.term };

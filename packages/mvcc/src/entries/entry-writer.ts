@@ -53,6 +53,9 @@ export class EntryWriter {
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
+    // Each write enters by itself, since the refusal of a group would hit the writes of other callers too.
+    const entered = this.#steps.enter(request, { keys: [request.key] });
+    if (entered.type === 'refused') return Promise.resolve(create({ regionError: entered.error }));
     return request.isRepeated ? this.#repeat(request) : this.#begin(request);
   }
 

@@ -1,17 +1,11 @@
-import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import { collectionPrefix, compareKeys, keyText, overlap, prefixEnd } from '@flotilla/region';
-import { clusterKeyOf } from '@flotilla/txn-format';
+import { kvrpcpb } from '@flotilla/protocol';
+import { collectionPrefix, compareKeys, keyText, prefixEnd } from '@flotilla/region';
 import { maxKeyErrors } from '../key-error.ts';
 import { scanLocks } from '../records/region-locks.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { IndexGates } from './index-gates.ts';
 
 const { create } = kvrpcpb.FenceEntriesResponse;
-
-const otherRegion = errorpb.Error.create({
-  message: 'the region has no keys of the collection',
-  invalidRequest: { field: 'collection', reason: 'lies in other regions' },
-});
 
 /**
  * Raises a collection's gate in one region, and waits for the writes that have passed the former gate. After the answer, only the
@@ -26,16 +20,12 @@ export async function fenceEntries(
   const context = contextOf(request);
   const startKey = collectionPrefix(collection);
   const endKey = prefixEnd(startKey);
-  const view = steps.storage.view(context);
+  const view = steps.enter(request, { ranges: [{ startKey, endKey }] });
   if (view.type === 'refused') return create({ regionError: view.error });
-  // A region records one gate, which has to be that of the collection in which the region begins.
-  if (!overlap(view.value, { startKey: clusterKeyOf(startKey), endKey: clusterKeyOf(endKey) })) {
-    return create({ regionError: otherRegion });
-  }
-  steps.horizon.raise(version);
   const regionError = await gates.raise(context, keyText(startKey).slice(0, -1), generation);
   if (regionError !== undefined) return create({ regionError });
-  await Promise.all(steps.latches.firsts().map((held) => held.released()));
+  steps.horizon.raise(version);
+  await steps.latches.allReleased();
   return steps.withSnapshot(request, create, async (snapshot) => {
     const { locks } = await scanLocks(snapshot, { startKey, maxVersion: version, limit: Number.POSITIVE_INFINITY });
     const now = steps.storage.view(context);

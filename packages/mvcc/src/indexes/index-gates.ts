@@ -9,6 +9,7 @@ import { compareKeys, entriesPrefix, indexJobsPrefix, keyText, successorOf } fro
 import { clusterKeyOf, decodeCatalog, indexMismatch } from '@flotilla/txn-format';
 import { storedIn } from '../entries/entry-step.ts';
 import type { LeaderMemory } from '../memory/region-knowledge.ts';
+import { KeyRecords } from '../records/key-records.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -116,9 +117,11 @@ export class IndexGates {
 
   /** Reads a gate from the region's own data; `undefined` if that does not have it. */
   #load(stem: string, view: RegionView, scope: RequestScope): Gate | undefined {
+    const key = catalogKeyOf(stem);
+    // Not `scope.records`: a store without a source also reads the catalogs in its other regions.
     const gate = this.#isNear(stem, view)
-      ? gateOf(storedIn(scope.records(catalogKeyOf(stem)))?.value)
-      : readGate(view, (this.source as CatalogSource).clusterId);
+      ? gateOf(storedIn(new KeyRecords(key, keyText(key), view, scope, undefined))?.value)
+      : readGate(view, (this.source as CatalogSource).clusterId, stem);
     const { known } = this.#gatesOf(view);
     if (known.size >= maxGates) known.clear();
     if (gate !== undefined) known.set(stem, gate);
@@ -140,11 +143,15 @@ export class IndexGates {
     const decide = ({ changes }: RequestScope, view: RegionView) => {
       // Another leader may have recorded a later gate meanwhile.
       if (this.#gatesOf(view) !== gates) return create({ regionError: gateUnknown });
-      recordGate(changes, view, source.clusterId, gate);
+      recordGate(changes, view, source.clusterId, stem, gate);
       return create();
     };
-    // The latch stays held while the outcome of an earlier write of the record is unknown. No request has that key.
-    const { regionError } = await this.#steps.change({ context }, create, { keys: [successorOf(key)], decide });
+    // The latch stays held while the outcome of an earlier write of the record is unknown.
+    const { regionError } = await this.#steps.change({ context }, create, {
+      keys: [],
+      recordLatch: successorOf(key),
+      decide,
+    });
     if (regionError === undefined) gates.known.set(stem, gate);
     return regionError;
   }

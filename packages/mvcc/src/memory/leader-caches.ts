@@ -35,7 +35,7 @@ export class LeaderCaches {
     const memory = this.#knowledge.memory(view);
     this.#knowledge.noteWrite(view.regionId);
     for (const name of names) this.known.forget(name);
-    memory.locked.noteProposed(changes);
+    const free = memory.locked.noteProposed(changes);
     if (addsData) memory.savedDead.cut(names, changes);
     if (entries.length > 0) memory.recent.propose(entries);
     return ({ error, settled }) => {
@@ -48,7 +48,7 @@ export class LeaderCaches {
         memory.locked.noteApplied(changes);
         memory.savedDead.noteApplied(changes);
         this.known.noteWritten(view, states);
-      }
+      } else if (settled === undefined) memory.locked.noteRefused(free);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);
     };
   }

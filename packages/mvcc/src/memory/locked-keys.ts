@@ -79,11 +79,18 @@ export class LockedKeys {
     };
   }
 
-  /** To be called before a write is proposed. */
-  noteProposed({ locked }: RecordChanges): void {
-    if (this.#state === 'unknown' || this.#state === 'givenUp') return;
+  /** To be called before a write is proposed. Returns the keys that are known to have had no lock, for `noteRefused`. */
+  noteProposed({ locked }: RecordChanges): readonly string[] {
+    if (this.#state === 'unknown' || this.#state === 'givenUp') return [];
+    const free = this.#state === 'complete' ? locked.filter((name) => !this.#names.has(name)) : [];
     for (const name of locked) this.#names.set(name, true);
     if (this.#names.size > this.#limits.lockedKeys) this.#forgetAll('givenUp');
+    return free;
+  }
+
+  /** To be called when a write has certainly taken no effect, while its keys are still latched. */
+  noteRefused(free: readonly string[]): void {
+    for (const name of free) this.#names.delete(name);
   }
 
   /** To be called when a write has been applied. No write both locks and unlocks a key. */

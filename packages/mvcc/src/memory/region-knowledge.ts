@@ -3,8 +3,8 @@ import { laterOf } from '@flotilla/txn-format';
 import type { HistoryFamilyGate } from '../history-family-gate.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
-import { readSafePoint, recordSafePoint } from '../records/safe-point-record.ts';
-import type { RecordChange, RegionView } from '../region-storage.ts';
+import { readSafePoint } from '../records/safe-point-record.ts';
+import type { RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
 import { RecentChanges } from '../watch/recent-changes.ts';
 import { DeadRanges } from './dead-ranges.ts';
@@ -163,11 +163,10 @@ export class RegionKnowledge {
     if (known !== undefined) known.isClean = false;
   }
 
-  /** Moves the safe point forward; the change belongs to the region's data. */
-  raiseSafePoint(view: RegionView, safePoint: bigint): RecordChange | undefined {
+  /** Moves the safe point forward, once the region's data have it. */
+  raiseSafePoint(view: RegionView, safePoint: bigint): void {
     const known = this.#of(view);
     known.safePoint = laterOf(known.safePoint, safePoint);
-    return recordSafePoint(view, known.safePoint);
   }
 
   #of(view: RegionView): Knowledge {

@@ -64,7 +64,7 @@ export class KeyRecords {
     this.#histories = histories;
   }
 
-  get #clusterKey(): Uint8Array {
+  get clusterKey(): Uint8Array {
     return this.#versions.clusterKey;
   }
 
@@ -79,7 +79,7 @@ export class KeyRecords {
 
   get lock(): Lock | undefined {
     if (this.#lock === 'unread') {
-      const record = this.#histories.mayBeLocked(this.name) ? this.#reader.get('lock', this.#clusterKey) : undefined;
+      const record = this.#histories.mayBeLocked(this.name) ? this.#reader.get('lock', this.clusterKey) : undefined;
       this.#lock = record === undefined ? undefined : decodeLock(record);
     }
     return this.#lock;
@@ -139,7 +139,7 @@ export class KeyRecords {
 
   /** The value that a put has written. */
   valueOf({ start, value }: Pick<Write, 'start' | 'value'>): Uint8Array {
-    return value ?? this.#reader.get('default', versionKeyOf(this.#clusterKey, start)) ?? noBytes;
+    return value ?? this.#reader.get('default', versionKeyOf(this.clusterKey, start)) ?? noBytes;
   }
 
   /** Locks the key; the value of a put comes with it. */
@@ -151,9 +151,9 @@ export class KeyRecords {
     if (lock.kind === 'delete') this.#askForRoom(changes);
     const { value } = lock;
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
-    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, lock.start), value);
+    if (!isInline) changes.put('default', versionKeyOf(this.clusterKey, lock.start), value);
     const record = encodeLock(isInline ? lock : { ...lock, value: undefined });
-    changes.put('lock', this.#clusterKey, record);
+    changes.put('lock', this.clusterKey, record);
     changes.locked.push(this.name);
     if (this.isEntry && isData(committedKinds[lock.kind])) {
       changes.entries.push({ type: 'locked', name: this.name, start: lock.start });
@@ -178,7 +178,7 @@ export class KeyRecords {
     commit: bigint,
   ): void {
     const isInline = value === undefined || value.length <= maxInlineValueBytes;
-    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), value);
+    if (!isInline) changes.put('default', versionKeyOf(this.clusterKey, start), value);
     if (kind === 'delete') this.#askForRoom(changes);
     const committed = this.#noteCommit(changes, { kind, start, value }, commit);
     this.#commit(changes, committed, start, commit, isInline ? value : undefined);
@@ -191,7 +191,7 @@ export class KeyRecords {
   commitEntry(changes: RecordChanges, start: bigint, commit: bigint, value: Uint8Array | 'delete' | 'expire'): void {
     const put = typeof value === 'string' ? undefined : value;
     const isInline = put === undefined || put.length <= maxInlineValueBytes;
-    if (!isInline) changes.put('default', versionKeyOf(this.#clusterKey, start), put);
+    if (!isInline) changes.put('default', versionKeyOf(this.clusterKey, start), put);
     if (value === 'delete') this.#askForRoom(changes);
     this.#noteEntry(changes, commit, put, value === 'expire');
     this.#commit(changes, put ? 'put' : 'delete', start, commit, isInline ? put : undefined, value === 'expire');
@@ -204,12 +204,12 @@ export class KeyRecords {
 
   /** The expiry that the entry's mark names. */
   get markedExpiry(): number | undefined {
-    const mark = this.#reader.get('lock', markKeyOf(this.#clusterKey));
+    const mark = this.#reader.get('lock', markKeyOf(this.clusterKey));
     return mark && decodeMark(mark);
   }
 
   deleteMark(changes: RecordChanges): void {
-    changes.delete('lock', markKeyOf(this.#clusterKey));
+    changes.delete('lock', markKeyOf(this.clusterKey));
   }
 
   /** The kind of a commit's record. The deletion of an absent entry is no change, and watchers must not hear of one. */
@@ -223,13 +223,13 @@ export class KeyRecords {
 
   #noteEntry(changes: RecordChanges, commit: bigint, value: Uint8Array | undefined, isExpiry = false): void {
     const expiresAtMs = value && expiryOf(value);
-    if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.#clusterKey), encodeMark(expiresAtMs));
+    if (expiresAtMs !== undefined) changes.put('lock', markKeyOf(this.clusterKey), encodeMark(expiresAtMs));
     else if (isExpiry || (value === undefined && this.markedExpiry !== undefined)) this.deleteMark(changes);
     changes.entries.push({ type: 'changed', name: this.name, commit, expiresAtMs });
   }
 
   deleteLock(changes: RecordChanges): void {
-    changes.delete('lock', this.#clusterKey);
+    changes.delete('lock', this.clusterKey);
     changes.unlocked.push(this.name);
     if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
   }
@@ -244,7 +244,7 @@ export class KeyRecords {
   /** Removes what the transaction has left on the key, and keeps it from coming back. */
   undo(changes: RecordChanges, start: bigint): void {
     if (this.lockOf(start) !== undefined) this.deleteLock(changes);
-    const valueKey = versionKeyOf(this.#clusterKey, start);
+    const valueKey = versionKeyOf(this.clusterKey, start);
     if (this.#reader.get('default', valueKey) !== undefined) changes.delete('default', valueKey);
     const there = this.newest.commit < start ? undefined : this.writeAt(start);
     const write: Write =
@@ -271,7 +271,7 @@ export class KeyRecords {
     const write = encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry });
     if (commit > newest.commit) this.#versions.append(changes, commit, write, hidesRollback);
     else this.#versions.put(changes, commit, write);
-    if (commit < newest.commit) this.#histories.noteCommitAmongOlder(this.#clusterKey, start);
+    if (commit < newest.commit) this.#histories.noteCommitAmongOlder(this.clusterKey, start);
     else {
       const { form } = this.#versions;
       changes.states.push({ name: this.name, commit, rollback: newest.rollback, form, lock: undefined, write });
@@ -302,7 +302,7 @@ export class KeyRecords {
       if (write.start === start) return at;
       walked += 1;
       if (walked < this.#histories.maxWalkedVersions || write.previous <= start) continue;
-      return this.#histories.commitAmongOlder(this.#clusterKey, start, write.previous);
+      return this.#histories.commitAmongOlder(this.clusterKey, start, write.previous);
     }
     return 0n;
   }

@@ -3,6 +3,7 @@ import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
 import { userKeyOf } from '@flotilla/txn-format';
+import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
@@ -52,7 +53,10 @@ export class Backlogs {
       const names = this.#namesOf(beginning, limit);
       for (const name of names ?? []) {
         if (after < this.#scope.safePoint || ++this.#spent > limit) return false;
-        const records = this.#scope.records(Buffer.from(name, 'latin1'), name);
+        const key = Buffer.from(name, 'latin1');
+        // A range may reach beyond the region, and the log from before a split has the keys of the other parts too.
+        if (!holdsKey(this.#view, key)) continue;
+        const records = this.#scope.records(key, name);
         for (const { at, write } of records.versionsAfter(after)) {
           const change = changeOf(records, at, write);
           if (++this.#spent > limit || (change !== undefined && !take(change))) return false;

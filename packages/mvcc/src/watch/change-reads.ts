@@ -33,6 +33,8 @@ export class ChangeReads {
     const { create } = kvrpcpb.ReadChangesResponse;
     const { after, endKey, startKey, upTo } = request;
     const context = contextOf(request);
+    const entered = steps.enter(request, { ranges: [request] });
+    if (entered.type === 'refused') return create({ regionError: entered.error });
     steps.horizon.raise(upTo);
     await steps.horizon.beforeRange(startKey, endKey, upTo);
     const regionError = await steps.storage.confirm(context);
@@ -55,7 +57,7 @@ export class ChangeReads {
   async awaitChange(request: kvrpcpb.AwaitChangeRequest): Promise<kvrpcpb.AwaitChangeResponse> {
     const { create } = kvrpcpb.AwaitChangeResponse;
     const { knowledge, runtime } = this.#steps;
-    const view = this.#steps.storage.view(contextOf(request));
+    const view = this.#steps.enter(request, { ranges: [request] });
     if (view.type === 'refused') return create({ regionError: view.error });
     const { recent } = knowledge.memory(view.value);
     if (recent.locks === undefined || !remembers(this.#steps, view.value, request.after))

@@ -38,12 +38,12 @@ export class StoreFeeds {
 
   /** Begins the subscription of a request. Returns `undefined` if the request has none, or the store has no room for it. */
   subscribe(request: kvrpcpb.AwaitChangeRequest, user?: FeedUser): Promise<kvrpcpb.AwaitChangeResponse> | undefined {
-    const { limits, storage, time } = this.#steps;
+    const { limits, time } = this.#steps;
     const { after, endKey, startKey, subscription: wish } = request;
     const bytes = subscriptionBytes + 2 * (startKey.length + endKey.length);
     const isFull = this.#budget.subscriptions + bytes > limits.subscriptionBytes;
     if (wish === undefined || time === undefined || isFull || this.#isClosed) return undefined;
-    const view = storage.view(contextOf(request));
+    const view = this.#steps.enter(request, { ranges: [request] });
     if (view.type === 'refused') return Promise.resolve(create({ regionError: view.error }));
     const client = this.#clientOf(nameOf(wish.feed, user?.name));
     const { id, logIndex: index, regionId } = wish;

@@ -3,6 +3,7 @@ import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
 import { maxTimestamp } from '@flotilla/txn-format';
 import { scanLocks } from '../records/region-locks.ts';
+import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';
 import type { NameRange } from './earliest-changes.ts';
@@ -19,7 +20,8 @@ export async function beginWatching(steps: RegionSteps, context: kvrpcpb.Context
   const { recent } = steps.knowledge.memory(view.value);
   recent.watchedAtMs = steps.runtime.clock.monotonicMs();
   await recent.followLocks(async () => {
-    const latched = steps.latches.firsts().flatMap(({ names }) => names);
+    // The latches are those of the whole store.
+    const latched = steps.latches.names().filter((name) => holdsKey(view.value, Buffer.from(name, 'latin1')));
     const query = { maxVersion: maxTimestamp, startKey: entriesPrefix, limit: Number.POSITIVE_INFINITY };
     const found = await steps.withSnapshot({ context }, kvrpcpb.ScanLocksResponse.create, (snapshot) =>
       scanLocks(snapshot, query),

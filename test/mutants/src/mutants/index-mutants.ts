@@ -29,8 +29,8 @@ export const indexMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'mvcc/indexes/index-gates',
-        find: 'readGate(view, this.source.clusterId)',
-        replace: 'readGate(view, this.source.clusterId) ?? gateOf(undefined)',
+        find: 'readGate(view, this.source.clusterId, stem)',
+        replace: 'readGate(view, this.source.clusterId, stem) ?? gateOf(undefined)',
       },
     ],
   },

@@ -1,0 +1,53 @@
+// The one door into a region. A request names a region and keys, and nothing before the store compares the two. A view reads any key
+// of the store's database, and latches, reservations and the max read timestamp belong to the whole store. So every call passes
+// `enterRegion` before it latches, decides or remembers anything.
+//
+// Once is enough for a call: each later view is for the same epoch, and so for the same range.
+import { errorpb, type kvrpcpb } from '@flotilla/protocol';
+import { compareKeys, endsAfter, isKeyInRegion } from '@flotilla/region';
+import { clusterKeyOf } from '@flotilla/txn-format';
+import type { RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
+
+/** The users' keys that a request names. */
+export interface NamedKeys {
+  /** Each must lie in the region. */
+  readonly keys?: readonly Uint8Array[];
+  /** Each must reach into the region, and is served only as far as the region goes. An empty bound is open. */
+  readonly ranges?: readonly kvrpcpb.ReadRange[];
+}
+
+/** A view of the region, if this store leads it, the context has its epoch, and the region has what the request names. Changes nothing. */
+export function enterRegion(
+  storage: RegionStorage,
+  context: kvrpcpb.Context,
+  named: NamedKeys,
+): RegionOutcome<RegionView> {
+  const view = storage.view(context);
+  if (view.type === 'refused') return view;
+  const outside = firstKeyOutside(view.value, named);
+  return outside === undefined ? view : { type: 'refused', error: keyNotInRegion(view.value, outside) };
+}
+
+/** Whether a user's key lies in the region. */
+export function holdsKey(region: RegionView, key: Uint8Array): boolean {
+  return isKeyInRegion(clusterKeyOf(key), region);
+}
+
+function firstKeyOutside(region: RegionView, { keys, ranges }: NamedKeys): Uint8Array | undefined {
+  return keys?.find((key) => !holdsKey(region, key)) ?? ranges?.find((range) => liesOutside(region, range))?.startKey;
+}
+
+/** A range without any key lies outside no region. */
+function liesOutside(region: RegionView, { endKey, startKey }: kvrpcpb.ReadRange): boolean {
+  if (endKey.length > 0 && compareKeys(startKey, endKey) >= 0) return false;
+  const isBehind = startKey.length > 0 && !endsAfter(region, clusterKeyOf(startKey));
+  const isBefore = endKey.length > 0 && compareKeys(clusterKeyOf(endKey), region.startKey) <= 0;
+  return isBehind || isBefore;
+}
+
+function keyNotInRegion({ endKey, regionId, startKey }: RegionView, key: Uint8Array): errorpb.Error {
+  return errorpb.Error.create({
+    message: `the key is outside region ${regionId}`,
+    keyNotInRegion: { key: clusterKeyOf(key), regionId, startKey, endKey },
+  });
+}
