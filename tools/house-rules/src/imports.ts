@@ -5,9 +5,9 @@ export interface Import {
   readonly line: number;
 }
 
-const pattern = /(?:\bfrom\s+|\bimport\s+|\bimport\()\s*'([^']+)'/g;
+const pattern = /(?:\bfrom\s+|\bimport\s+|\b(?:import|require)\()\s*'([^']+)'/g;
 
-/** Every module that a source file names in a static or dynamic import or a re-export. */
+/** Every module that a source file names in a static or dynamic import, a `require` or a re-export. */
 export function importsOf(text: string): Import[] {
   return [...text.matchAll(pattern)].map((match) => ({
     specifier: match[1] ?? '',

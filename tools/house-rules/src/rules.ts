@@ -2,6 +2,7 @@ import { docCommentsRule } from './doc-comments.ts';
 import { hygieneRule } from './hygiene.ts';
 import { indexFilesRule } from './index-files.ts';
 import { layersRule } from './layers.ts';
+import { librariesRule } from './libraries.ts';
 import { linksRule } from './links.ts';
 import { mapRule } from './map.ts';
 import { namesRule } from './names.ts';
@@ -12,6 +13,7 @@ import type { Rule } from './tree.ts';
 /** Every rule of the house, in the order they are reported. */
 export const rules: readonly Rule[] = [
   layersRule,
+  librariesRule,
   namesRule,
   indexFilesRule,
   docCommentsRule,

@@ -81,6 +81,28 @@ describe('layers', () => {
   });
 });
 
+describe('libraries', () => {
+  const declared = { dependencies: { rxjs: '1' }, devDependencies: { '@grpc/grpc-js': '1' } };
+  const manifest = source(JSON.stringify(declared), 'packages/raft/package.json');
+
+  it("accepts declared packages, paths, Node's modules, and whatever tests import", () => {
+    const specifiers = ['rxjs/operators', '@grpc/grpc-js', './a.ts', 'node:fs'];
+    const files = specifiers.map((specifier) => source(`import { a } from '${specifier}';`));
+    const test = source("import { z } from 'zod';", 'packages/raft/test/log.test.ts');
+    expect(check('libraries', [manifest, test, ...files])).toEqual([]);
+  });
+
+  it.each([
+    ['zod', "import type { z } from 'zod/mini';", 'src/log.ts'],
+    ['@grpc/proto-loader', "await import('@grpc/proto-loader');", 'page/main.ts'],
+    ['esbuild', "require('esbuild');", 'bundle.mjs'],
+  ])('refuses %s, which the manifest lacks', (name, text, path) => {
+    expect(check('libraries', [manifest, source(text, `packages/raft/${path}`)])).toMatchObject([
+      { line: 1, message: `imports ${name}, which @flotilla/raft does not declare` },
+    ]);
+  });
+});
+
 describe('names', () => {
   it('refuses drawers and other cases', () => {
     expect(check('names', [source('', 'packages/raft/src/utils.ts')])).toHaveLength(1);
