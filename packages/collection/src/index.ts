@@ -16,13 +16,15 @@ export {
 } from './collection-readers.ts';
 export { CollectionView, TransactionCollection } from './collection-view.ts';
 export type { BatchWrite, Condition } from './entries/batch-write.ts';
+export type { Home } from './entries/collection-home.ts';
 export { type CollectionOptions, CollectionShape, type WholeCollectionOptions } from './entries/collection-shape.ts';
 export { ConditionError } from './entries/condition-error.ts';
 export type { Entry } from './entries/entry.ts';
-export { listCollections, listIndexedCollections, scanEntries } from './entries/entry-ranges.ts';
+export { listCollections, listIndexedCollections } from './entries/entry-ranges.ts';
 export type { EntryRange, KeyRange } from './entries/key-range.ts';
 export { parseVersion, versionBehind } from './entries/version.ts';
 export type { ExpiryOptions } from './entries/write-expiry.ts';
+export { ConfinedCollection, type ConfinedDependencies } from './indexes/confined-collection.ts';
 export { DuplicateError } from './indexes/duplicate-error.ts';
 export { fieldOfText, textOfField } from './indexes/field-text.ts';
 export type {
@@ -39,7 +41,7 @@ export type {
 } from './indexes/index-calls.ts';
 export { IndexKeeper } from './indexes/index-keeper.ts';
 export { indexFieldsOf } from './indexes/index-row.ts';
-export { IndexWork } from './indexes/index-work.ts';
+export { SchemaChangeRunner } from './indexes/schema-change.ts';
 export { RoutedCollection } from './routed-collection.ts';
 export { structuredText } from './values/structured-value.ts';
 export { decodeTuple, encodeTuple, type TupleKey } from './values/tuple-key.ts';

@@ -96,10 +96,12 @@ export { type KeyPlaces, type KeySearchOptions, searchKey } from './key-search.t
 export {
   createTransactionClient,
   type IndexingClient,
-  type SnapshotOptions,
   type TransactionClient,
-  type TransactionClientOptions,
-  type TransactionOptions,
-  type WholeCollectionCalls,
   type WholeTransactionClient,
 } from './transaction-client.ts';
+export type {
+  SnapshotOptions,
+  TransactionClientOptions,
+  TransactionOptions,
+  WholeCollectionCalls,
+} from './transaction-runner.ts';

@@ -1,5 +1,3 @@
-import type { RawClientConfig } from '@flotilla/client';
-import { type ClusterReach, createRouting, type Routing } from '@flotilla/client/routing';
 import type {
   CollectionCallOptions,
   CollectionDependencies,
@@ -16,74 +14,31 @@ import {
   RoutedCollection,
   type Snapshot,
   type WholeCollectionOptions,
-  WholeSnapshot,
-  WholeTransaction,
 } from '@flotilla/collection';
-import type {
-  Queue,
-  QueueCalls,
-  QueueDependencies,
-  QueueFactory,
-  QueueOptions,
-  TransactionQueue,
-} from '@flotilla/queue';
+import type { QueueCalls, QueueDependencies, QueueFactory, QueueOptions } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
-import { optionCheck, TransientMap } from '@flotilla/runtime';
-import { type SchedulerClient, usesHistoryFamily } from '@flotilla/scheduler-client';
-import type { ClientDependencies, ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
 import {
   type BeginOptions,
-  CallTime,
-  Contention,
-  checkBeginOptions,
-  checkMs,
   codecOf,
   collectionSupport,
   collectVersions,
   type DataCodec,
   type DataOf,
   type GarbageCollectionResult,
-  HeartBeats,
-  historyStart,
-  LockResolver,
-  RegionRequests,
-  Reservation,
-  Retries,
   RetryQueue,
-  resolveTransactionConfig,
-  routingConfigOf,
-  SecondaryCommits,
-  SnapshotHold,
-  SnapshotReader,
-  TimestampSource,
-  type TransactionConfig,
   type TransactionEncoding,
-  TransactionError,
   toTransactionError,
 } from '@flotilla/txn-client';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
-
-/** The dependencies of a client of transactions. */
-export interface TransactionClientOptions extends ClusterReach {
-  readonly config?: Partial<TransactionConfig> | undefined;
-  /** How stores are asked. */
-  readonly routing?: Partial<RawClientConfig> | undefined;
-}
-
-/** How the closure of `transaction` is run. */
-export interface TransactionOptions extends BeginOptions {
-  /** How often it is run at most; as configured unless given. */
-  readonly attempts?: number | undefined;
-}
-
-/** Which state a snapshot shows. */
-export interface SnapshotOptions {
-  /** How long ago, in milliseconds; now unless given. */
-  readonly agoMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-  /** The time of this call, and of each read; the configured time unless given. */
-  readonly timeoutMs?: number | undefined;
-}
+import {
+  maxHoldMs,
+  type SnapshotOptions,
+  type TransactionClientOptions,
+  type TransactionOptions,
+  TransactionRunner,
+  type WholeCollectionCalls,
+} from './transaction-runner.ts';
 
 /** Transactions over any keys of a cluster. Every call rejects with a `TransactionError` of a stable `code`. */
 export interface TransactionClient<Data> {
@@ -123,12 +78,6 @@ export interface WholeTransactionClient<Data> extends TransactionClient<Data> {
   collections(options?: CollectionCallOptions): Promise<string[]>;
 }
 
-/** What a transaction does with collections, locks and queues. */
-export type WholeCollectionCalls = CollectionCalls & {
-  /** Adds jobs to a queue in this transaction. */
-  in<Value, Input>(queue: Queue<Value, Input>): TransactionQueue<Input>;
-};
-
 /** What `createTransactionClient` makes: a client whose collections have indexes and take codecs, and whose transactions reach queues. */
 export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
   transaction<Result>(
@@ -152,27 +101,6 @@ export function createTransactionClient<Encoding extends TransactionEncoding = '
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-/** A client as the layers over collections use it. */
-export interface CollectionClient {
-  readonly deps: CollectionDependencies;
-  close(): Promise<void>;
-}
-
-/** Makes a client for a store's own work on collections. */
-export function createCollectionClient(options: TransactionClientOptions): CollectionClient {
-  return RoutingTransactionClient.forCollections(options);
-}
-
-const begin = { isolation: true, timeoutMs: true, signal: true } as const;
-const checkOptionsOf = {
-  transaction: optionCheck<TransactionOptions>('transaction', { ...begin, attempts: true }),
-  begin: optionCheck<BeginOptions>('begin', begin),
-  snapshot: optionCheck<SnapshotOptions>('snapshot', { agoMs: true, signal: true, timeoutMs: true }),
-};
-
-/** The longest that one retry keeps others of the client waiting. */
-const maxHoldMs = 1_000;
-
 class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, QueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
@@ -181,82 +109,33 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     new StoredQueue(name, options, this.#queues)) as QueueFactory;
   readonly #entries: CollectionDependencies;
   readonly #queues: QueueDependencies;
-  readonly #deps: ClientDependencies;
-  readonly #codec: DataCodec<Data>;
-  readonly #routing: Routing;
+  readonly #transactions: TransactionRunner<Data>;
   readonly #schedulerClient: SchedulerClient;
-  readonly #hold: SnapshotHold;
-  readonly #retryQueue: RetryQueue;
-  readonly #contention: Contention;
-  readonly #background = new TransientMap<Promise<unknown>, Promise<unknown>>();
-  #isClosed = false;
 
   constructor(options: TransactionClientOptions, codec: DataCodec<Data>) {
     const { runtime, schedulerClient } = options;
-    const config = resolveTransactionConfig(options.config);
-    const routingConfig = routingConfigOf(options.routing);
-    const routing = createRouting({ ...options, config: routingConfig });
-    let areStoresUpgraded = false;
-    const getAllStores = async () => {
-      const stores = await schedulerClient.getAllStores();
-      areStoresUpgraded = usesHistoryFamily(stores);
-      return stores;
-    };
-    const requests = new RegionRequests(routing.caller, routing.directory);
-    const timestamps = new TimestampSource(schedulerClient, runtime.timers);
-    const resolver = new LockResolver(requests, timestamps);
-    const indexes = new IndexKeeper(() => this.#deps);
+    const indexes = new IndexKeeper(() => this.#transactions.deps);
+    const transactions = new TransactionRunner(options, codec, indexes);
     const asideQueue = new RetryQueue(runtime.timers, maxHoldMs);
-    this.#codec = codec;
-    this.#retryQueue = new RetryQueue(runtime.timers, maxHoldMs);
-    this.#contention = new Contention(runtime, config.reserveAtConflictPercent);
-    this.#routing = routing;
+    this.#transactions = transactions;
     this.#schedulerClient = schedulerClient;
-    this.#deps = {
-      config,
-      // Half of the time after which an attempt is given up.
-      maxWaitMs: Math.min(1_000, Math.floor(routingConfig.attemptTimeoutMs / 2)),
-      heartBeats: new HeartBeats(runtime.timers, config.lockTtlMs),
-      indexes,
-      requests,
-      resolver,
-      secondaries: new SecondaryCommits(requests, runtime.timers, config.requestTimeoutMs),
-      runtime,
-      timestamps,
-      isOwn: (start) => this.#hold.isFollowed(start),
-      requireCollections: collectionSupport({ getAllStores }),
-      areStoresUpgraded: () => {
-        // Without an answer, large commits only keep taking more steps.
-        if (!areStoresUpgraded) getAllStores().catch(() => {});
-        return areStoresUpgraded;
-      },
-      historyStart: historyStart(schedulerClient),
-      followUse: (version) => this.#hold.followUse(version),
-      isClosed: () => this.#isClosed,
-      onEnd: (transaction) => this.#hold.forget(transaction),
-      inBackground: (work) => this.#follow(work()),
-    };
-    this.#hold = new SnapshotHold(this.#deps);
     this.#entries = {
-      ...this.#deps,
-      home: {
-        clusterId: schedulerClient.clusterId,
-        soleStore: options.localStore?.isAlone === true ? options.localStore : undefined,
-      },
-      retryQueue: this.#retryQueue,
-      feeds: new ChangeFeeds(this.#deps, routing.channels),
-      transact: (body, options) => this.#run(body, options),
-      transactAside: (body, options) => this.#run(body, options, asideQueue),
-      snapshotReader: (options) => this.snapshot(options),
+      ...transactions.deps,
+      home: transactions.home,
+      retryQueue: transactions.retryQueue,
+      feeds: new ChangeFeeds(transactions.deps, transactions.channels),
+      transact: (body, options) => transactions.run(body, options),
+      transactAside: (body, options) => transactions.run(body, options, asideQueue),
+      snapshotReader: (options) => transactions.snapshot(options),
       indexes,
       requireIndexes: collectionSupport(schedulerClient, 'indexes'),
     };
     this.#queues = {
       runtime,
-      retryQueue: this.#retryQueue,
+      retryQueue: transactions.retryQueue,
       activity: new QueueActivity(),
       collection: this.collection,
-      transact: (body, options) => this.#run(body, options),
+      transact: (body, options) => transactions.run(body, options),
     };
   }
 
@@ -267,11 +146,6 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
 
   closeQueues(): Promise<void> | undefined {
     return this.#queues.activity.close();
-  }
-
-  static forCollections(options: TransactionClientOptions): CollectionClient {
-    const client = new RoutingTransactionClient(options, codecOf('bytes'));
-    return { deps: client.#entries, close: () => client.close() };
   }
 
   collections(options?: CollectionCallOptions): Promise<string[]> {
@@ -286,162 +160,29 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Qu
     body: (tx: TransactionBody<Data> & WholeCollectionCalls) => Promise<Result>,
     options: TransactionOptions = {},
   ): Promise<Result> {
-    return this.#run(body, options);
+    return this.#transactions.run(body, options);
   }
 
-  async #run<Result>(
-    body: (tx: WholeTransaction<Data> & WholeCollectionCalls) => Promise<Result>,
-    options: TransactionOptions,
-    retryQueue = this.#retryQueue,
-  ): Promise<Result> {
-    checkOptionsOf.transaction(options);
-    this.#checkOpen();
-    checkBeginOptions(options);
-    if (typeof body !== 'function') {
-      throw new TransactionError('invalidArgument', `body: must be a function, got ${typeof body}`);
-    }
-    const attempts = options.attempts ?? this.#deps.config.maxAttempts;
-    if (!Number.isSafeInteger(attempts) || attempts < 1) {
-      throw new TransactionError('invalidArgument', `attempts: must be a whole number of at least 1, got ${attempts}`);
-    }
-    const { isolation, signal, timeoutMs } = options;
-    const time = new CallTime(this.#deps, { signal, timeoutMs });
-    const reservation = new Reservation(this.#contention, this.#deps);
-    let retries: Retries | undefined;
-    try {
-      for (let attempt = 1; ; attempt += 1) {
-        const call = attempt === 1 ? time : time.renewed();
-        const tx = await this.#begin(options, attempt, attempt < attempts, call, reservation);
-        try {
-          if (retries !== undefined && retries.keysAhead.length > 0) await tx.lockAhead(retries.keysAhead);
-          const result = await body(tx);
-          await tx.commit();
-          return result;
-        } catch (error) {
-          const rollback = tx.rollback();
-          this.#follow(rollback);
-          await time
-            .renewed()
-            .waitFor('the rollback', () => rollback)
-            .catch(() => {});
-          const failure = tx.error;
-          if (failure !== undefined) failure.attempts = attempt;
-          const isOurs = failure?.isRetryable === true && comesFrom(error, failure);
-          if (!isOurs || attempt >= attempts) throw error;
-          retries ??= new Retries(retryQueue.permit(), this.#deps, time, isolation !== 'serializable');
-          const isOver = (): boolean => time.waitLeftMs === 0 || time.isTooLateToAsk;
-          if (!isOver() && !reservation.claimRun()) await retries.after(tx);
-          time.heldUpBy(() => failure);
-          if (!isOver()) continue;
-          time.named(failure);
-          throw error;
-        }
-      }
-    } finally {
-      retries?.end();
-      reservation.release();
-    }
+  begin(options?: BeginOptions): Promise<Transaction<Data> & WholeCollectionCalls> {
+    return this.#transactions.begin(options);
   }
 
-  async begin(options: BeginOptions = {}): Promise<Transaction<Data> & WholeCollectionCalls> {
-    checkOptionsOf.begin(options);
-    this.#checkOpen();
-    checkBeginOptions(options);
-    return this.#begin(options, 1, false);
-  }
-
-  async snapshot(options: SnapshotOptions = {}): Promise<WholeSnapshot<Data>> {
-    checkOptionsOf.snapshot(options);
-    const { agoMs = 0, signal, timeoutMs } = options;
-    this.#checkOpen();
-    checkMs('timeoutMs', timeoutMs);
-    if (!Number.isFinite(agoMs) || agoMs < 0) {
-      throw new TransactionError('invalidArgument', `agoMs: must be at least 0, got ${String(agoMs)}`);
-    }
-    const { config, timestamps } = this.#deps;
-    const limits = { signal, timeoutMs };
-    const now = await new CallTime(this.#deps, limits).timestamp(timestamps).catch(rethrow);
-    const version = now - timestampOf(Math.min(Math.round(agoMs), physicalOf(now)), 0);
-    const noteUse = this.#hold.followUse(version);
-    return new WholeSnapshot(this.#entries.home, new SnapshotReader(version, this.#deps), this.#codec, {
-      config,
-      time: () => {
-        noteUse();
-        return new CallTime(this.#deps, limits);
-      },
-      guard: (work) => work().catch(rethrow),
-    });
+  snapshot(options?: SnapshotOptions): Promise<Snapshot<Data>> {
+    return this.#transactions.snapshot(options);
   }
 
   collect(lifetimeMs: number, signal?: AbortSignal): Promise<GarbageCollectionResult> {
-    return collectVersions(this.#deps, this.#schedulerClient, lifetimeMs, signal).catch(rethrow);
+    return collectVersions(this.#transactions.deps, this.#schedulerClient, lifetimeMs, signal).catch(
+      (error: unknown) => {
+        throw toTransactionError(error);
+      },
+    );
   }
 
   async close(): Promise<void> {
     const queues = this.closeQueues();
     if (queues !== undefined) await queues;
-    this.#isClosed = true;
     this.#entries.feeds.close();
-    this.#hold.close();
-    this.#deps.heartBeats.close();
-    while (this.#background.size > 0) await Promise.allSettled(this.#background.values());
-    this.#routing.close();
+    await this.#transactions.close();
   }
-
-  #checkOpen(): void {
-    if (this.#isClosed) throw new TransactionError('closed', 'the client is closed');
-  }
-
-  /** `call` and `reservation` are given for the runs of a closure. */
-  async #begin(
-    options: BeginOptions,
-    attempt: number,
-    isRepeatable: boolean,
-    call?: CallTime,
-    reservation?: Reservation,
-  ): Promise<WholeTransaction<Data> & WholeCollectionCalls> {
-    const deps = this.#deps;
-    const startMs = deps.runtime.clock.monotonicMs();
-    const time = call ?? new CallTime(deps, options);
-    try {
-      const beginning = {
-        start: await time.timestamp(deps.timestamps),
-        startMs,
-        attempt,
-        call,
-        isRepeatable,
-        reservation,
-      };
-      const transaction = new WholeTransaction(this.#entries.home, beginning, options, this.#codec, deps);
-      this.#hold.follow(transaction);
-      // The type `Queue` hides the method by which a queue is `Joinable`.
-      return transaction as WholeTransaction<Data> & WholeCollectionCalls;
-    } catch (cause) {
-      throw time.explain(cause);
-    }
-  }
-
-  #follow(work: Promise<unknown>): void {
-    if (this.#background.has(work)) return;
-    const forget = (): boolean => this.#background.delete(work);
-    this.#background.set(work, work);
-    work.then(forget, (error: unknown) => {
-      forget();
-      this.#deps.runtime.logger.debug('a transaction is left for others to clean up', { error });
-    });
-  }
-}
-
-function rethrow(error: unknown): never {
-  throw toTransactionError(error);
-}
-
-/** Whether an error is the transaction's own, or was thrown because of it. */
-function comesFrom(error: unknown, failure: TransactionError): boolean {
-  for (let current = error, depth = 0; depth < 8; depth += 1) {
-    if (current === failure) return true;
-    if (!(current instanceof Error)) return false;
-    current = current.cause;
-  }
-  return false;
 }

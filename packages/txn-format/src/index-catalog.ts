@@ -1,11 +1,16 @@
-// The two records in which a collection keeps its indexes, both JSON. The catalog lists the indexes. The job exists while there is
-// work left on them, and tells how far that work has come. Whoever changes the catalog writes the job too, so that all steps conflict.
+// The two records in which a collection keeps its indexes, both JSON. The catalog lists the indexes. The record of a schema change
+// exists while an index is being built or removed, and tells how far that has come. Whoever changes the catalog writes the other record
+// too, so that all steps conflict.
+//
+// Anybody who may write the collection can store anything under these keys, and nodes read them. So each field has a rule.
 import type { errorpb } from '@flotilla/protocol';
-import { contentOf, storedValue } from './entry-value.ts';
+import { collectionPrefix, compareKeys, indexJobKey, indexJobsPrefix } from '@flotilla/region';
+import { contentOf, expiryOf, storedValue } from './entry-value.ts';
+import { also, count, flag, list, oneOf, optional, orElse, pair, record, text } from './record-rules.ts';
 
 /** An index as it is stored. */
 export interface StoredIndex {
-  /** The generation that has added the index. Its rows begin with this, so that they never mix with those of an earlier namesake. */
+  /** The schema version that has added the index. Its rows begin with this, so that they never mix with those of an earlier namesake. */
   readonly id: string;
   readonly name: string;
   /** Paths with dots. */
@@ -20,13 +25,16 @@ export interface StoredIndex {
 export interface BuildFailure {
   readonly id: string;
   readonly message: string;
-  /** The stored keys, in base64, of two entries that a unique index cannot both have. */
+  /** The stored keys, in base64, of two entries that a unique index cannot both have. They are only shown. */
   readonly keys?: readonly [string, string] | undefined;
 }
 
 /** The indexes of a collection. */
 export interface IndexCatalog {
-  /** The start timestamp, in decimal, of the transaction that last added or removed an index. So it also grows across a restore. */
+  /**
+   * The schema version: the start timestamp, in decimal, of the transaction that last added or removed an index. So it also grows
+   * across a restore.
+   */
   readonly generation: string;
   readonly indexes: readonly StoredIndex[];
   /** The ids of removed indexes that still have rows. */
@@ -35,36 +43,137 @@ export interface IndexCatalog {
   readonly failures: readonly BuildFailure[];
 }
 
+/** How far the rows of a new index have been written. */
+export interface Backfill {
+  readonly indexId: string;
+  /** The key of the last entry that was read, without the collection's prefix. So it cannot lie outside the collection. */
+  readonly after: Uint8Array;
+  /** The number of entries that were read. */
+  readonly entries: number;
+}
+
 /** How far the work on a collection's indexes has come. */
-export interface IndexJob {
+export interface SchemaChange {
   /** Who has done the last step, and is expected to do the next; 0 for anybody. */
   readonly runner: number;
-  /** The generation that all regions of the collection demand. */
-  readonly fenced: string;
-  /** The index that is being filled, with the stored key in base64 and the number of the last entry that was read for it. */
-  readonly filling?: { readonly id: string; readonly after: string; readonly entries: number } | undefined;
+  /** The schema version that all regions of the collection demand. */
+  readonly enforcedVersion: string;
+  readonly backfill: Backfill | undefined;
 }
+
+/** A `SchemaChange` as it is stored. */
+interface StoredSchemaChange {
+  readonly runner: number;
+  readonly fenced: string;
+  readonly filling?: StoredBackfill | undefined;
+}
+
+/** A `Backfill` as it is stored. `after` is the whole stored key, in base64. */
+interface StoredBackfill {
+  readonly id: string;
+  readonly after: string;
+  readonly entries: number;
+}
+
+/** What a catalog may hold. `createIndex` keeps within these, and a catalog beyond them lists no index. */
+export const catalogLimits = {
+  indexes: 64,
+  /** Indexes together with the removed ones that still have rows. */
+  ids: 1_024,
+  nameLength: 128,
+  fields: 16,
+  pathLength: 256,
+  failures: 8,
+  messageLength: 4_096,
+} as const;
+
+/** The most characters of a collection's name. */
+export const maxCollectionNameLength = 128;
+
+/** The largest records that keep the rules are smaller, so a longer value is not even parsed. */
+const maxCatalogBytes = 3 * 1024 * 1024;
+const maxSchemaChangeBytes = 32 * 1024;
+
+/** A number in decimal that fits eight bytes. It has one spelling, because versions and ids are compared as text. */
+const schemaVersion = also(text(19), (digits) => /^(0|[1-9]\d*)$/.test(digits));
+/** Has room for the longest key of a store. */
+const base64Key = text(16 * 1024);
+
+const indexRule = record<StoredIndex>({
+  id: schemaVersion,
+  name: text(catalogLimits.nameLength),
+  on: also(list(catalogLimits.fields, text(catalogLimits.pathLength)), (paths) => paths.length > 0),
+  unique: flag,
+  isReady: flag,
+  keys: oneOf('text', 'bytes', 'tuple'),
+});
+
+const failureRule = record<BuildFailure>({
+  id: schemaVersion,
+  message: text(catalogLimits.messageLength),
+  keys: optional(pair(base64Key)),
+});
+
+const catalogRule = also(
+  record<IndexCatalog>({
+    generation: schemaVersion,
+    indexes: list(catalogLimits.indexes, indexRule),
+    dropped: list(catalogLimits.ids, schemaVersion),
+    failures: orElse(list(catalogLimits.failures, failureRule), []),
+  }),
+  ({ dropped, indexes }) => {
+    const ids = [...indexes.map(({ id }) => id), ...dropped];
+    return ids.length <= catalogLimits.ids && new Set(ids).size === ids.length;
+  },
+);
+
+const backfillRule = record<StoredBackfill>({ id: schemaVersion, after: base64Key, entries: count });
+
+const schemaChangeRule = record<StoredSchemaChange>({
+  runner: count,
+  fenced: schemaVersion,
+  filling: optional(backfillRule),
+});
 
 /** The catalog of a collection that never had an index. */
 export const emptyCatalog: IndexCatalog = { generation: '0', indexes: [], dropped: [], failures: [] };
 
-/** A catalog or a job as it is stored. */
-export function encodeRecord(record: IndexCatalog | IndexJob): Uint8Array {
-  return storedValue(JSON.stringify(record), undefined);
+const unbegunChange: StoredSchemaChange = { runner: 0, fenced: '0' };
+
+/** A catalog as it is stored. @throws {Error} for a catalog that breaks a rule, since it would be read as one without indexes. */
+export function encodeCatalog(catalog: IndexCatalog): Uint8Array {
+  return storedValue(JSON.stringify(catalogRule(catalog)), undefined);
 }
 
-/** Anybody who may write the collection can store anything here, and a store must not fail on it. What is no catalog lists no index. */
+/** The catalog in a stored value. A value that breaks a rule lists no index. */
 export function decodeCatalog(value: Uint8Array | undefined): IndexCatalog {
-  const { dropped, failures, generation, indexes } = parsed<IndexCatalog>(value);
-  if (!isGeneration(generation) || !Array.isArray(indexes) || !Array.isArray(dropped)) return emptyCatalog;
-  const isWhole = indexes.every(isIndex) && dropped.every(isGeneration) && Array.isArray(failures);
-  return isWhole ? { generation, indexes, dropped, failures } : emptyCatalog;
+  if (value === undefined) return emptyCatalog;
+  return orElse(catalogRule, emptyCatalog)(parsed(value, maxCatalogBytes));
 }
 
-/** The job in a stored value. */
-export function decodeJob(value: Uint8Array): IndexJob {
-  const { fenced = '0', filling, runner = 0 } = parsed<IndexJob>(value);
-  return { fenced, filling, runner };
+/** A collection's schema change as it is stored. */
+export function encodeSchemaChange(collection: string, change: SchemaChange): Uint8Array {
+  const { backfill, enforcedVersion, runner } = change;
+  const filling = backfill && {
+    id: backfill.indexId,
+    after: Buffer.concat([collectionPrefix(collection), backfill.after]).toString('base64'),
+    entries: backfill.entries,
+  };
+  const stored: StoredSchemaChange = { runner, fenced: enforcedVersion, filling };
+  return storedValue(JSON.stringify(stored), undefined);
+}
+
+/** A collection's schema change in a stored value. A value that breaks a rule makes the work begin anew, which is always safe. */
+export function decodeSchemaChange(collection: string, value: Uint8Array): SchemaChange {
+  const { fenced, filling, runner } = orElse(schemaChangeRule, unbegunChange)(parsed(value, maxSchemaChangeBytes));
+  return { runner, enforcedVersion: fenced, backfill: filling && backfillOf(collection, filling) };
+}
+
+/** The collection whose schema change is stored under a key; `undefined` if no collection can have the name in the key. */
+export function collectionOfSchemaChange(key: Uint8Array): string | undefined {
+  const name = Buffer.from(key.subarray(indexJobsPrefix.length)).toString();
+  const isName = name !== '' && [...name].length <= maxCollectionNameLength;
+  return isName && compareKeys(indexJobKey(name), key) === 0 ? name : undefined;
 }
 
 /** The field that a store's `invalidRequest` names when a write keeps other indexes than its collection has. */
@@ -76,18 +185,20 @@ export function indexMismatch(collection: string): Pick<errorpb.Error, 'invalidR
   return { message, invalidRequest: { field: mismatchField, reason: collection } };
 }
 
-function parsed<Fields>(value: Uint8Array | undefined): Partial<Fields> {
+/** `undefined` for a cursor outside the collection. */
+function backfillOf(collection: string, { after, entries, id }: StoredBackfill): Backfill | undefined {
+  const prefix = collectionPrefix(collection);
+  const key = Buffer.from(after, 'base64');
+  if (compareKeys(key.subarray(0, prefix.length), prefix) !== 0) return undefined;
+  return { indexId: id, after: key.subarray(prefix.length), entries };
+}
+
+/** `undefined` for what is no JSON. A record that expires counts as none, since a leader's memory would not notice its end. */
+function parsed(value: Uint8Array, maxBytes: number): unknown {
+  if (value.length > maxBytes || expiryOf(value) !== undefined) return undefined;
   try {
-    return (value && JSON.parse(Buffer.from(contentOf(value)).toString())) ?? {};
+    return JSON.parse(Buffer.from(contentOf(value)).toString());
   } catch {
-    return {};
+    return undefined;
   }
-}
-
-function isGeneration(text: unknown): text is string {
-  return typeof text === 'string' && /^\d{1,19}$/.test(text);
-}
-
-function isIndex(index: StoredIndex | null): boolean {
-  return isGeneration(index?.id) && Array.isArray(index.on) && index.on.every((path) => typeof path === 'string');
 }

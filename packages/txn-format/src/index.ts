@@ -1,14 +1,19 @@
 export { clearingRule, expiryRule, type Rule, type Ruling, ruleOf, type StoredEntry } from './entry-rules.ts';
 export { contentOf, entryValue, expiryOf, numberIn, stamped, storedValue, withContent } from './entry-value.ts';
 export {
+  type Backfill,
   type BuildFailure,
+  catalogLimits,
+  collectionOfSchemaChange,
   decodeCatalog,
-  decodeJob,
-  encodeRecord,
+  decodeSchemaChange,
+  encodeCatalog,
+  encodeSchemaChange,
   type IndexCatalog,
-  type IndexJob,
   indexMismatch,
+  maxCollectionNameLength,
   mismatchField,
+  type SchemaChange,
   type StoredIndex,
 } from './index-catalog.ts';
 export {

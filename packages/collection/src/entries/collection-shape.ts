@@ -2,7 +2,7 @@ import { collectionPrefix, compareKeys, prefixEnd, successorOf } from '@flotilla
 import { copyToBuffer } from '@flotilla/runtime';
 import type { BytePair, ByteRange } from '@flotilla/txn-client';
 import { TransactionError } from '@flotilla/txn-client';
-import { contentOf, expiryOf, numberIn } from '@flotilla/txn-format';
+import { contentOf, expiryOf, maxCollectionNameLength, numberIn } from '@flotilla/txn-format';
 import { checkOptions, invalid, shown } from '../call-options.ts';
 import { decodeTuple, encodeTuple } from '../values/tuple-key.ts';
 import {
@@ -49,7 +49,6 @@ const keyCodecs = {
 
 type Content = string | Uint8Array;
 
-const maxNameLength = 128;
 /** With the longest name this stays below the limit of a transactional key. */
 const maxKeyBytes = 7 * 1024;
 /** Leaves room for the expiry below the limit of a transactional value. */
@@ -74,10 +73,10 @@ export class CollectionShape<Value, Key> {
     if (
       typeof name !== 'string' ||
       name === '' ||
-      name.length > 2 * maxNameLength ||
-      [...name].length > maxNameLength
+      name.length > 2 * maxCollectionNameLength ||
+      [...name].length > maxCollectionNameLength
     ) {
-      throw invalid(`name: a collection's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
+      throw invalid(`name: a collection's name has 1 to ${maxCollectionNameLength} characters, got ${shown(name)}`);
     }
     bytesOfText('name', name);
     checkOptions('collection', options, { values: true, schema: true, keys: true });

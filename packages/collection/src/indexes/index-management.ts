@@ -1,17 +1,18 @@
 // Creating, listing and dropping the indexes of a collection.
 
 import { TransactionError } from '@flotilla/txn-client';
-import type { IndexCatalog, IndexJob, StoredIndex } from '@flotilla/txn-format';
+import { catalogLimits, type IndexCatalog, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
 import { visitEntries } from '../entries/entry-ranges.ts';
 import { withinTime } from '../entries/timed-call.ts';
 import { bytesOfText } from '../values/value-codec.ts';
+import { ConfinedCollection, type SchemaState } from './confined-collection.ts';
 import { DuplicateError } from './duplicate-error.ts';
 import type { IndexInfo, IndexOptions, IndexProgress, IndexWorkOptions } from './index-calls.ts';
 import type { IndexDependencies } from './index-dependencies.ts';
 import { IndexRows } from './index-row.ts';
-import { type IndexState, IndexWork, without } from './index-work.ts';
+import { SchemaChangeRunner, without } from './schema-change.ts';
 
 type Shape = CollectionShape<unknown, unknown>;
 type Definition = Omit<StoredIndex, 'id' | 'isReady'>;
@@ -19,10 +20,9 @@ type Definition = Omit<StoredIndex, 'id' | 'isReady'>;
 /** The names of `IndexWorkOptions`. */
 export const workOptions: object = { ...callOptions, onProgress: true };
 
-const maxNameLength = 128;
-const maxFields = 16;
-const maxPathLength = 256;
-const maxIndexes = 64;
+const { fields: maxFields, nameLength: maxNameLength, pathLength: maxPathLength } = catalogLimits;
+/** The pause between looks at a schema change that another client runs. */
+const pollMs = 100;
 
 /** See `IndexCalls.createIndex`. */
 export async function createIndex(
@@ -33,23 +33,22 @@ export async function createIndex(
 ): Promise<IndexInfo> {
   const wanted = definitionOf(shape, name, options);
   const limits = { signal: options.signal, timeoutMs: options.timeoutMs };
-  const work = new IndexWork(deps, shape.name, limits);
+  const work = new CallersChange(deps, shape.name, limits);
   let index = existing((await work.read()).catalog, wanted, shape);
   if (index?.isReady === true) return infoOf(index, undefined);
   await withinTime(deps, limits, (time) => deps.requireIndexes(time) ?? Promise.resolve());
   const report = await reporterOf(deps, shape, options);
-  await work.change((catalog, generation) => {
+  await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);
     if (index !== undefined) return undefined;
-    if (catalog.indexes.length >= maxIndexes)
-      throw invalid(`createIndex: a collection has up to ${maxIndexes} indexes`);
-    index = { ...wanted, id: generation, isReady: false };
-    return { ...catalog, generation, indexes: [...catalog.indexes, index] };
+    checkRoom(catalog);
+    index = { ...wanted, id: schemaVersion, isReady: false };
+    return { ...catalog, generation: schemaVersion, indexes: [...catalog.indexes, index] };
   });
   const { id } = index as StoredIndex;
   report(0);
   const catalog = await work.run((state) => {
-    if (state.job?.filling?.id === id) report(state.job.filling.entries);
+    if (state.change?.backfill?.indexId === id) report(state.change.backfill.entries);
     return isSettled(state, id);
   });
   const built = catalog.indexes.find((one) => one.id === id);
@@ -67,12 +66,12 @@ export async function dropIndex(
 ): Promise<boolean> {
   checkOptions('dropIndex', options, callOptions);
   checkIndexName(name);
-  const work = new IndexWork(deps, shape.name, options);
+  const work = new CallersChange(deps, shape.name, options);
   let id: string | undefined;
-  await work.change((catalog, generation) => {
+  await work.runner.editCatalog((catalog, schemaVersion) => {
     const index = catalog.indexes.find((one) => one.name === name);
     id = index?.id;
-    return index && without(catalog, index, generation);
+    return index && without(catalog, index, schemaVersion);
   });
   if (id !== undefined) await work.run((state) => isSettled(state, id as string));
   return id !== undefined;
@@ -85,8 +84,8 @@ export async function listIndexes(
   options: CollectionCallOptions = {},
 ): Promise<IndexInfo[]> {
   checkOptions('indexes', options, callOptions);
-  const { catalog, job } = await new IndexWork(deps, shape.name, options).read();
-  return catalog.indexes.map((index) => infoOf(index, job));
+  const { catalog, change } = await new CallersChange(deps, shape.name, options).read();
+  return catalog.indexes.map((index) => infoOf(index, change));
 }
 
 /** Makes the function that tells a caller of progress. The entries are counted only for a caller who wants to hear of it. */
@@ -115,6 +114,49 @@ export function checkIndexName(name: string): void {
     throw invalid(`name: an index's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
   }
   bytesOfText('name', name);
+}
+
+/** A schema change as its caller follows it. The client learns of the collection's indexes on the way. */
+class CallersChange {
+  readonly runner: SchemaChangeRunner;
+  readonly #deps: IndexDependencies;
+  readonly #collection: ConfinedCollection;
+  readonly #signal: AbortSignal | undefined;
+
+  /** `options` limit each step. */
+  constructor(deps: IndexDependencies, name: string, options: CollectionCallOptions) {
+    this.#deps = deps;
+    this.#collection = new ConfinedCollection(deps, name, options);
+    this.#signal = options.signal;
+    this.runner = new SchemaChangeRunner(this.#collection, deps.runtime, deps.config.scanPagePairs);
+  }
+
+  async read(): Promise<SchemaState> {
+    const state = await this.#collection.readState();
+    this.#deps.indexes.note(this.#collection.name, state.catalog);
+    return state;
+  }
+
+  /** Takes steps, or waits for the runner that does, until `isEnough` says so or no work is left. Resolves with the catalog then. */
+  async run(isEnough: (state: SchemaState) => boolean): Promise<IndexCatalog> {
+    while (true) {
+      const state = await this.read();
+      if (isEnough(state) || state.change === undefined) return state.catalog;
+      if (await this.runner.advance(state)) continue;
+      // The next read tells of an abort.
+      await this.#deps.runtime.timers.sleep(pollMs, this.#signal).catch(() => {});
+    }
+  }
+}
+
+/** @throws {TransactionError} with code `invalidArgument` if the catalog cannot take another index. */
+function checkRoom({ dropped, indexes }: IndexCatalog): void {
+  if (indexes.length >= catalogLimits.indexes)
+    throw invalid(`createIndex: a collection has up to ${catalogLimits.indexes} indexes`);
+  if (indexes.length + dropped.length >= catalogLimits.ids)
+    throw invalid(
+      `createIndex: the rows of ${dropped.length} dropped indexes are still being deleted; try again later`,
+    );
 }
 
 function definitionOf(shape: Shape, name: string, options: IndexOptions): Definition {
@@ -148,7 +190,7 @@ function existing({ indexes }: IndexCatalog, wanted: Definition, shape: Shape): 
 }
 
 /** Whether an index is ready, or gone with all its rows. */
-function isSettled({ catalog }: IndexState, id: string): boolean {
+function isSettled({ catalog }: SchemaState, id: string): boolean {
   return catalog.indexes.find((index) => index.id === id)?.isReady ?? !catalog.dropped.includes(id);
 }
 
@@ -164,7 +206,7 @@ function failureOf({ failures }: IndexCatalog, rows: IndexRows): TransactionErro
   return error;
 }
 
-function infoOf({ id, isReady, name, on, unique }: StoredIndex, job: IndexJob | undefined): IndexInfo {
+function infoOf({ id, isReady, name, on, unique }: StoredIndex, change: SchemaChange | undefined): IndexInfo {
   if (isReady) return { name, on, unique, state: 'ready' };
-  return { name, on, unique, state: 'building', done: job?.filling?.id === id ? job.filling.entries : 0 };
+  return { name, on, unique, state: 'building', done: change?.backfill?.indexId === id ? change.backfill.entries : 0 };
 }

@@ -1,41 +1,53 @@
 import type { LocalStore } from '@flotilla/client';
 import type { ClusterReach } from '@flotilla/client/routing';
-import { IndexWork, scanEntries } from '@flotilla/collection';
 import type { CatalogSource } from '@flotilla/mvcc';
 import { flotillapb, kvrpcpb, tinykvpb } from '@flotilla/protocol';
-import { indexJobsPrefix, isKeyInRegion, prefixEnd } from '@flotilla/region';
+import { indexJobsPrefix, overlap, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
-import { CallTime, isRestoring } from '@flotilla/txn-client';
-import { clusterKeyOf, maxTimestamp } from '@flotilla/txn-format';
-import { type CollectionClient, createCollectionClient } from '../transaction-client.ts';
+import { CallTime, codecOf, type IndexUpkeep, isRestoring } from '@flotilla/txn-client';
+import { clusterKeyOf, collectionOfSchemaChange, maxTimestamp } from '@flotilla/txn-format';
+import { TransactionRunner } from '../transaction-runner.ts';
+import { AbandonedChanges } from './abandoned-changes.ts';
 
 type AgentOptions = Pick<ClusterReach, 'channels' | 'runtime' | 'schedulerClient'> & {
   readonly localStore?: (() => LocalStore) | undefined;
 };
 
-type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.ScanResponse>;
+type LocalScan = (request: kvrpcpb.ScanRequest) => Promise<kvrpcpb.WholeScanResponse>;
 
-const jobs = { start: indexJobsPrefix, end: prefixEnd(indexJobsPrefix), isReverse: false, keysOnly: true };
-const firstJobKey = clusterKeyOf(indexJobsPrefix);
-/** The pause before the agent looks for jobs, and between its looks at a job that another runs. */
+/** What the agent needs once it asks other regions. */
+interface Opened {
+  readonly transactions: TransactionRunner<Uint8Array>;
+  readonly changes: AbandonedChanges;
+}
+
+const changesEnd = prefixEnd(indexJobsPrefix);
+const changesRange = { startKey: clusterKeyOf(indexJobsPrefix), endKey: clusterKeyOf(changesEnd) };
+const keysPerScan = 256;
+/** The pause before the agent looks for schema changes, and between its looks while there are any. */
 const lookAfterMs = 1_000;
 /** A write waits for the catalog with its keys latched. */
 const readTimeoutMs = 1_000;
 
+/** The agent writes no entries, so its transactions have no rows to add. */
+const noUpkeep: IndexUpkeep = { addRows: () => undefined, learnFrom: async () => false };
+
 /**
- * A store as a client of indexes. It reads catalogs for the gates, and finishes the builds and drops whose callers have gone. That is
- * the task of the store that leads the region of the jobs, which looks for them when it begins to lead and when one is written.
+ * A store as a client of indexes. It reads catalogs for its leaders, and finishes the schema changes whose callers have gone. A store
+ * looks after the schema changes that are recorded in the regions that it leads, when it begins to lead and when one is written.
  */
 export class IndexAgent implements CatalogSource {
   readonly #options: AgentOptions;
   readonly #scanLocally: LocalScan;
   readonly #closing = new AbortController();
   /** Made when it is first needed, which in a small database without indexes is never. */
-  #client: CollectionClient | undefined;
-  /** The region of the jobs, while this store leads it. */
-  #led: { readonly era: string; readonly context: kvrpcpb.Context } | undefined;
+  #opened: Opened | undefined;
+  /** The regions that this store leads and that may hold schema changes. */
+  #led: readonly kvrpcpb.Context[] = [];
+  /** Changes with the terms and epochs of those regions. */
+  #leadership = '';
   #timer: TimerHandle | undefined;
-  #isBusy = false;
+  #isLooking = false;
   #isDue = false;
 
   constructor(options: AgentOptions, scanLocally: LocalScan) {
@@ -47,9 +59,9 @@ export class IndexAgent implements CatalogSource {
     return this.#options.schedulerClient.clusterId;
   }
 
-  /** A change of the catalog that is still locked has fenced no region yet, so its lock is passed. */
+  /** No region demands the schema version of a catalog that is still locked, so its lock is passed. */
   async read(key: Uint8Array): Promise<Uint8Array | undefined> {
-    const { deps } = this.#open();
+    const { deps } = this.#open().transactions;
     const time = new CallTime(deps, { timeoutMs: readTimeoutMs });
     const passLocks: bigint[] = [];
     const build = (context: kvrpcpb.Context) =>
@@ -72,20 +84,24 @@ export class IndexAgent implements CatalogSource {
   noteRegions(regions: readonly flotillapb.RegionStatus[]): void {
     const { channels, localStore } = this.#options;
     if (channels === undefined && localStore === undefined) return;
-    const before = this.#led?.era;
-    this.#led = undefined;
+    const led: kvrpcpb.Context[] = [];
+    let leadership = '';
     for (const { peer, region, role, term } of regions) {
-      if (region === undefined || role !== flotillapb.RaftRole.Leader || !isKeyInRegion(firstJobKey, region)) continue;
+      if (region === undefined || role !== flotillapb.RaftRole.Leader || !overlap(region, changesRange)) continue;
       const { id: regionId, regionEpoch } = region;
-      const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
-      this.#led = { era: `${regionId} ${term} ${regionEpoch?.version}`, context };
+      led.push(kvrpcpb.Context.create({ regionId, regionEpoch, peer }));
+      leadership += `${regionId} ${term} ${regionEpoch?.version},`;
     }
-    if (this.#led?.era !== before) this.noteWork();
+    this.#led = led;
+    if (leadership === this.#leadership) return;
+    this.#leadership = leadership;
+    if (led.length === 0) this.#opened?.changes.noteLook(new Set());
+    this.noteWork();
   }
 
   noteWork(): void {
     this.#isDue = true;
-    if (this.#isBusy || this.#led === undefined || this.#closing.signal.aborted) return;
+    if (this.#isLooking || this.#led.length === 0 || this.#closing.signal.aborted) return;
     this.#timer ??= this.#options.runtime.timers.after(lookAfterMs, () => void this.#look());
   }
 
@@ -93,44 +109,65 @@ export class IndexAgent implements CatalogSource {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort(new Error('the store is closed'));
     this.#timer?.cancel();
-    void this.#client?.close();
+    void this.#opened?.transactions.close();
   }
 
-  #open(): CollectionClient {
-    this.#closing.signal.throwIfAborted();
+  #open(): Opened {
+    const { signal } = this.#closing;
+    signal.throwIfAborted();
+    if (this.#opened !== undefined) return this.#opened;
     const { channels, localStore, runtime, schedulerClient } = this.#options;
-    this.#client ??= createCollectionClient({ channels, localStore: localStore?.(), runtime, schedulerClient });
-    return this.#client;
+    const reach = { channels, localStore: localStore?.(), runtime, schedulerClient };
+    const transactions = new TransactionRunner(reach, codecOf('bytes'), noUpkeep);
+    const changes = new AbandonedChanges(
+      {
+        ...transactions.deps,
+        transact: (body, options) => transactions.run(body, options),
+        snapshotReader: (options) => transactions.snapshot(options),
+      },
+      signal,
+    );
+    this.#opened = { transactions, changes };
+    return this.#opened;
   }
 
   async #look(): Promise<void> {
     this.#timer = undefined;
-    this.#isBusy = true;
+    this.#isLooking = true;
     this.#isDue = false;
-    const isDone = await this.#finishJobs().catch((error: unknown) => {
-      this.#options.runtime.logger.debug('work on indexes could not be finished; trying again', { error });
+    const isDone = await this.#handOverChanges().catch((error: unknown) => {
+      this.#options.runtime.logger.debug('the look for schema changes has failed; trying again', { error });
       return false;
     });
-    this.#isBusy = false;
+    this.#isLooking = false;
     if (this.#isDue || !isDone) this.noteWork();
   }
 
-  /** Resolves with whether there was nothing to do. */
-  async #finishJobs(): Promise<boolean> {
-    if (this.#led === undefined) return true;
-    const { context } = this.#led;
-    const range = { context, startKey: jobs.start, endKey: jobs.end, version: maxTimestamp, limit: 1, keysOnly: true };
-    const { pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create(range));
-    if (regionError !== undefined || pairs.length === 0) return regionError === undefined;
-    const { deps } = this.#open();
+  /** Resolves with whether there are no schema changes. */
+  async #handOverChanges(): Promise<boolean> {
+    const names = new Set<string>();
+    for (const context of this.#led) for await (const name of this.#changingCollections(context)) names.add(name);
+    if (names.size === 0) {
+      this.#opened?.changes.noteLook(names);
+      return true;
+    }
+    const { changes, transactions } = this.#open();
     // A build over half of a backup would miss the other half.
-    if (await isRestoring(deps)) return false;
-    const { signal } = this.#closing;
-    const names: string[] = [];
-    const nameOf = ({ key }: { readonly key: Uint8Array }) => Buffer.from(key.subarray(jobs.start.length)).toString();
-    for await (const name of scanEntries(deps, undefined, jobs, { signal, limit: 16 }, nameOf)) names.push(name);
-    const finishing = names.map((name) => new IndexWork(deps, name, { signal }, lookAfterMs).run(() => false));
-    for (const outcome of await Promise.allSettled(finishing)) if (outcome.status === 'rejected') throw outcome.reason;
+    const mayRun = !(await isRestoring(transactions.deps)) && this.#led.length > 0;
+    changes.noteLook(mayRun ? names : new Set());
     return false;
+  }
+
+  /** The collections whose schema changes a region holds. A locked key counts without a wait, so that no user's lock hides the others. */
+  async *#changingCollections(context: kvrpcpb.Context): AsyncGenerator<string> {
+    const scan = { context, endKey: changesEnd, version: maxTimestamp, limit: keysPerScan, keysOnly: true };
+    for (let startKey = indexJobsPrefix; ; ) {
+      const { isCut, pairs, regionError } = await this.#scanLocally(kvrpcpb.ScanRequest.create({ ...scan, startKey }));
+      if (regionError !== undefined) throw new Error(regionError.message);
+      yield* pairs.flatMap(({ key }) => collectionOfSchemaChange(key) ?? []);
+      const last = pairs.at(-1);
+      if (last === undefined || (pairs.length < keysPerScan && !isCut)) return;
+      startKey = successorOf(last.key);
+    }
   }
 }

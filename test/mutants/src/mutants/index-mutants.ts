@@ -38,7 +38,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'build-without-fence',
     description: 'a build begins while regions still take writes that keep no rows',
     profile,
-    edits: [{ module: 'collection/indexes/index-work', find: 'compareKeys(from, end) < 0', replace: 'false' }],
+    edits: [{ module: 'collection/indexes/confined-collection', find: 'compareKeys(from, end) < 0', replace: 'false' }],
   },
   {
     id: 'old-row-kept',
@@ -56,6 +56,6 @@ export const indexMutants: readonly Mutant[] = [
     id: 'abandoned-build-left',
     description: 'no store finishes a build whose caller has died',
     profile,
-    edits: [{ module: 'transaction/store/index-agent', find: 'pairs.length === 0', replace: 'true' }],
+    edits: [{ module: 'transaction/store/index-agent', find: 'names.size === 0', replace: 'true' }],
   },
 ];

@@ -1,0 +1,67 @@
+// One step of writing a new index's rows for the entries that were there before it. Writers keep the index's rows meanwhile.
+import { type BufferedWrite, TransactionError } from '@flotilla/txn-client';
+import { type Backfill, type BuildFailure, catalogLimits, type StoredIndex } from '@flotilla/txn-format';
+import type { ConfinedTransaction } from './confined-collection.ts';
+import { DuplicateError } from './duplicate-error.ts';
+import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
+import { rowWrites } from './row-writes.ts';
+
+/** What a step of a backfill has found. `next` is `undefined` behind the last entry. */
+export type BackfillStep =
+  | { readonly type: 'rows'; readonly writes: readonly BufferedWrite[]; readonly next: Backfill | undefined }
+  | { readonly type: 'failure'; readonly failure: BuildFailure };
+
+/** A step ends with the entry that reaches this size, because its rows may keep their entries in memory. */
+const maxStepBytes = 8 * 1024 * 1024;
+
+/** Works out the rows of up to `limit` entries behind `from`. */
+export async function backfillStep(
+  tx: ConfinedTransaction,
+  rows: IndexRows,
+  from: Backfill | undefined,
+  limit: number,
+): Promise<BackfillStep> {
+  try {
+    const { next, wanted } = await readRows(tx, rows, from, limit);
+    // An entry whose fields keep changing has its row from its writer, and would keep the backfill in conflict.
+    const stored = tx.attempt === 1 ? [] : await tx.readPairs(wanted.map(({ key }) => key));
+    const changes = wanted.map((after, at) => ({ after, before: stored[at] && { ...after, value: stored[at].value } }));
+    return { type: 'rows', writes: await rowWrites(rows, changes, (keys) => tx.readPairs(keys)), next };
+  } catch (error) {
+    return { type: 'failure', failure: failureOf(rows.index, error) };
+  }
+}
+
+async function readRows(
+  tx: ConfinedTransaction,
+  rows: IndexRows,
+  from: Backfill | undefined,
+  limit: number,
+): Promise<{ readonly wanted: readonly Row[]; readonly next: Backfill | undefined }> {
+  const wanted: Row[] = [];
+  let read = 0;
+  let bytes = 0;
+  for await (const pair of tx.scanEntries(from?.after, limit)) {
+    const row = rows.rowOf(indexedEntry(pair));
+    if (row !== undefined) {
+      rows.checkSize(row);
+      wanted.push(row);
+    }
+    read += 1;
+    bytes += pair.value.length;
+    if (read < limit && bytes < maxStepBytes) continue;
+    const entries = (from?.entries ?? 0) + read;
+    return { wanted, next: { indexId: rows.index.id, after: tx.cursorAt(pair.key), entries } };
+  }
+  return { wanted, next: undefined };
+}
+
+/** Throws an error again unless it shows that the entries do not fit the index. */
+function failureOf({ id }: StoredIndex, error: unknown): BuildFailure {
+  const isMisfit = error instanceof TransactionError && ['duplicate', 'invalidArgument'].includes(error.code);
+  if (!isMisfit) throw error;
+  const message = error.message.slice(0, catalogLimits.messageLength);
+  if (!(error instanceof DuplicateError)) return { id, message };
+  const [first, second] = DuplicateError.storedKeysOf(error);
+  return { id, message, keys: [Buffer.from(first).toString('base64'), Buffer.from(second).toString('base64')] };
+}

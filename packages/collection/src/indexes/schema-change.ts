@@ -1,0 +1,136 @@
+// Building and removing indexes, in steps that any client or node can take. Each step ends with a transaction on the record of the
+// schema change, so that the work goes on where it was left. After the catalog has changed, the steps are:
+//
+//   1. Every region of the collection demands the new schema version, and the writers that were let in before have ended.
+//   2. Delete the rows of dropped indexes.
+//   3. Backfill a new index, some entries at a time. The last step marks the index ready.
+import type { Runtime } from '@flotilla/runtime';
+import type { BufferedWrite } from '@flotilla/txn-client';
+import { catalogLimits, type IndexCatalog, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
+import { backfillStep } from './backfill.ts';
+import {
+  type ConfinedCollection,
+  type ConfinedTransaction,
+  ReadBudgetError,
+  type SchemaState,
+} from './confined-collection.ts';
+import { IndexRows } from './index-row.ts';
+
+/** What a step changes. */
+interface Outcome {
+  readonly catalog?: IndexCatalog;
+  readonly change?: Partial<SchemaChange>;
+  readonly rows?: readonly BufferedWrite[];
+}
+
+/** A runner that has finished no step for this long is taken to have gone. If it has not, some work is done twice. */
+const abandonedAfterMs = 2_000;
+
+/** The catalog without an index. */
+export function without(catalog: IndexCatalog, { id }: StoredIndex, schemaVersion: string): IndexCatalog {
+  const indexes = catalog.indexes.filter((index) => index.id !== id);
+  return { ...catalog, generation: schemaVersion, indexes, dropped: [...catalog.dropped, id] };
+}
+
+/** One client's or node's share of the schema changes of one collection. */
+export class SchemaChangeRunner {
+  readonly #collection: ConfinedCollection;
+  readonly #clock: Runtime['clock'];
+  readonly #id: number;
+  readonly #maxStepEntries: number;
+  /** Falls when large values have exceeded the read budget of a step, and then rises again. */
+  #stepEntries: number;
+  /** The last step that this runner has seen, and since when. */
+  #seen: { readonly changedAt: bigint | undefined; readonly sinceMs: number } | undefined;
+
+  /** A step of a backfill reads up to half of `scanPagePairs` entries. */
+  constructor(collection: ConfinedCollection, { clock, random }: Runtime, scanPagePairs: number) {
+    this.#collection = collection;
+    this.#clock = clock;
+    this.#id = random.integer(1, 2 ** 31);
+    this.#maxStepEntries = Math.ceil(scanPagePairs / 2);
+    this.#stepEntries = this.#maxStepEntries;
+  }
+
+  /** Changes the catalog, unless `edit` gives `undefined`. */
+  editCatalog(edit: (catalog: IndexCatalog, schemaVersion: string) => IndexCatalog | undefined): Promise<void> {
+    return this.#commit(async (state, tx) => {
+      const catalog = edit(state.catalog, tx.nextSchemaVersion);
+      return catalog && { catalog };
+    });
+  }
+
+  /** Takes the step that follows a state which was just read. Resolves with false if there is none, or another runner is at work. */
+  async advance({ catalog, change, changedAt }: SchemaState): Promise<boolean> {
+    if (change === undefined) return false;
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#seen === undefined || this.#seen.changedAt !== changedAt) this.#seen = { changedAt, sinceMs: nowMs };
+    const isFree = change.runner === 0 || nowMs - this.#seen.sinceMs >= abandonedAfterMs;
+    if (!isFree && change.runner !== this.#id) return false;
+    const [droppedId] = catalog.dropped;
+    if (change.enforcedVersion !== catalog.generation) await this.#enforce(catalog.generation);
+    else if (droppedId !== undefined) await this.#deleteRows(droppedId);
+    else await this.#backfill();
+    return true;
+  }
+
+  async #enforce(schemaVersion: string): Promise<void> {
+    await this.#collection.enforceSchemaVersion(schemaVersion);
+    await this.#commit(async ({ catalog }) =>
+      catalog.generation === schemaVersion ? { change: { enforcedVersion: schemaVersion } } : undefined,
+    );
+  }
+
+  async #deleteRows(indexId: string): Promise<void> {
+    await this.#collection.deleteRows(indexId);
+    await this.#commit(async ({ catalog }) => ({
+      catalog: { ...catalog, dropped: catalog.dropped.filter((id) => id !== indexId) },
+    }));
+  }
+
+  async #backfill(): Promise<void> {
+    try {
+      await this.#commit((state, tx) => this.#nextRows(state, tx));
+      this.#stepEntries = Math.min(this.#maxStepEntries, 2 * this.#stepEntries);
+    } catch (error) {
+      if (!(error instanceof ReadBudgetError) || this.#stepEntries === 1) throw error;
+      this.#stepEntries = Math.ceil(this.#stepEntries / 8);
+    }
+  }
+
+  /** After a conflict with writers a step takes fewer entries. */
+  async #nextRows({ catalog, change }: SchemaState, tx: ConfinedTransaction): Promise<Outcome | undefined> {
+    if (change?.enforcedVersion !== catalog.generation) return undefined;
+    const index = catalog.indexes.find(({ isReady }) => !isReady);
+    if (index === undefined) return {};
+    const from = change.backfill?.indexId === index.id ? change.backfill : undefined;
+    const limit = Math.ceil(this.#stepEntries / 4 ** Math.min(tx.attempt - 1, 5));
+    const step = await backfillStep(tx, new IndexRows(this.#collection.name, index), from, limit);
+    if (step.type === 'failure') {
+      const failures = [...catalog.failures, step.failure].slice(-catalogLimits.failures);
+      return { catalog: { ...without(catalog, index, tx.nextSchemaVersion), failures } };
+    }
+    if (step.next !== undefined) return { rows: step.writes, change: { backfill: step.next } };
+    const indexes = catalog.indexes.map((one) => (one === index ? { ...one, isReady: true } : one));
+    return { rows: step.writes, catalog: { ...catalog, indexes }, change: { runner: 0, backfill: undefined } };
+  }
+
+  /** Runs a step's transaction. The last step deletes the record of the schema change. */
+  #commit(step: (state: SchemaState, tx: ConfinedTransaction) => Promise<Outcome | undefined>): Promise<void> {
+    return this.#collection.transact(async (tx) => {
+      const state = await tx.readState();
+      const outcome = await step(state, tx);
+      if (outcome === undefined) return;
+      const { catalog = state.catalog, rows = [] } = outcome;
+      const before = state.change ?? { enforcedVersion: state.catalog.generation, backfill: undefined };
+      const change = { ...before, runner: this.#id, ...outcome.change };
+      const hasWork =
+        change.enforcedVersion !== catalog.generation ||
+        catalog.dropped.length > 0 ||
+        catalog.indexes.some(({ isReady }) => !isReady);
+      for (const row of rows) tx.writeRow(row);
+      if (catalog !== state.catalog) tx.writeCatalog(catalog);
+      tx.writeSchemaChange(hasWork ? change : undefined);
+    });
+  }
+}

@@ -1,0 +1,90 @@
+import { ConfinedCollection, type ConfinedDependencies, SchemaChangeRunner } from '@flotilla/collection';
+
+/** A collection with a schema change, which this store watches or runs. */
+interface Watched {
+  readonly collection: ConfinedCollection;
+  readonly runner: SchemaChangeRunner;
+  /** How many looks have to pass before the next step is tried. */
+  looksToWait: number;
+  /** The steps in a row that have failed, or have found no record to work on. */
+  setbacks: number;
+}
+
+/** Together with `readsAtOnce` and the sizes of a step, this bounds the memory that users' schema changes take of a node. */
+const stepsAtOnce = 8;
+const readsAtOnce = 16;
+/** A step that fails may first wait for a lock for all its time. Repetitions of such steps leave room for the other collections. */
+const maxStepsAfterSetback = stepsAtOnce / 2;
+const maxLooksToWait = 16;
+
+/**
+ * Runs the schema changes whose callers have gone. Collections take turns step by step, so that a long build holds up no other. A
+ * schema change that has a live runner, or whose steps fail, waits without taking a turn.
+ */
+export class AbandonedChanges {
+  readonly #deps: ConfinedDependencies;
+  readonly #signal: AbortSignal;
+  /** By the collection's name, in the order of their turns. */
+  readonly #watched = new Map<string, Watched>();
+  /** The collections with a step under way, which may outlast their being watched. */
+  readonly #stepping = new Set<string>();
+  #stepsAfterSetback = 0;
+
+  constructor(deps: ConfinedDependencies, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#signal = signal;
+  }
+
+  /** Takes in the collections in which a look has found a schema change, and forgets all others. */
+  noteLook(names: ReadonlySet<string>): void {
+    for (const [name, watched] of this.#watched) {
+      if (names.has(name)) watched.looksToWait = Math.max(0, watched.looksToWait - 1);
+      else this.#watched.delete(name);
+    }
+    const { config, runtime } = this.#deps;
+    for (const name of names) {
+      if (this.#watched.has(name)) continue;
+      const collection = new ConfinedCollection(this.#deps, name, { signal: this.#signal }, readsAtOnce);
+      const runner = new SchemaChangeRunner(collection, runtime, config.scanPagePairs);
+      this.#watched.set(name, { collection, runner, looksToWait: 0, setbacks: 0 });
+    }
+    this.#beginSteps();
+  }
+
+  #beginSteps(): void {
+    for (const [name, watched] of this.#watched) {
+      if (this.#stepping.size === stepsAtOnce || this.#signal.aborted) return;
+      const hasRoom = watched.setbacks === 0 || this.#stepsAfterSetback < maxStepsAfterSetback;
+      if (hasRoom && !this.#stepping.has(name) && watched.looksToWait === 0) void this.#step(name, watched);
+    }
+  }
+
+  async #step(name: string, watched: Watched): Promise<void> {
+    const isAfterSetback = watched.setbacks > 0;
+    if (isAfterSetback) this.#stepsAfterSetback += 1;
+    this.#stepping.add(name);
+    const outcome = await this.#advance(watched);
+    this.#stepping.delete(name);
+    if (isAfterSetback) this.#stepsAfterSetback -= 1;
+    watched.setbacks = outcome === 'setback' ? watched.setbacks + 1 : 0;
+    watched.looksToWait = outcome === 'stepped' ? 0 : Math.min(maxLooksToWait, Math.ceil(2 ** watched.setbacks / 2));
+    if (this.#watched.get(name) === watched) {
+      this.#watched.delete(name);
+      this.#watched.set(name, watched);
+    }
+    this.#beginSteps();
+  }
+
+  async #advance({ collection, runner }: Watched): Promise<'stepped' | 'hasRunner' | 'setback'> {
+    try {
+      const state = await collection.readState();
+      // A look also finds a key that is only locked, and a user can keep such a lock for long.
+      if (state.change === undefined) return 'setback';
+      return (await runner.advance(state)) ? 'stepped' : 'hasRunner';
+    } catch (error) {
+      const fields = { collection: collection.name, error };
+      this.#deps.runtime.logger.debug('a step of a schema change has failed; trying again', fields);
+      return 'setback';
+    }
+  }
+}
