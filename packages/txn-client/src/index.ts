@@ -33,13 +33,8 @@ export { SecondaryCommits } from './secondary-commits.ts';
 export { SnapshotHold } from './snapshot-hold.ts';
 export { type BytePair, type ByteRange, SnapshotReader } from './snapshot-reader.ts';
 export { TimestampSource } from './timestamp-source.ts';
-export {
-  ClientTransaction,
-  type EntryAccess,
-  type PairReader,
-  type Transaction,
-  type TransactionBody,
-} from './transaction.ts';
+export { ClientTransaction } from './transaction.ts';
+export type { EntryAccess, PairReader, Transaction, TransactionBody } from './transaction-calls.ts';
 export {
   IndexMismatchError,
   type SchemaIssue,

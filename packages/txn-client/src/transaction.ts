@@ -1,66 +1,24 @@
 import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { keyText } from '@flotilla/region';
 import { assert, optionCheck } from '@flotilla/runtime';
-import { clusterKeyOf } from '@flotilla/txn-format';
 import { type BeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 import { CallTime } from './call-time.ts';
 import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';
 import { Committer } from './committer.ts';
 import { type DataCodec, type DataInput, toBytes, toKey } from './data-codec.ts';
 import { type Fence, type FenceHolder, fenceOf, raisedFence } from './fences.ts';
-import { HeartBeat } from './heart-beat.ts';
+import { HeldLocks } from './held-locks.ts';
 import { lockAhead } from './lock-ahead.ts';
 import { yieldTo } from './lock-wait.ts';
-import { type RoutableMutation, refusalOf } from './prewriter.ts';
+import { refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
-import { ownScanOptions, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
+import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
 import type { Reservation } from './reservation.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
+import type { EntryAccess, Transaction } from './transaction-calls.ts';
 import { TransactionError, toTransactionError } from './transaction-error.ts';
+import { assertTransition, hasEnded, type TransactionState } from './transaction-state.ts';
 import { undo } from './undo.ts';
 import { checkKeySize, WriteBuffer } from './write-buffer.ts';
-
-/** The calls of a transaction between its begin and its end. */
-export interface TransactionBody<Data> extends ReadView<Data> {
-  /** How often the closure has been called by now; 1 the first time. */
-  readonly attempt: number;
-  /** Writes a key when the transaction commits; the transaction itself sees it at once. */
-  put(key: DataInput, value: DataInput): void;
-  /** Deletes a key when the transaction commits. */
-  delete(key: DataInput): void;
-  /**
-   * Reads a key and keeps others from writing it until the end, whether or not it is there. As the very first call, with no read beside it, it sees the newest
-   * value; later on a key that has changed since the transaction began is a `conflict`.
-   */
-  getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
-}
-
-/** Reads stored keys in one snapshot. */
-export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPairs' | 'scanPairs'>;
-
-/** Reads, writes and locks the stored keys of collections in one transaction. */
-export interface EntryAccess {
-  /** A promise while values that were written before are still being checked. */
-  readonly reader: () => PairReader | Promise<PairReader>;
-  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void;
-  lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
-}
-
-/** A transaction that is ended by hand. Left without a commit, as by `await using`, it is rolled back. */
-export interface Transaction<Data> extends TransactionBody<Data>, AsyncDisposable {
-  /**
-   * Writes everything, or nothing. After `lockTimeout` the transaction can be committed again or rolled back.
-   *
-   * @throws {TransactionError} with code `outcomeUnknown` when nobody can tell; with any other, nothing was written.
-   */
-  commit(): Promise<void>;
-  /** Gives everything up. Never fails, also after a failure and when it is called again. */
-  rollback(): Promise<void>;
-}
-
-type State =
-  | { readonly type: 'active' | 'committing' | 'committed' | 'rolledBack' }
-  | { readonly type: 'failed'; readonly error: TransactionError };
 
 /** How a transaction begins. */
 export interface Beginning {
@@ -82,22 +40,24 @@ const checkOptionsOf = {
   getForUpdate: optionCheck<LockOptions>('tx.getForUpdate', { waitMs: true }),
 };
 
-const { Op } = kvrpcpb;
-const noBytes = new Uint8Array(0);
 /** A commit learns of the indexes of one collection in each round. */
 const maxLateRounds = 1_024;
 
-/** A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once. */
+/**
+ * A transaction of one client: reads one snapshot, keeps its writes to itself, and commits them at once.
+ *
+ * Invariants, besides those of `TransactionState` and `HeldLocks`:
+ * - All reads see one snapshot. Its timestamp moves only before the first read.
+ * - The caller's writes change only while the transaction is active and nothing is prewritten.
+ * - A transaction that is committed, or may be, is never rolled back.
+ */
 export class ClientTransaction<Data> implements Transaction<Data> {
   readonly attempt: number;
-  /** Set once the transaction is committed. */
-  committed: { readonly commit: bigint; readonly start: bigint } | undefined;
   readonly #deps: ClientDependencies;
   readonly #codec: DataCodec<Data>;
   readonly #options: BeginOptions;
   readonly #writes: WriteBuffer;
-  /** Keys that are locked for update. */
-  readonly #locked = new Map<string, Uint8Array>();
+  readonly #locks: HeldLocks;
   readonly #reads: ReadSet | undefined;
   /** What is checked at the commit: all reads of a serializable transaction, and fences. */
   #checked: ReadSet | undefined;
@@ -113,43 +73,40 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   #lastSteps: Set<() => Promise<void>> | undefined;
   /** Made at the first read of a snapshot. */
   #reader: ViewReader<Data> | undefined;
-  #start: bigint;
   /** The timestamp of the snapshot: the start timestamp, unless keys were locked ahead. */
   #version: bigint;
-  #startMs: number;
-  #primary: Uint8Array | undefined;
-  #heartBeat: HeartBeat | undefined;
   /** The last `getForUpdate`. Such calls run one after another: the first decides the start timestamp and the primary key. */
   #locking: Promise<unknown> | undefined;
-  /** How many calls it has had. */
+  /** How many calls the transaction has had. */
   #calls = 0;
-  /** Whether a commit has been tried: what it has locked can no longer be changed. */
-  #isFixed = false;
-  #isUndone = false;
   readonly #call: CallTime | undefined;
   readonly #isRepeatable: boolean;
   readonly #reservation: Reservation | undefined;
-  #state: State = { type: 'active' };
+  #state: TransactionState = { type: 'active' };
 
   constructor(begin: Beginning, options: BeginOptions, codec: DataCodec<Data>, deps: ClientDependencies) {
     this.attempt = begin.attempt;
     this.#call = begin.call;
     this.#isRepeatable = begin.isRepeatable;
     this.#reservation = begin.reservation;
-    this.#start = begin.start;
     this.#version = begin.start;
-    this.#startMs = begin.startMs;
     this.#options = options;
     this.#codec = codec;
     this.#deps = deps;
     this.#writes = new WriteBuffer(deps.config);
+    this.#locks = new HeldLocks(begin.start, begin.startMs, this.#writes, deps);
     this.#reads = options.isolation === 'serializable' ? new ReadSet() : undefined;
     this.#checked = this.#reads;
   }
 
   /** The start timestamp, while the transaction goes on. */
   get snapshotVersion(): bigint | undefined {
-    return this.#state.type === 'active' || this.#state.type === 'committing' ? this.#start : undefined;
+    return hasEnded(this.#state) ? undefined : this.#locks.start;
+  }
+
+  /** The transaction's timestamps, once it is committed. */
+  get committed(): { readonly commit: bigint; readonly start: bigint } | undefined {
+    return this.#state.type === 'committed' ? this.#state : undefined;
   }
 
   async get(key: DataInput, options?: unknown): Promise<Data | undefined> {
@@ -249,14 +206,13 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   /** Locks keys before anything is read, and moves the snapshot behind what was written to them. */
   async lockAhead(keys: readonly Uint8Array[]): Promise<void> {
     this.#use();
-    for (const key of keys) this.#locked.set(keyText(key), key);
-    this.#primary = keys[0] as Uint8Array;
-    const locker = { start: this.#start, ttlMs: () => this.#ttlMs() };
+    assert(!this.hasRead, 'keys are locked ahead before anything is read', { start: this.#locks.start });
+    for (const key of keys) this.#locks.addForUpdate(key);
+    const locker = { start: this.#locks.start, ttlMs: () => this.#locks.ttlMs() };
     const time = this.#time();
     await this.#guard(() => lockAhead(keys, locker, this.#deps, time), time);
-    this.#keepAlive(this.#primary);
+    this.#locks.keepAlive();
     this.#version = await this.#guard(() => time.renewed().timestamp(this.#deps.timestamps), time);
-    this.#reader = undefined;
   }
 
   async commit(): Promise<void> {
@@ -264,24 +220,25 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (this.#locking !== undefined) await this.#locking.catch(() => {});
     this.#use();
     const time = this.#time();
-    if (this.#usesCollections || this.#fences.length > 0) await this.#prepareCollections(time);
-    if (this.#writes.size === 0 && this.#locked.size === 0) {
-      this.committed = { commit: this.#start, start: this.#start };
-      this.#end({ type: 'committed' });
+    if (this.#usesCollections || this.#fences.length > 0) {
+      await this.#prepareCollections(time);
+      // No wait may lie between this check and the change of the state, or a rollback could get in between.
+      this.#checkActive();
+    }
+    const locks = this.#locks;
+    const { start } = locks;
+    if (this.#writes.size === 0 && !locks.hasKeysForUpdate) {
+      this.#enter({ type: 'committed', start, commit: start });
       return;
     }
     if (time.remainingMs === 0) throw time.explain(time.late('the time was over before its commit could begin'));
-    const commitsAtStart = this.#call !== undefined && this.#deps.timestamps.isJustGiven(this.#start);
-    this.#state = { type: 'committing' };
-    const isSecondTry = this.#isFixed;
-    const mayHaveLocks = isSecondTry || this.#locked.size > 0;
-    this.#isFixed = true;
-    const mutations = this.#mutations();
-    const primary = this.#primary ?? (mutations[0] as RoutableMutation).mutation.key;
-    this.#primary = primary;
+    const commitsAtStart = this.#call !== undefined && this.#deps.timestamps.isJustGiven(start);
+    this.#enter({ type: 'committing' });
+    const isSecondTry = !locks.isOpen;
+    const mayHaveLocks = isSecondTry || locks.hasKeysForUpdate;
+    const { mutations, primary } = locks.beginPrewrite(this.#generations);
     // A transaction without writes needs no validation: it is serialized at its snapshot.
     const reads = this.#writes.size > 0 ? this.#checked : undefined;
-    const start = this.#start;
     const validate =
       reads === undefined && this.#lateRounds === 0
         ? undefined
@@ -296,30 +253,31 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       isSecondTry,
       mayHaveLocks,
       reservation: this.#reservation,
-      keepAlive: () => this.#keepAlive(primary),
-      ttlMs: () => this.#ttlMs(),
+      keepAlive: () => locks.keepAlive(),
+      ttlMs: () => locks.ttlMs(),
     };
     const committer = new Committer(plan, this.#deps, validate);
     try {
       await committer.run(time);
-      this.committed = { commit: committer.committedAt, start };
-      this.#end({ type: 'committed' });
     } catch (cause) {
       const error = await this.#failureOfCommit(cause, time);
       if (error === undefined) {
-        this.#state = { type: 'active' };
+        this.#enter({ type: 'active' });
         return this.commit();
       }
       if (error.code === 'lockTimeout') {
-        this.#state = { type: 'active' };
+        this.#enter({ type: 'active' });
         throw error;
       }
-      this.#end({ type: 'failed', error });
+      locks.stopRenewal();
+      this.#enter({ type: 'failed', error });
       // Others need not wait for the rollback by hand. What may be committed is left alone.
-      if (error.code === 'outcomeUnknown' || committer.leftByConflict === 'nothing') this.#isUndone = true;
-      else this.#deps.inBackground(() => this.#undo(committer.leftByConflict === 'locks'));
+      if (error.code === 'outcomeUnknown' || committer.leftByConflict === 'nothing') locks.abandon();
+      else this.#deps.inBackground(() => locks.rollBack(committer.leftByConflict === 'locks'));
       throw error;
     }
+    locks.stopRenewal();
+    this.#enter({ type: 'committed', start, commit: committer.committedAt });
   }
 
   async rollback(): Promise<void> {
@@ -330,8 +288,8 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         `the transaction is ${type === 'committed' ? '' : 'being '}committed`,
       );
     }
-    if (type !== 'failed') this.#end({ type: 'rolledBack' });
-    await this.#undo(false).catch((error: unknown) => {
+    if (type === 'active') this.#enter({ type: 'rolledBack' });
+    await this.#locks.rollBack(false).catch((error: unknown) => {
       this.#deps.runtime.logger.debug('locks of a transaction are left to their ttl', { error });
     });
   }
@@ -340,15 +298,13 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     if (this.#state.type === 'active' || this.#state.type === 'failed') await this.rollback();
   }
 
-  /** The keys that it has written or locked, in ascending order. */
+  /** The keys that the transaction has written or locked, in ascending order. */
   get ownKeys(): readonly Uint8Array[] {
-    return this.#writes.size === 0 && this.#locked.size === 0
-      ? []
-      : this.#mutations().map(({ mutation }) => mutation.key);
+    return this.#locks.keys();
   }
 
   get hasRead(): boolean {
-    return this.#reader !== undefined || this.#locked.size > 0;
+    return this.#reader !== undefined || this.#locks.hasKeysForUpdate;
   }
 
   /** The error with which the transaction has failed. */
@@ -411,7 +367,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       }
       await this.#pendingWrites;
       await this.#deps.requireCollections(time);
-      for (const fence of this.#isFixed ? [] : this.#fences) {
+      for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
         const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;
         const raised = raisedFence(fence, await new SnapshotReader(version, this.#deps).get(fence.key, time));
@@ -419,28 +375,27 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         // The holder's transactions only read the fence, so that they do not conflict with each other.
         else this.#checked = (this.#checked ?? new ReadSet()).addKey(fence.key);
       }
-      const adding = this.#isFixed ? undefined : this.#addRows(time);
+      this.#checkActive();
+      const adding = this.#locks.isOpen ? this.#addRowsAlone(time) : undefined;
       if (adding !== undefined) await adding;
     } catch (cause) {
       const error = toTransactionError(cause);
       throw error.code === 'lockTimeout' ? error : this.#fail(error);
     }
-    this.#checkActive();
   }
 
-  /** No write is taken meanwhile, since it would have no rows. */
-  #addRows(time: CallTime): Promise<void> | undefined {
-    const state = this.#state;
-    const adding = this.#deps.indexes.addRows(this.#writes, this.#version, time);
+  /** Adds the rows of indexes, and takes no call meanwhile, since a further write would have no rows. */
+  #addRowsAlone(time: CallTime): Promise<void> | undefined {
+    const adding = this.#addRows(time);
     if (adding === undefined) return undefined;
-    this.#state = { type: 'committing' };
-    return adding
-      .then((generations) => {
-        this.#generations = generations;
-      })
-      .finally(() => {
-        this.#state = state;
-      });
+    this.#enter({ type: 'committing' });
+    return adding.finally(() => this.#enter({ type: 'active' }));
+  }
+
+  #addRows(time: CallTime): Promise<void> | undefined {
+    return this.#deps.indexes.addRows(this.#writes, this.#version, time)?.then((generations) => {
+      this.#generations = generations;
+    });
   }
 
   /** The error with which a commit ends; `undefined` if it has met indexes that it did not know, and now has their rows. */
@@ -461,7 +416,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   }
 
   #refuseFixed(): void {
-    if (!this.#isFixed) return;
+    if (this.#locks.isOpen) return;
     const text = 'a commit was tried, so that the writes are fixed: commit again, or roll back and begin anew';
     throw new TransactionError('invalidArgument', text);
   }
@@ -479,10 +434,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
 
   /** The locks stay until the transaction is rolled back: the caller decides when others may go on. */
   #fail(error: TransactionError): TransactionError {
-    if (this.#state.type === 'active') {
-      this.#state = { type: 'failed', error };
-      this.#deps.onEnd(this);
-    }
+    if (this.#state.type === 'active') this.#enter({ type: 'failed', error });
     return error;
   }
 
@@ -523,14 +475,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     while (true) {
       if (isFirst) await this.#beginAnew(time);
       this.#checkActive();
-      const start = this.#start;
+      const { primary, start } = this.#locks;
       const build = (context: kvrpcpb.Context) => {
         return kvrpcpb.PessimisticLockRequest.create({
           context,
           keys: [key],
-          primaryLock: this.#primary ?? key,
+          primaryLock: primary ?? key,
           startVersion: start,
-          lockTtl: this.#ttlMs(),
+          lockTtl: this.#locks.ttlMs(),
           forUpdateTs: this.#version,
           returnValues: true,
         });
@@ -538,16 +490,17 @@ export class ClientTransaction<Data> implements Transaction<Data> {
       const answer = await requests.single('lock', key, kvPessimisticLock, build, time.options, onUnknownOutcome);
       const [error] = answer.errors;
       if (error === undefined) {
-        if (this.#state.type !== 'active' && !this.#locked.has(keyText(key))) {
-          // The transaction has ended meanwhile, without knowing of this lock.
+        const isTooLate = this.#state.type !== 'active' || !this.#locks.isOpen;
+        if (isTooLate && !this.#locks.isLockedForUpdate(key)) {
+          // The transaction has ended or tried to commit meanwhile, without knowing of this lock.
           inBackground(() =>
             undo({ start, primary: key, keys: [key], isPrewritten: false, hasConflict: false }, this.#deps),
           );
         }
         this.#checkActive();
-        this.#locked.set(keyText(key), key);
-        this.#primary ??= key;
-        this.#keepAlive(this.#primary);
+        this.#refuseFixed();
+        this.#locks.addForUpdate(key);
+        this.#locks.keepAlive();
         const [value] = answer.values;
         return value?.isFound === true ? value.value : undefined;
       }
@@ -555,7 +508,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         if (isFirst && !this.hasRead && error.conflict !== undefined) continue;
         throw refusalOf(error);
       }
-      await yieldTo([error.locked], { start, primary: this.#primary }, this.#deps, time);
+      await yieldTo([error.locked], { start, primary }, this.#deps, time);
     }
   }
 
@@ -563,59 +516,14 @@ export class ClientTransaction<Data> implements Transaction<Data> {
   async #beginAnew(time: CallTime): Promise<void> {
     const startMs = this.#deps.runtime.clock.monotonicMs();
     const start = await time.timestamp(this.#deps.timestamps);
-    if (this.hasRead || this.#isFixed) return;
-    this.#startMs = startMs;
-    this.#start = start;
+    if (this.hasRead || !this.#locks.isOpen) return;
+    this.#locks.moveStart(start, startMs);
     this.#version = start;
   }
 
-  /** Counts from the start timestamp, as locks do. */
-  #ttlMs(): number {
-    const { config, runtime } = this.#deps;
-    return Math.ceil(runtime.clock.monotonicMs() - this.#startMs) + config.lockTtlMs;
-  }
-
-  #keepAlive(primary: Uint8Array): void {
-    this.#heartBeat ??= new HeartBeat(this.#start, primary, this.#deps, () => this.#ttlMs());
-  }
-
-  #end(state: State): void {
+  #enter(state: TransactionState): void {
+    assertTransition(this.#state, state);
     this.#state = state;
-    this.#heartBeat?.stop();
-    this.#deps.onEnd(this);
-  }
-
-  /** In the order of their keys, so that the smallest is the primary where none is locked. */
-  #mutations(): RoutableMutation[] {
-    const writes = this.#writes.byKey;
-    const names = [...writes.keys()];
-    for (const name of this.#locked.keys()) if (!writes.has(name)) names.push(name);
-    assert(names.length > 0, 'a commit has something to write');
-    const mutations: RoutableMutation[] = [];
-    for (const name of names.sort()) {
-      const write = writes.get(name);
-      const key = write?.key ?? (this.#locked.get(name) as Uint8Array);
-      const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
-      const mutation = kvrpcpb.Mutation.create({
-        op,
-        key,
-        value: write?.value ?? noBytes,
-        pessimistic: this.#locked.has(name),
-        indexGeneration: this.#generations?.get(name),
-      });
-      mutations.push({ mutation, clusterKey: clusterKeyOf(key) });
-    }
-    return mutations;
-  }
-
-  /** Rolls back the transaction's locks in the cluster, once. */
-  async #undo(hasConflict: boolean): Promise<void> {
-    this.#heartBeat?.stop();
-    const primary = this.#primary;
-    if (primary === undefined || this.#isUndone) return;
-    this.#isUndone = true;
-    const isPrewritten = this.#isFixed;
-    const keys = isPrewritten ? this.#mutations().map(({ mutation }) => mutation.key) : [...this.#locked.values()];
-    await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
+    if (hasEnded(state)) this.#deps.onEnd(this);
   }
 }

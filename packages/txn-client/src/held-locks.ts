@@ -1,0 +1,155 @@
+import { kvrpcpb } from '@flotilla/protocol';
+import { keyText } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
+import { clusterKeyOf } from '@flotilla/txn-format';
+import type { ClientDependencies, KeptGenerations } from './client-dependencies.ts';
+import { HeartBeat } from './heart-beat.ts';
+import type { RoutableMutation } from './prewriter.ts';
+import { undo } from './undo.ts';
+import type { WriteBuffer } from './write-buffer.ts';
+
+/**
+ * How far a transaction has come with its locks. A stage is never entered twice.
+ *
+ * - `open`: at most the keys that were locked for update have locks.
+ * - `prewritten`: a commit was tried, so every written key may have a lock. A store takes a second prewrite of a key for a repetition and
+ *   keeps the first value, so the caller's writes can no longer change.
+ * - `givenUp`: the locks are being rolled back, or are left for others to resolve. The transaction does nothing more about them.
+ */
+type Stage = 'open' | 'prewritten' | 'givenUp';
+
+const { Op } = kvrpcpb;
+const noBytes = new Uint8Array(0);
+
+/**
+ * The locks that a transaction has, or may have, in the cluster.
+ *
+ * Invariant: all of them carry one start timestamp and one primary key. Others decide the transaction's fate by that pair, so neither
+ * changes once there is a lock.
+ */
+export class HeldLocks {
+  readonly #deps: ClientDependencies;
+  readonly #writes: WriteBuffer;
+  /** The keys that are locked for update, by their `keyText`. */
+  readonly #forUpdate = new Map<string, Uint8Array>();
+  #start: bigint;
+  /** The monotonic time at which the start timestamp was asked for. */
+  #startMs: number;
+  /** `undefined` until the first lock or prewrite. */
+  #primary: Uint8Array | undefined;
+  #heartBeat: HeartBeat | undefined;
+  #stage: Stage = 'open';
+
+  constructor(start: bigint, startMs: number, writes: WriteBuffer, deps: ClientDependencies) {
+    this.#start = start;
+    this.#startMs = startMs;
+    this.#writes = writes;
+    this.#deps = deps;
+  }
+
+  get start(): bigint {
+    return this.#start;
+  }
+
+  get primary(): Uint8Array | undefined {
+    return this.#primary;
+  }
+
+  get isOpen(): boolean {
+    return this.#stage === 'open';
+  }
+
+  /** Whether a key is locked for update. */
+  get hasKeysForUpdate(): boolean {
+    return this.#forUpdate.size > 0;
+  }
+
+  isLockedForUpdate(key: Uint8Array): boolean {
+    return this.#forUpdate.has(keyText(key));
+  }
+
+  /** The time to live of a lock that is made or renewed now. It counts from the start timestamp. */
+  ttlMs(): number {
+    const { config, runtime } = this.#deps;
+    return Math.ceil(runtime.clock.monotonicMs() - this.#startMs) + config.lockTtlMs;
+  }
+
+  /** Gives a transaction without locks a new start timestamp. */
+  moveStart(start: bigint, startMs: number): void {
+    assert(this.#primary === undefined, 'the start timestamp moves only before the first lock', { start: this.#start });
+    this.#start = start;
+    this.#startMs = startMs;
+  }
+
+  /** Notes a key that is locked for update, or may be. The first is the primary key. */
+  addForUpdate(key: Uint8Array): void {
+    // A prewrite that did not know of the lock would leave it behind.
+    assert(this.isOpen, 'keys are locked for update only before the prewrite', { stage: this.#stage });
+    this.#forUpdate.set(keyText(key), key);
+    this.#primary ??= key;
+  }
+
+  /** Begins a prewrite, and returns its mutations in the order of their keys. Without a lock, the smallest key becomes the primary key. */
+  beginPrewrite(generations: KeptGenerations | undefined): { primary: Uint8Array; mutations: RoutableMutation[] } {
+    assert(this.#stage !== 'givenUp', 'no prewrite follows a rollback', { start: this.#start });
+    const mutations = this.#names().map((name) => this.#mutationOf(name, generations?.get(name)));
+    const [first] = mutations;
+    assert(first !== undefined, 'a commit has something to write', { start: this.#start });
+    this.#stage = 'prewritten';
+    this.#primary ??= first.mutation.key;
+    return { primary: this.#primary, mutations };
+  }
+
+  /** The keys that are written or locked for update, in ascending order. */
+  keys(): Uint8Array[] {
+    return this.#names().map((name) => this.#keyOf(name));
+  }
+
+  /** Renews the primary key's lock until `stopRenewal`. */
+  keepAlive(): void {
+    assert(this.#primary !== undefined, 'only a lock is renewed', { start: this.#start });
+    this.#heartBeat ??= new HeartBeat(this.#start, this.#primary, this.#deps, () => this.ttlMs());
+  }
+
+  stopRenewal(): void {
+    this.#heartBeat?.stop();
+  }
+
+  /** Leaves the locks as they are, because there are none, or because they may be committed. */
+  abandon(): void {
+    this.#stage = 'givenUp';
+  }
+
+  /** Rolls the locks back in the cluster, once. */
+  async rollBack(hasConflict: boolean): Promise<void> {
+    this.stopRenewal();
+    const stage = this.#stage;
+    const primary = this.#primary;
+    this.#stage = 'givenUp';
+    if (primary === undefined || stage === 'givenUp') return;
+    const isPrewritten = stage === 'prewritten';
+    const keys = isPrewritten ? this.keys() : [...this.#forUpdate.values()];
+    await undo({ start: this.#start, primary, keys, isPrewritten, hasConflict }, this.#deps);
+  }
+
+  #names(): string[] {
+    const writes = this.#writes.byKey;
+    const names = [...writes.keys()];
+    for (const name of this.#forUpdate.keys()) if (!writes.has(name)) names.push(name);
+    return names.sort();
+  }
+
+  #keyOf(name: string): Uint8Array {
+    return this.#writes.byKey.get(name)?.key ?? (this.#forUpdate.get(name) as Uint8Array);
+  }
+
+  #mutationOf(name: string, indexGeneration: bigint | undefined): RoutableMutation {
+    const write = this.#writes.byKey.get(name);
+    const key = write?.key ?? this.#keyOf(name);
+    const op = write === undefined ? Op.Lock : write.value === undefined ? Op.Del : Op.Put;
+    const value = write?.value ?? noBytes;
+    const pessimistic = this.#forUpdate.has(name);
+    const mutation = kvrpcpb.Mutation.create({ op, key, value, pessimistic, indexGeneration });
+    return { mutation, clusterKey: clusterKeyOf(key) };
+  }
+}

@@ -1,0 +1,41 @@
+import type { LockOptions } from './begin-options.ts';
+import type { DataInput } from './data-codec.ts';
+import type { ReadView, ViewReader } from './read-view.ts';
+
+/** The calls of a transaction between its begin and its end. */
+export interface TransactionBody<Data> extends ReadView<Data> {
+  /** How often the closure has been called by now; 1 the first time. */
+  readonly attempt: number;
+  /** Writes a key when the transaction commits; the transaction itself sees it at once. */
+  put(key: DataInput, value: DataInput): void;
+  /** Deletes a key when the transaction commits. */
+  delete(key: DataInput): void;
+  /**
+   * Reads a key and keeps others from writing it until the end, whether or not it is there. As the very first call, with no read beside it, it sees the newest
+   * value; later on a key that has changed since the transaction began is a `conflict`.
+   */
+  getForUpdate(key: DataInput, options?: LockOptions): Promise<Data | undefined>;
+}
+
+/** Reads stored keys in one snapshot. */
+export type PairReader = Pick<ViewReader<unknown>, 'ownWrites' | 'readPairs' | 'scanPairs'>;
+
+/** Reads, writes and locks the stored keys of collections in one transaction. */
+export interface EntryAccess {
+  /** A promise while values that were written before are still being checked. */
+  readonly reader: () => PairReader | Promise<PairReader>;
+  write(key: Uint8Array, value: Uint8Array | Promise<Uint8Array> | undefined): void;
+  lock(key: Uint8Array, options: LockOptions): Promise<Uint8Array | undefined>;
+}
+
+/** A transaction that is ended by hand. Left without a commit, as by `await using`, it is rolled back. */
+export interface Transaction<Data> extends TransactionBody<Data>, AsyncDisposable {
+  /**
+   * Writes everything, or nothing. After `lockTimeout` the transaction can be committed again or rolled back.
+   *
+   * @throws {TransactionError} with code `outcomeUnknown` when nobody can tell; with any other, nothing was written.
+   */
+  commit(): Promise<void>;
+  /** Gives everything up. Never fails, also after a failure and when it is called again. */
+  rollback(): Promise<void>;
+}
