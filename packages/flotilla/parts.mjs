@@ -9,8 +9,8 @@ export const home = dirname(fileURLToPath(import.meta.url));
 
 /** Names of entries that are not those of their packages. */
 const entryNames = { 'test-harness': 'test' };
-/** Packages without an entry. What users may import of them is exported by `flotilla/transaction`, so the rest is free to change. */
-const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue'];
+/** Packages without an entry. What users may import of them is exported by other entries, so the rest is free to change. */
+const internalPackages = ['txn-format', 'mvcc', 'txn-client', 'collection', 'queue', 'embedded'];
 /** The programs that are libraries too, and so have entries. */
 const importedPrograms = ['storage-node'];
 /** Versions that users get although a part asks for less: newer ones want a newer Node. */

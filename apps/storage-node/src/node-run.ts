@@ -17,6 +17,7 @@ import {
   startHttpServer,
   storeStatus,
 } from '@flotilla/server';
+import { registerQueueMetrics } from '@flotilla/server/metrics';
 import { createTransactionClient } from '@flotilla/transaction';
 import { Registry } from 'prom-client';
 import { CleanupStack } from './cleanup-stack.ts';
@@ -42,7 +43,7 @@ import { markerPath, updateMarker } from './marker.ts';
 import { NodeConsole, overhear } from './node-console.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import type { PlaygroundLink } from './playground-link.ts';
-import { registerQueueMetrics } from './queue-metrics.ts';
+import { hasQueueRecords } from './queue-records.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { currentEndpoints, linkScheduler, type SchedulerLink } from './scheduler-link.ts';
 import { checkFirstStart } from './start-checks.ts';
@@ -269,7 +270,7 @@ function runOf(
   const localStore = createLocalStore(store, defaultServerConfig, transactions);
   const collector = createTransactionClient({ schedulerClient: link.client, runtime, localStore });
   context.cleanup.push('the transaction client', () => collector.close());
-  registerQueueMetrics(context.registry, data, collector, runtime);
+  registerQueueMetrics(context.registry, collector, runtime, () => hasQueueRecords(data));
   const { versionLifetimeMs = defaultStorageNodeConfig.versionLifetimeMs } = context.config;
   context.cleanup.push('collection', startVersionCollection(store, collector, versionLifetimeMs, runtime));
   let hasFailed = false;

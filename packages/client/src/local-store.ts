@@ -1,5 +1,5 @@
 import type { MethodDefinition, raft_cmdpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { hasCode, type Runtime } from '@flotilla/runtime';
 import { type AttemptLimits, withinLimits } from './attempt-limits.ts';
 import type { AttemptOutcome, StoreStream, StreamEvent } from './store-channels.ts';
 
@@ -13,7 +13,8 @@ export interface LocalStore {
   readonly isAlone?: boolean | undefined;
   /**
    * Answers a request of the method at `path` as the store's server would; `undefined` when that method has to go through the
-   * server. Rejects with an error whose `code` is `invalidArgument` for a request that is out of its limits.
+   * server. Rejects with an error whose `code` is `invalidArgument` for a request that is out of its limits, and `notSent` for one that
+   * has not reached the store and may be repeated.
    */
   call(path: string, request: unknown): Promise<unknown> | undefined;
   /**
@@ -44,7 +45,7 @@ export function followLocalCall<Response>(
 ): void {
   answer.then(
     (response) => hear({ type: 'answered', response: response as Response }),
-    (error: unknown) => hear(refusalOf(error)),
+    (error: unknown) => hear(hasCode(error, 'notSent') ? { type: 'notSent', cause: error } : refusalOf(error)),
   );
 }
 
@@ -103,6 +104,6 @@ export function endedStream(end: Exclude<StreamEvent<never>, { type: 'message' }
 }
 
 function refusalOf(error: unknown): Extract<AttemptOutcome<never>, { type: 'refused' | 'broken' }> {
-  const isInvalid = error instanceof Error && (error as Error & { readonly code?: unknown }).code === 'invalidArgument';
+  const isInvalid = error instanceof Error && hasCode(error, 'invalidArgument');
   return isInvalid ? { type: 'refused', isInvalid, cause: error } : { type: 'broken', cause: error };
 }

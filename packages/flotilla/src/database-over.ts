@@ -2,7 +2,7 @@ import { createRawClient, resolveRawClientConfig } from '@flotilla/client';
 import { type ClusterReach, createRoutes } from '@flotilla/client/routing';
 import { coordinatorOver } from '@flotilla/coordination';
 import { createTransactionClient, type TransactionClient } from '@flotilla/transaction';
-import { Database } from './database.ts';
+import { Database, type DatabaseParts } from './database.ts';
 
 /** What differs between the databases of `connect` and `open`. */
 export interface DatabasePlan {
@@ -12,6 +12,8 @@ export interface DatabasePlan {
   readonly schedulers?: readonly string[] | undefined;
   /** Called with each client of transactions when it has been made. */
   readonly onTransact?: ((client: TransactionClient<unknown>) => void) | undefined;
+  /** The metrics of a store that no node serves. */
+  readonly storeMetrics?: DatabaseParts['storeMetrics'];
   /** Closes what `reach` names, after all clients. */
   readonly close: () => Promise<void>;
 }
@@ -19,7 +21,7 @@ export interface DatabasePlan {
 /** A database whose clients of raw keys, transactions and coordination share one cache of regions and one connection to each store. */
 export function databaseOver(
   reach: ClusterReach,
-  { close, onTransact, schedulers, timeoutMs }: DatabasePlan,
+  { close, onTransact, schedulers, storeMetrics, timeoutMs }: DatabasePlan,
 ): Database {
   const { runtime, schedulerClient } = reach;
   const config = resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
@@ -34,6 +36,8 @@ export function databaseOver(
     },
     coordinate: () => coordinatorOver({ ...shared, schedulers, timeoutMs }),
     cluster: shared,
+    storeMetrics,
+    timeoutMs,
     close() {
       routes.close();
       return close();

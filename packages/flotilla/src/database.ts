@@ -95,6 +95,10 @@ export interface DatabaseParts {
     encoding: Encoding,
   ) => IndexingClient<DataOf<Encoding>> & QueueCalls;
   readonly cluster: ClusterAccess;
+  /** The metrics of the store in Prometheus's text format, where no node serves them. */
+  readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
+  /** The default timeout of calls. */
+  readonly timeoutMs?: number | undefined;
   /** Closes the resources that the client and the coordinator use. */
   readonly close: () => Promise<void>;
 }
@@ -266,6 +270,20 @@ export class Database implements AsyncDisposable {
   backup(file: string, options: BackupOptions = {}): Promise<BackupSize> {
     const { client, cluster } = this.#parts;
     return backUp({ client, cluster, closed: this.#closing.signal }, file, options);
+  }
+
+  /**
+   * Metrics in Prometheus's text format, for the program's own `/metrics`: those of the queues and, unless a node serves the database,
+   * those of the store. All processes of a shared directory get the same ones.
+   */
+  async metrics(options: CallOptions = {}): Promise<string> {
+    const { readMetrics } = await import('./metrics.ts');
+    const { cluster, storeMetrics, timeoutMs } = this.#parts;
+    const closed = this.#closing.signal;
+    return readMetrics(
+      { queues: this.#transact(), runtime: cluster.runtime, storeMetrics, timeoutMs, closed },
+      options,
+    );
   }
 
   /** Closes workers, whose running jobs get five seconds, releases locks, takes registrations out and lets go of the data; idempotent. */

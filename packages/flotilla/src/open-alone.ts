@@ -1,12 +1,12 @@
+import { openLocalDatabase, ownerOtherThanRoot, startLocalGarbageCollection } from '@flotilla/embedded';
 import { EngineError } from '@flotilla/engine';
 import { createSystemRuntime, hasCode, silentLogger } from '@flotilla/runtime';
 import type { Database } from './database.ts';
 import { databaseOver } from './database-over.ts';
-import { openLocalDatabase } from './local-database.ts';
-import { startLocalGarbageCollection } from './local-garbage-collection.ts';
 
 /** Opens a cluster of one inside this process, in a directory or in memory. */
 export async function openAlone(directory: string | undefined, timeoutMs: number): Promise<Database> {
+  if (directory !== undefined) await warnOfOwner(directory);
   const local = await openLocalDatabase(directory).catch(adviseSharing);
   const { localStore, schedulerClient } = local;
   const runtime = createSystemRuntime({ logger: silentLogger });
@@ -14,6 +14,7 @@ export async function openAlone(directory: string | undefined, timeoutMs: number
   const reach = { runtime, schedulerClient, localStore };
   return databaseOver(reach, {
     timeoutMs,
+    storeMetrics: local.metrics,
     onTransact(client) {
       stopGarbageCollection ??= startLocalGarbageCollection(client, schedulerClient, local.runtime);
     },
@@ -24,6 +25,13 @@ export async function openAlone(directory: string | undefined, timeoutMs: number
       return local.close();
     },
   });
+}
+
+async function warnOfOwner(directory: string): Promise<void> {
+  const owner = await ownerOtherThanRoot(directory);
+  if (owner === undefined) return;
+  const text = `The database in ${directory} belongs to user ${owner}, who may be unable to open it after root has written to it; run this program as that user`;
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_OTHER_OWNER' });
 }
 
 function adviseSharing(cause: unknown): never {

@@ -7,7 +7,8 @@ import { type NodeOptions, openNode } from './open-node.ts';
 /** How a database is opened. */
 export interface OpenOptions extends NodeOptions {
   /**
-   * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes.
+   * The default timeout of calls, which defaults to 10,000 ms. If it is given, it is also the longest that `open` waits for other nodes,
+   * or with `hold: false` for a holder.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -15,6 +16,11 @@ export interface OpenOptions extends NodeOptions {
    * private socket, and another takes over when the holder closes or dies.
    */
   readonly shared?: boolean | undefined;
+  /**
+   * With `false`, this process never holds a shared directory, so that it cannot stall the others while it computes. `open` and later
+   * calls wait until another process holds the directory. Defaults to `true`.
+   */
+  readonly hold?: boolean | undefined;
   /** Gives up opening. It has no effect on a database that is open. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -24,6 +30,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
   timeoutMs: true,
   signal: true,
   shared: true,
+  hold: true,
   listen: true,
   ...needingListen,
 });
@@ -39,7 +46,7 @@ const checkOptions = optionCheck<OpenOptions>('open', {
  * @throws {EngineError} when the directory is in use or cannot be written to; with the code `engineCorrupted` when it is so damaged that
  * nothing can be served.
  * @throws {NodeError} or {StorageNodeConfigError} of `flotilla/storage-node` instead, with `listen`.
- * @throws {ClientError} `deadlineExceeded` or `cancelled`, with the nodes that were waited for. Directory and ports are free again then.
+ * @throws {ClientError} `deadlineExceeded` or `cancelled`, with the nodes or the holder that were waited for. Directory and ports are free again then.
  * @throws {TypeError} for an option of a node without `listen`, and for `listen` or `shared` without a directory.
  */
 export async function open(directory?: string | URL, options: OpenOptions = {}): Promise<Database> {
@@ -55,16 +62,19 @@ export async function open(directory?: string | URL, options: OpenOptions = {}):
 async function openDatabase(directory: string | undefined, options: OpenOptions, timeoutMs: number): Promise<Database> {
   // Opening may convert the directory, so a timeout that the clients would refuse is refused first.
   resolveRawClientConfig({ requestTimeoutMs: timeoutMs });
-  const { listen, shared = false, signal } = options;
+  const { hold = true, listen, shared = false } = options;
   if (typeof shared !== 'boolean') throw new TypeError(`shared must be true or false; got ${typeof shared}`);
+  if (typeof hold !== 'boolean') throw new TypeError(`hold must be true or false; got ${typeof hold}`);
+  if (!hold && !shared)
+    throw new TypeError("hold: false needs shared, as in open('./data', { shared: true, hold: false })");
   if (listen === undefined) refuseNodeOptions(options);
   if (shared) {
     if (listen !== undefined)
       throw new TypeError('shared cannot be combined with listen; other processes connect to a node');
     if (directory === undefined)
       throw new TypeError("shared needs a directory, as in open('./data', { shared: true })");
-    const { openShared } = await import('./shared/open-shared.ts');
-    return openShared(directory, timeoutMs, signal);
+    const { openShared } = await import('./open-shared.ts');
+    return openShared(directory, options, timeoutMs);
   }
   if (listen === undefined) {
     // A program that only connects does not load the engine.

@@ -17,7 +17,9 @@ test('calls, watches and locks go on when the holder of a directory with a long 
   const directory = join(await temporaryDirectory(), 'long'.repeat(40));
   const holder = await share(directory);
   const [one, other] = await Promise.all([share(directory), share(directory)]);
-  if (process.platform !== 'win32') expect((await stat(join(directory, 'shared.sock'))).mode & 0o777).toBe(0o600);
+  for (const socket of process.platform === 'win32' ? [] : ['shared.sock', 'shared2.sock']) {
+    expect((await stat(join(directory, socket))).mode & 0o777).toBe(0o600);
+  }
   const lock = await one.locks.acquire('job', { ttlMs: 60_000 });
   const waiting = other.locks.acquire('job', { timeoutMs: 60_000 });
   const watch = other.collection('hits').watch();
@@ -46,8 +48,8 @@ test('calls, watches and locks go on when the holder of a directory with a long 
 
 test('a holder that closes still answers a write that waits for a stalled disk', async () => {
   const directory = await temporaryDirectory();
-  const [holder, guest] = [await share(directory), await share(directory)];
-  await guest.put('a', 'before');
+  const [holder, client] = [await share(directory), await share(directory)];
+  await client.put('a', 'before');
   const { write } = LogEngine.prototype;
   const stalled = vi.spyOn(LogEngine.prototype, 'write').mockImplementationOnce(async function (
     this: LogEngine,
@@ -57,10 +59,54 @@ test('a holder that closes still answers a write that waits for a stalled disk',
     return write.apply(this, args);
   });
   onTestFinished(() => stalled.mockRestore());
-  const put = guest.put('a', 'during', { timeoutMs: 60_000 });
+  const put = client.put('a', 'during', { timeoutMs: 60_000 });
   await until(() => stalled.mock.calls.length > 0);
   await Promise.all([put, holder.close()]);
-  expect(await guest.get('a')).toBe('during');
+  expect(await client.get('a')).toBe('during');
+});
+
+test('a process with hold: false waits for a holder, never becomes one, and loses no call between holders', async () => {
+  const directory = join(await temporaryDirectory(), 'new');
+  const options = { shared: true, hold: false };
+  await expect(open(directory, { ...options, timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
+  await expect(open(directory, { hold: false })).rejects.toThrow('hold: false needs shared');
+  expect(existsSync(directory)).toBe(false);
+  const opening = open(directory, options);
+  const first = await share(directory);
+  const client = closedAfterTest(await opening);
+  const jobs: unknown[] = [];
+  client.queue('mails').work(async (job) => void jobs.push(job.value), { onError: () => {} });
+  const watch = client.collection('keys').watch();
+  await watch.next();
+  await first.close();
+
+  await expect(client.put('given up', 'x', { timeoutMs: 300 })).rejects.toMatchObject({
+    code: expect.stringMatching(/^(unavailable|deadlineExceeded)$/),
+  });
+  await expect(client.metrics({ timeoutMs: 50 })).rejects.toMatchObject({ code: 'deadlineExceeded' });
+  await (await open(directory)).close();
+  const waiting = client.put('waited', 'x', { timeoutMs: 60_000 });
+  const second = await share(directory);
+  await waiting;
+  expect([await second.get('given up'), await second.get('waited')]).toEqual([undefined, 'x']);
+  await second.collection('keys').put('a', 1);
+  expect((await watch.next()).value).toMatchObject({ type: 'put', key: 'a' });
+  await second.queue('mails').add('hello');
+  await until(() => jobs.length > 0);
+  await client.close();
+});
+
+test('the holder and its clients have the metrics of the store and of the queues', async () => {
+  const directory = await temporaryDirectory();
+  const holder = await share(directory);
+  const client = await share(directory);
+  await client.queue('mails').add('hello');
+  for (const db of [holder, client]) {
+    const text = await db.metrics();
+    expect(text).toContain('\nflotilla_queue_jobs{queue="mails",state="waiting"} 1\n');
+    expect(text).toMatch(/^flotilla_store_proposals_total [1-9]/m);
+    expect(text).toMatch(/^flotilla_transactions_conflicts_total /m);
+  }
 });
 
 test('of two that start at once one holds the directory, and an opener without the option is told of it', async () => {
@@ -77,13 +123,13 @@ test('of two that start at once one holds the directory, and an opener without t
 });
 
 test.skipIf(process.platform === 'win32')(
-  'a guest does not go on with an empty database where the directory was',
+  'a client does not go on with an empty database where the directory was',
   async () => {
     const directory = await temporaryDirectory();
-    const [holder, guest] = [await share(directory), await share(directory)];
+    const [holder, client] = [await share(directory), await share(directory)];
     await rm(directory, { recursive: true });
     await holder.close().catch(() => {});
-    await expect(guest.get('a', { timeoutMs: 100 })).rejects.toThrow();
+    await expect(client.get('a', { timeoutMs: 100 })).rejects.toThrow();
     expect(existsSync(directory)).toBe(false);
   },
 );

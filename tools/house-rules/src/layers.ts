@@ -66,6 +66,17 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = {
     'client',
     'server',
   ],
+  embedded: [
+    'client',
+    'coordination',
+    'engine',
+    'protocol',
+    'rpc',
+    'runtime',
+    'scheduler-client',
+    'server',
+    'transaction',
+  ],
   'etcd-server': [
     'runtime',
     'security',

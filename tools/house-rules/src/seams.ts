@@ -20,7 +20,7 @@ const edges = [
   'packages/runtime/src/system-runtime.ts',
   'packages/runtime/src/simulated-world.ts',
   'packages/engine/src/shared-databases.ts',
-  'packages/flotilla/src/shared/shared-directory.ts',
+  'packages/embedded/src/shared/shared-directory.ts',
 ];
 
 /** Seams: packages reach time, randomness and the process only through injected dependencies. */

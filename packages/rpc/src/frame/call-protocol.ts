@@ -19,6 +19,8 @@ export interface CallProtocolOptions {
   readonly methodsFor: (socket: Socket, identity: Identity | undefined) => (path: string) => BoundMethod | undefined;
   /** Whether the port has all its methods: until then a call of an unknown method is refused as one that came too early. */
   readonly isWhole: () => boolean;
+  /** See `FramedProtocolOptions.isLocal`. */
+  readonly isLocal?: boolean | undefined;
 }
 
 type Answer = Partial<flotillapb.CommandAnswer>;
@@ -27,7 +29,8 @@ type Answer = Partial<flotillapb.CommandAnswer>;
  * Serves a port's single calls over frames: a short-lived caller, such as the command line, needs more time to load gRPC than for all its
  * calls.
  */
-export function createCallProtocol({ config, isWhole, methodsFor, runtime }: CallProtocolOptions): PortProtocol {
+export function createCallProtocol(options: CallProtocolOptions): PortProtocol {
+  const { config, isLocal, isWhole, methodsFor, runtime } = options;
   let underWay = 0;
   let isDraining = false;
   let drained = (): void => {};
@@ -35,6 +38,7 @@ export function createCallProtocol({ config, isWhole, methodsFor, runtime }: Cal
     name: 'calls',
     opening: callOpening,
     clusterId: undefined,
+    isLocal,
     maxMessageBytes: config.maxMessageBytes,
     runtime,
     accept: (socket, named, identity) => {

@@ -1,7 +1,13 @@
+import type { Socket } from 'node:net';
 import { asBuffer, callOpening, encodeFrame, flotillapb, type MethodDefinition } from '@flotilla/protocol';
 import { hostOf, onceAborted, portOf, type Runtime, type TimerHandle, untilAborted } from '@flotilla/runtime';
 import { maxReceivedBytes } from '../limits.ts';
-import { type FramedConnection, openFramedConnection } from './framed-connection.ts';
+import {
+  type FramedConnection,
+  type FramedConnectionEvents,
+  greet,
+  openFramedConnection,
+} from './framed-connection.ts';
 
 /**
  * How a call ended.
@@ -27,6 +33,13 @@ export interface FramedCallsOptions {
   readonly runtime: Pick<Runtime, 'certificates' | 'clock' | 'links' | 'timers'>;
 }
 
+/** What calls to a process of the same machine need. The kernel reports the end of that process, so its silence is waited out. */
+export interface LocalCallsOptions {
+  /** A socket that is connected already. */
+  readonly socket: Socket;
+  readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
+}
+
 /** How one call is made. */
 export interface FramedCallOptions {
   readonly signal?: AbortSignal | undefined;
@@ -38,14 +51,14 @@ type Settle = (outcome: FramedOutcome<Uint8Array>) => void;
 
 /** Calls to one server over a connection of frames. One that cannot be made, or is lost, is not made again. */
 export class FramedCalls {
-  readonly #options: FramedCallsOptions;
+  readonly #options: FramedCallsOptions | LocalCallsOptions;
   readonly #closing = new AbortController();
   readonly #waiting = new Map<number, Settle>();
   #connecting: Promise<FramedConnection | undefined> | undefined;
   #lostBy: unknown;
   #lastId = 0;
 
-  constructor(options: FramedCallsOptions) {
+  constructor(options: FramedCallsOptions | LocalCallsOptions) {
     this.#options = options;
   }
 
@@ -56,7 +69,7 @@ export class FramedCalls {
     { signal, timeoutMs }: FramedCallOptions,
   ): Promise<FramedOutcome<Response>> {
     // A login comes with calls of gRPC.
-    if (this.#options.runtime.certificates?.place.login !== undefined) {
+    if ('address' in this.#options && this.#options.runtime.certificates?.place.login !== undefined) {
       return { type: 'notSent', cause: new Error('a login is sent over gRPC') };
     }
     let connection: FramedConnection | undefined;
@@ -91,17 +104,24 @@ export class FramedCalls {
   }
 
   #connect(): Promise<FramedConnection | undefined> {
+    const events: FramedConnectionEvents = {
+      onFrame: (payload) => this.#take(flotillapb.CommandAnswer.decode(payload)),
+      onDrain: () => {},
+      onEnd: (cause) => this.#lose(cause ?? new Error('the server has ended the connection')),
+    };
+    const common = { opening: callOpening, maxFrameBytes: maxReceivedBytes, signal: this.#closing.signal };
+    if ('socket' in this.#options) {
+      const { runtime, socket } = this.#options;
+      const never = Number.POSITIVE_INFINITY;
+      return greet(
+        socket,
+        { ...common, clusterId: 0, keepaliveTimeMs: never, keepaliveTimeoutMs: never, runtime },
+        events,
+      );
+    }
     const { address, clusterId = 0, keepaliveTimeMs, keepaliveTimeoutMs, runtime } = this.#options;
-    const place = { host: hostOf(address), port: portOf(address), opening: callOpening, clusterId };
-    const limits = { maxFrameBytes: maxReceivedBytes, keepaliveTimeMs, keepaliveTimeoutMs };
-    return openFramedConnection(
-      { ...place, ...limits, runtime, signal: this.#closing.signal },
-      {
-        onFrame: (payload) => this.#take(flotillapb.CommandAnswer.decode(payload)),
-        onDrain: () => {},
-        onEnd: (cause) => this.#lose(cause ?? new Error('the server has ended the connection')),
-      },
-    );
+    const place = { host: hostOf(address), port: portOf(address), clusterId };
+    return openFramedConnection({ ...common, ...place, keepaliveTimeMs, keepaliveTimeoutMs, runtime }, events);
   }
 
   #ask(

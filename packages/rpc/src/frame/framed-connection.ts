@@ -20,6 +20,9 @@ export interface FramedConnectionOptions {
   readonly signal: AbortSignal;
 }
 
+/** What a connection needs once its socket stands. With a `keepaliveTimeMs` of `Infinity` it asks for no signs of life. */
+type GreetingOptions = Omit<FramedConnectionOptions, 'host' | 'port'>;
+
 /** What a connection tells of itself. */
 export interface FramedConnectionEvents {
   /** A message has come. What this throws ends the connection. */
@@ -68,9 +71,10 @@ export async function openFramedConnection(
   }
 }
 
-function greet(
+/** Does what `openFramedConnection` does, on a socket that is connected already. */
+export function greet(
   socket: Socket,
-  options: FramedConnectionOptions,
+  options: GreetingOptions,
   events: FramedConnectionEvents,
 ): Promise<FramedConnection | undefined> {
   const { clusterId, opening, runtime, signal } = options;
@@ -129,18 +133,18 @@ function greet(
 /** A connection that stands. */
 export class FramedConnection {
   readonly #socket: Socket;
-  readonly #options: FramedConnectionOptions;
+  readonly #options: GreetingOptions;
   readonly #events: FramedConnectionEvents;
   #isClosed = false;
   #lastHeardMs: number;
-  #keepalive: { cancel(): void };
+  #keepalive: { cancel(): void } | undefined;
 
-  constructor(socket: Socket, options: FramedConnectionOptions, events: FramedConnectionEvents) {
+  constructor(socket: Socket, options: GreetingOptions, events: FramedConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
     this.#events = events;
     this.#lastHeardMs = options.runtime.clock.monotonicMs();
-    this.#keepalive = this.#askLater();
+    if (Number.isFinite(options.keepaliveTimeMs)) this.#keepalive = this.#askLater();
     const frames = new FrameReader(options.maxFrameBytes);
     socket.on('data', (chunk) => {
       this.#lastHeardMs = options.runtime.clock.monotonicMs();
@@ -173,7 +177,7 @@ export class FramedConnection {
   /** Ends the connection at once, and tells nobody. */
   close(): void {
     this.#isClosed = true;
-    this.#keepalive.cancel();
+    this.#keepalive?.cancel();
     this.#socket.destroy();
   }
 

@@ -13,6 +13,8 @@ export interface FramedProtocolOptions {
   readonly maxMessageBytes: number;
   /** See `PortProtocol.isForNodes`. */
   readonly isForNodes?: boolean;
+  /** Whether the callers are processes of this machine. The kernel reports their end, so a silent one keeps its connection. */
+  readonly isLocal?: boolean | undefined;
   readonly runtime: Runtime;
   /**
    * Takes over a connection whose caller has sent the cluster id `named`. Returns the handler of its messages; if the
@@ -91,7 +93,7 @@ function receive(socket: Socket, identity: Identity | undefined, options: Framed
       if (leftMs > 0) silence = watch(leftMs);
       else socket.destroy();
     });
-  let silence = watch(silenceMs);
+  let silence = options.isLocal === true ? undefined : watch(silenceMs);
   let signedAtMs = heardAtMs;
   const sign = (): void => {
     signedAtMs = runtime.clock.monotonicMs();
@@ -109,7 +111,7 @@ function receive(socket: Socket, identity: Identity | undefined, options: Framed
   };
   socket.on('pause', signWhilePaused);
   socket.on('close', () => {
-    silence.cancel();
+    silence?.cancel();
     paused?.cancel();
   });
   const take = (payload: Buffer): void => {

@@ -1,24 +1,30 @@
-// The socket at which the holder of a shared directory serves the other processes. Only the process that has the directory's lock
-// makes or removes it. On Windows it is a named pipe, to which only its owner and administrators may write.
+// The sockets at which the holder of a shared directory serves the other processes. Only the process that has the directory's lock
+// makes or removes them. On Windows each is a named pipe, to which only its owner and administrators may write.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, mkdtemp, open, realpath, rm, symlink } from 'node:fs/promises';
 import { connect, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, renameFile } from '@flotilla/runtime';
 
-const socketName = 'shared.sock';
+/** Each protocol has a socket of its own. */
+export type Protocol = 'frames' | 'v8';
+
+const socketNames = { frames: 'shared2.sock', v8: 'shared.sock' } as const;
+const pipePrefixes = { frames: 'flotilla2', v8: 'flotilla' } as const;
 const draftFolder = 'shared.new';
 /** A socket's path has at most 103 bytes on macOS and 107 on Linux. This leaves room for the names above. */
 const maxFolderBytes = 88;
 const isWindows = process.platform === 'win32';
 
 /** Listens at the socket of a directory, in the place of one that a killed holder has left. Returns the function that removes it. */
-export async function listenIn(directory: string, server: Server): Promise<() => Promise<void>> {
+export async function listenIn(directory: string, protocol: Protocol, server: Server): Promise<() => Promise<void>> {
   // Without `exclusive`, the primary of node:cluster would listen for its worker.
   const listen = (path: string) => once(server.listen({ path, exclusive: true }), 'listening');
-  if (isWindows) return listen(pipeOf(directory)).then(() => async () => {});
+  if (isWindows) return listen(await pipeOf(directory, protocol)).then(() => async () => {});
+  const socketName = socketNames[protocol];
   // The socket is made where nobody else can reach it, and gets its name once it is private.
   const folder = join(directory, draftFolder);
   await rm(folder, { recursive: true, force: true });
@@ -30,15 +36,16 @@ export async function listenIn(directory: string, server: Server): Promise<() =>
   return () => rm(join(directory, socketName), { force: true });
 }
 
-/** Connects to the socket of a directory; `undefined` if nobody takes connections there now. */
-export async function connectIn(directory: string): Promise<Socket | undefined> {
+/** Connects to a socket of a directory; `undefined` if nobody takes connections there now. @throws `EACCES` for that of another user. */
+export async function connectIn(directory: string, protocol: Protocol): Promise<Socket | undefined> {
   const dial = async (path: string): Promise<Socket> => {
     const socket = connect(path);
     await once(socket, 'connect');
     return socket.on('error', () => {});
   };
   try {
-    return await (isWindows ? dial(pipeOf(directory)) : byShortPath(directory, (path) => dial(join(path, socketName))));
+    if (isWindows) return await dial(await pipeOf(directory, protocol));
+    return await byShortPath(directory, (path) => dial(join(path, socketNames[protocol])));
   } catch (error) {
     if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ECONNREFUSED', 'ECONNRESET', 'EAGAIN')) return undefined;
     throw error;
@@ -48,6 +55,11 @@ export async function connectIn(directory: string): Promise<Socket | undefined> 
 /** Reaches a directory with a long path through a link that lasts as long as `use`. */
 async function byShortPath<Result>(directory: string, use: (path: string) => Promise<Result>): Promise<Result> {
   if (Buffer.byteLength(directory) <= maxFolderBytes) return use(directory);
+  // Linux has such a link for each open file, which also serves a container without a writable temporary folder.
+  if (process.platform === 'linux' && existsSync('/proc/self/fd')) {
+    const handle = await open(directory);
+    return use(`/proc/self/fd/${handle.fd}`).finally(() => handle.close());
+  }
   const folder = await mkdtemp(
     join(Buffer.byteLength(tmpdir()) < maxFolderBytes - 20 ? tmpdir() : '/tmp', 'flotilla-'),
   );
@@ -59,6 +71,8 @@ async function byShortPath<Result>(directory: string, use: (path: string) => Pro
   }
 }
 
-function pipeOf(directory: string): string {
-  return `\\\\.\\pipe\\flotilla-${createHash('sha256').update(directory.toLowerCase()).digest('hex')}`;
+/** The links in the path are resolved now, because the directory may not have existed when it was opened. */
+async function pipeOf(directory: string, protocol: Protocol): Promise<string> {
+  const path = (await realpath(directory)).toLowerCase();
+  return `\\\\.\\pipe\\${pipePrefixes[protocol]}-${createHash('sha256').update(path).digest('hex')}`;
 }

@@ -1,25 +1,11 @@
-import { realpath } from 'node:fs/promises';
-import { resolve } from 'node:path';
-import { createSystemRuntime, silentLogger, untilAborted } from '@flotilla/runtime';
+import { untilAborted } from '@flotilla/runtime';
 import { type SchedulerClient, SchedulerError } from '@flotilla/scheduler-client';
 import { Subject } from 'rxjs';
-import type { Database } from '../database.ts';
-import { databaseOver } from '../database-over.ts';
-import { SharedDirectory } from './shared-directory.ts';
-import { type SchedulerCall, schedulerCalls } from './socket-message.ts';
-
-/** Opens a directory that other processes may have open too. */
-export async function openShared(path: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<Database> {
-  const runtime = createSystemRuntime({ logger: silentLogger });
-  // A takeover has to find the same directory, though the working directory or a link may have changed by then.
-  const fixed = await realpath(path).catch(() => resolve(path));
-  const directory = await SharedDirectory.open(fixed, runtime, { signal, timeoutMs });
-  const reach = { runtime, schedulerClient: schedulerOf(directory), localStore: directory };
-  return databaseOver(reach, { timeoutMs, close: () => directory.close() });
-}
+import { type SchedulerCall, schedulerCalls } from './question.ts';
+import type { SharedDirectory } from './shared-directory.ts';
 
 /** The holder's scheduler, as far as clients use it. */
-function schedulerOf(directory: SharedDirectory): SchedulerClient {
+export function schedulerOf(directory: SharedDirectory): SchedulerClient {
   const forwarded =
     <Result>(call: SchedulerCall) =>
     async (...args: readonly unknown[]): Promise<Result> => {

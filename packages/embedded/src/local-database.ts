@@ -1,5 +1,5 @@
 import type { LocalStore } from '@flotilla/client';
-import { createCoordinationMachine } from '@flotilla/coordination';
+import { createCoordinationMachine } from '@flotilla/coordination/machine';
 import { createSystemRuntime, keepProcessAlive, type Runtime, silentLogger } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { openLocalNode } from '@flotilla/server/local-node';
@@ -12,6 +12,8 @@ export interface LocalDatabase {
   readonly localStore: LocalStore;
   /** Its timers do not keep the process alive. Those of a client do, while the client has a call, a watch or a lease. */
   readonly runtime: Runtime;
+  /** The metrics of the store, in Prometheus's text format. */
+  metrics(): Promise<string>;
   close(): Promise<void>;
 }
 
@@ -28,6 +30,7 @@ export async function openLocalDatabase(directory: string | undefined): Promise<
     schedulerClient,
     localStore,
     runtime,
+    metrics: async () => (await import('./store-metrics.ts')).storeMetrics(store, transactions),
     close() {
       transactions.close();
       return keepingAlive(runtime, node.close());

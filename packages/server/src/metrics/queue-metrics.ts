@@ -1,27 +1,20 @@
-import { dataKey, type EngineReader } from '@flotilla/engine';
-import { entriesPrefix, prefixEnd } from '@flotilla/region';
 import { Deadline, type Runtime } from '@flotilla/runtime';
-import { clusterKeyOf, type QueueCalls, queueCollectionPrefix, surveyQueues } from '@flotilla/transaction';
+import { type QueueCalls, surveyQueues } from '@flotilla/transaction';
 import { Gauge, type Registry } from 'prom-client';
 
 /** A scrape must not hang on the rest of the cluster. */
 const scrapeWaitMs = 1_500;
 const states = ['waiting', 'delayed', 'active', 'failed'] as const;
 
-/** Adds the counts of all queues to a node's metrics. A node whose `data` have no record of a queue asks nobody, and so wakes no region. */
+/** Adds the counts of all queues to `registry`. A scrape asks nobody, and so wakes no region, unless `mayHaveQueues`. */
 export function registerQueueMetrics(
   registry: Registry,
-  data: EngineReader,
   client: QueueCalls,
   runtime: Runtime,
+  mayHaveQueues: () => Promise<boolean> = async () => true,
 ): void {
-  const first = Buffer.concat([entriesPrefix, Buffer.from(queueCollectionPrefix)]);
-  const records = {
-    start: dataKey('write', clusterKeyOf(first)),
-    end: dataKey('write', clusterKeyOf(prefixEnd(first))),
-  };
   const survey = async () => {
-    if ((await data.scan({ ...records, limit: 1 })).length === 0) return [];
+    if (!(await mayHaveQueues())) return [];
     using deadline = new Deadline(runtime, { timeoutMs: scrapeWaitMs });
     // A single slow queue fails by its own time, before the others are given up.
     return await surveyQueues(client, { signal: deadline.signal, timeoutMs: scrapeWaitMs / 2 });

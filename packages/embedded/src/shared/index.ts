@@ -1,0 +1,3 @@
+export { hasHolder } from './client-transport.ts';
+export { type OpenedDirectory, openSharedDirectory } from './open-shared-directory.ts';
+export type { SharingOptions } from './shared-directory.ts';

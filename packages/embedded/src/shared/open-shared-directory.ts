@@ -1,0 +1,38 @@
+import { realpath } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { LocalStore } from '@flotilla/client';
+import { type Runtime, untilAborted } from '@flotilla/runtime';
+import type { SchedulerClient } from '@flotilla/scheduler-client';
+import { SharedDirectory, type SharingOptions } from './shared-directory.ts';
+import { schedulerOf } from './shared-scheduler.ts';
+
+/** A shared directory that this process has open. */
+export interface OpenedDirectory {
+  /** What clients of any kind are made of. */
+  readonly reach: {
+    readonly runtime: Runtime;
+    readonly schedulerClient: SchedulerClient;
+    readonly localStore: LocalStore;
+  };
+  /** The metrics of the holder's store, in Prometheus's text format. */
+  readonly metrics: (signal: AbortSignal) => Promise<string>;
+  /** Comes after the closing of all clients. */
+  readonly close: () => Promise<void>;
+}
+
+/**
+ * Opens a directory that other processes may have open too.
+ *
+ * @throws {EngineError} with code `engineLocked` if the directory stays with a process that does not share it.
+ * @throws {ClientError} `deadlineExceeded` if this process may not hold the directory and no other does; `cancelled`.
+ */
+export async function openSharedDirectory(path: string, options: SharingOptions): Promise<OpenedDirectory> {
+  // A takeover has to find the same directory, though the working directory or a link may have changed by then.
+  const fixed = await realpath(path).catch(() => resolve(path));
+  const directory = await SharedDirectory.open(fixed, options);
+  return {
+    reach: { runtime: options.runtime, schedulerClient: schedulerOf(directory), localStore: directory },
+    metrics: (signal) => untilAborted(directory.metrics(), signal),
+    close: () => directory.close(),
+  };
+}

@@ -1,0 +1,129 @@
+import { createServer, type Server } from 'node:net';
+import type { LocalStream } from '@flotilla/client';
+import { flotillapb } from '@flotilla/protocol';
+import { Deadline, nextTurn, type Runtime, untilAborted } from '@flotilla/runtime';
+import { createTransactionClient } from '@flotilla/transaction';
+import { type LocalDatabase, openLocalDatabase } from '../local-database.ts';
+import { startLocalGarbageCollection } from '../local-garbage-collection.ts';
+import { serveFrames } from './framed-protocol.ts';
+import { type Greeting, type Identity, type SchedulerCall, schedulerCalls } from './question.ts';
+import { type Holder, ServedClient } from './served-client.ts';
+import { listenIn, type Protocol } from './socket-file.ts';
+import { serveV8 } from './v8-protocol.ts';
+
+/** The longest that a holder which leaves waits for the calls under way. Only a stalled disk takes long, and closing waits for that anyway. */
+const answeringMs = 20_000;
+/** The longest that the holder then waits for its clients to go. */
+const partingMs = 2_000;
+
+/** Reaches a shared directory in the process that holds it, and serves the other processes. */
+export class ServerTransport implements Holder {
+  readonly identity: Identity;
+  readonly #local: LocalDatabase;
+  readonly #runtime: Runtime;
+  readonly #onRelief: (() => void) | undefined;
+  readonly #clients = new Set<ServedClient>();
+  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #servers: Server[] = [];
+  readonly #socketRemovals: (() => Promise<void>)[] = [];
+  readonly #stopCollecting: () => Promise<void>;
+
+  private constructor(local: LocalDatabase, runtime: Runtime, onRelief: (() => void) | undefined) {
+    const { localStore, schedulerClient } = local;
+    const { clusterId } = schedulerClient;
+    this.identity = { clusterId, storeId: localStore.storeId, isStandIn: onRelief !== undefined };
+    this.#local = local;
+    this.#runtime = runtime;
+    this.#onRelief = onRelief;
+    // With a client of its own, since the other processes may be the only ones that write.
+    const collector = createTransactionClient({ schedulerClient, localStore, runtime: local.runtime });
+    const stop = startLocalGarbageCollection(collector, schedulerClient, local.runtime);
+    this.#stopCollecting = () => {
+      stop();
+      return collector.close();
+    };
+  }
+
+  /**
+   * A holder with `onRelief` is a stand-in: it serves no process that may hold the directory itself, and calls `onRelief` when one comes.
+   *
+   * @throws {EngineError} with code `engineLocked` while another process has the directory.
+   */
+  static async open(directory: string, runtime: Runtime, onRelief?: () => void): Promise<ServerTransport> {
+    const transport = new ServerTransport(await openLocalDatabase(directory), runtime, onRelief);
+    try {
+      await transport.#listen(directory, 'frames');
+      await transport.#listen(directory, 'v8');
+    } catch (error) {
+      await transport.close();
+      throw error;
+    }
+    return transport;
+  }
+
+  welcome({ mayHold }: Greeting): Identity {
+    if (!mayHold || this.#onRelief === undefined) return this.identity;
+    this.#onRelief();
+    throw new Error('the holder is handing the directory over');
+  }
+
+  async askScheduler(call: SchedulerCall, args: readonly unknown[]): Promise<unknown> {
+    if (!Object.hasOwn(schedulerCalls, call)) throw new Error(`${call}: not offered here`);
+    const client = this.#local.schedulerClient;
+    return Reflect.apply(client[call] as () => unknown, client, args);
+  }
+
+  call(path: string, request: unknown): Promise<unknown> | undefined {
+    const answer = this.#local.localStore.call(path, request);
+    // A watch's wait for changes has no effect, and need not be waited for.
+    if (answer === undefined || path === flotillapb.Transactions.kvAwaitChange.path) return answer;
+    const forget = () => this.#underWay.delete(answer);
+    this.#underWay.add(answer);
+    answer.then(forget, forget);
+    return answer;
+  }
+
+  stream(path: string, request: unknown): LocalStream | undefined {
+    return this.#local.localStore.stream?.(path, request);
+  }
+
+  metrics(): Promise<string> {
+    return this.#local.metrics();
+  }
+
+  /** Answers what it has begun, so that no client is left with an unknown outcome, and then lets go of the directory. */
+  async close(): Promise<void> {
+    try {
+      for (const server of this.#servers) server.close();
+      for (const client of this.#clients) client.isListenedTo = false;
+      await this.#atMost(answeringMs, Promise.allSettled([...this.#underWay, this.#stopCollecting()]));
+      // The answers are sent by now.
+      await nextTurn(this.#runtime.timers);
+      for (const client of this.#clients) client.dismiss();
+      await this.#atMost(partingMs, Promise.all([...this.#clients].map(({ gone }) => gone)));
+      for (const client of this.#clients) client.cutOff();
+      for (const remove of this.#socketRemovals) await remove();
+    } finally {
+      await this.#local.close();
+    }
+  }
+
+  async #listen(directory: string, protocol: Protocol): Promise<void> {
+    const server = createServer((socket) => {
+      const client = new ServedClient(socket, this);
+      this.#clients.add(client);
+      void client.gone.then(() => this.#clients.delete(client));
+      if (protocol === 'frames') serveFrames(socket, client, this.#local.runtime);
+      else serveV8(socket, client);
+    }).unref();
+    this.#servers.push(server);
+    this.#socketRemovals.push(await listenIn(directory, protocol, server));
+    // A connection that cannot be accepted, for want of descriptors, is tried again by its client.
+    server.on('error', () => {});
+  }
+
+  async #atMost(timeoutMs: number, work: Promise<unknown>): Promise<void> {
+    using deadline = new Deadline(this.#runtime, { timeoutMs });
+    await untilAborted(work, deadline.signal).catch(() => {});
+  }
+}

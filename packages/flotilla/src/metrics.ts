@@ -1,0 +1,42 @@
+import { CancelledError, ClosedError, DeadlineExceededError } from '@flotilla/client';
+import { Deadline, optionCheck, type Runtime, untilAborted } from '@flotilla/runtime';
+import { registerQueueMetrics } from '@flotilla/server/metrics';
+import type { QueueCalls } from '@flotilla/transaction';
+import { Registry } from 'prom-client';
+
+/** The database whose metrics are read. `closed` aborts when it closes. */
+export interface MeasuredDatabase {
+  readonly queues: QueueCalls;
+  readonly storeMetrics: ((signal: AbortSignal) => Promise<string>) | undefined;
+  readonly runtime: Runtime;
+  readonly timeoutMs: number | undefined;
+  readonly closed: AbortSignal;
+}
+
+interface Limits {
+  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+const checkOptions = optionCheck<Limits>('metrics', { signal: true, timeoutMs: true });
+
+/** The metrics of a database, in Prometheus's text format. @throws {ClientError} */
+export async function readMetrics(database: MeasuredDatabase, options: Limits): Promise<string> {
+  checkOptions(options);
+  const { closed, queues, runtime, storeMetrics } = database;
+  if (closed.aborted) throw new ClosedError('the database is closed');
+  const { signal, timeoutMs = database.timeoutMs } = options;
+  using deadline = new Deadline<unknown>(
+    runtime,
+    { signal, timeoutMs },
+    {
+      timeout: (limitMs) => new DeadlineExceededError(`metrics: the database did not answer within ${limitMs} ms`),
+      cancelled: (cause) => new CancelledError('the caller gave up', { cause }),
+    },
+  );
+  const registry = new Registry();
+  registerQueueMetrics(registry, queues, runtime);
+  // The store comes first: queues that cannot be counted, as while a directory has no holder, would merely be left out.
+  const ofStore = (await storeMetrics?.(deadline.signal)) ?? '';
+  return ofStore + (await untilAborted(registry.metrics(), deadline.signal));
+}

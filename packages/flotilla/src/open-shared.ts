@@ -1,0 +1,32 @@
+import { openSharedDirectory } from '@flotilla/embedded/shared';
+import { createSystemRuntime, silentLogger } from '@flotilla/runtime';
+import type { Database } from './database.ts';
+import { databaseOver } from './database-over.ts';
+import type { WaitLimits } from './node-wait.ts';
+
+/** A process that has waited this long for a holder gets a warning. */
+const warnAfterMs = 10_000;
+
+/** Opens a directory that other processes may have open too. `timeoutMs` is the default timeout of calls. */
+export async function openShared(
+  path: string,
+  options: WaitLimits & { readonly hold?: boolean | undefined },
+  timeoutMs: number,
+): Promise<Database> {
+  const { hold = true, signal } = options;
+  const runtime = createSystemRuntime({ logger: silentLogger });
+  const warning = hold ? undefined : runtime.timers.after(warnAfterMs, () => warnOfWait(path));
+  const directory = await openSharedDirectory(path, {
+    role: hold ? 'peer' : 'client',
+    runtime,
+    signal,
+    timeoutMs,
+    openTimeoutMs: hold ? timeoutMs : (options.timeoutMs ?? Number.POSITIVE_INFINITY),
+  }).finally(() => warning?.cancel());
+  return databaseOver(directory.reach, { timeoutMs, storeMetrics: directory.metrics, close: directory.close });
+}
+
+function warnOfWait(path: string): void {
+  const text = `open waits for a process that holds ${path}, since hold: false keeps this one from holding it`;
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_HOLDER_WAITING' });
+}

@@ -1,0 +1,3 @@
+export { registerQueueMetrics } from './queue-metrics.ts';
+export { registerStoreMetrics } from './store-metrics.ts';
+export { registerTransactionMetrics } from './transaction-metrics.ts';
