@@ -1,7 +1,7 @@
 import { dataKey } from '@flotilla/engine';
 import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, indexCatalogKey, prefixEnd, successorOf } from '@flotilla/region';
-import { clusterKeyOf, encodeRecord, storedValue } from '@flotilla/txn-format';
+import { clusterKeyOf, encodeCatalog, storedValue } from '@flotilla/txn-format';
 import { describe, expect, test } from 'vitest';
 import type { CatalogSource, TransactionStore } from '../src/index.ts';
 import { createTwoRegions, left, outdated, right } from './two-regions.ts';
@@ -192,7 +192,7 @@ describe('a write that raft refuses', () => {
 
 describe('the schema version of a collection in whose middle a region begins', () => {
   const index = { id: '5', name: 'email', on: ['email'], unique: true, isReady: true, keys: 'text' } as const;
-  const catalog = encodeRecord({ generation: '5', indexes: [index], dropped: [], failures: [] });
+  const catalog = encodeCatalog({ generation: '5', indexes: [index], dropped: [], failures: [] });
   const indexAgent: CatalogSource = {
     clusterId: 3,
     read: async (at) => (Buffer.from(at).equals(indexCatalogKey('users')) ? catalog : undefined),

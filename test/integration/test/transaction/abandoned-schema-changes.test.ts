@@ -58,7 +58,7 @@ test("a cursor before the collection brings nothing of other collections into a 
 test('an abandoned build does not wait for the builds of other collections, however those are stuck', async () => {
   await using cluster = await start();
   const lockTtl = 3_000_000;
-  for (let number = 0; number < 10; number += 1) {
+  for (let number = 0; number < 16; number += 1) {
     const name = `locked ${number}`;
     await write(cluster, [[Buffer.concat([collectionPrefix(name), Buffer.from('k')]), json({})]], { lockTtl });
     await write(cluster, buildOf(name));
