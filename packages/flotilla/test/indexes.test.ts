@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { type Collection, type Database, DuplicateError, type IndexedCollection, open } from '../src/index.ts';
 import { FlotillaLevel } from '../src/level.ts';
@@ -234,4 +235,46 @@ test('the paths of an index are typed', () => {
   expectTypeOf<Path>().toEqualTypeOf<'email' | 'team' | 'profile.joined' | `tags.${number}`>();
   expectTypeOf(users).toExtend<Collection<User>>();
   expectTypeOf(users.by('email').get).returns.resolves.toEqualTypeOf<User | undefined>();
+});
+
+const writtenAlike = ['a\ud800', 'a\ud801', 'a\udc00', 'a\ufffd'];
+
+test.each([true, false])('halves of surrogate pairs are equal only to themselves, with unique: %s', async (unique) => {
+  const users = db.collection<User>(`halves-${unique}`);
+  for (const [at, email] of writtenAlike.slice(0, 2).entries()) await users.put(`u${at}`, { email });
+  await users.createIndex('email', { on: 'email', unique });
+  await users.batch([2, 3].map((at) => ({ type: 'put', key: `u${at}`, value: { email: writtenAlike[at]! } })));
+  const index = users.by('email');
+  for (const [at, email] of writtenAlike.entries()) {
+    const found = [(await index.getEntry(email))?.key, await keysOf(index.scan(email)), await index.count(email)];
+    expect(found).toEqual([`u${at}`, [`u${at}`], 1]);
+  }
+  const paged: string[] = [];
+  for (let page = await keysOf(index.scan({ limit: 1 })); page[0] !== undefined && paged.length < 9; ) {
+    paged.push(page[0]);
+    page = await keysOf(index.scan({ after: [(await users.get(page[0]))!.email!, page[0]], limit: 1 }));
+  }
+  expect(paged.sort()).toEqual(['u0', 'u1', 'u2', 'u3']);
+  expect(await users.checkIndex('email')).toMatchObject({ indexed: 4, missing: 0, stray: 0 });
+  await users.clear();
+  expect(await index.count()).toBe(0);
+});
+
+test('a unique index follows a model through transactions on fields that its keys write alike', async () => {
+  const users = db.collection<User>('halves-model');
+  await users.createIndex('email', { on: 'email', unique: true });
+  const write = fc.tuple(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom(undefined, ...writtenAlike));
+  let model = new Map<string, string | undefined>();
+  for (const writes of fc.sample(fc.array(write, { minLength: 1, maxLength: 3 }), { seed: 1, numRuns: 120 })) {
+    const next = new Map([...model, ...writes]);
+    const emails = [...next.values()].filter((email) => email !== undefined);
+    const batch = users.batch(writes.map(([key, email]) => ({ type: 'put', key, value: { email: email ?? null } })));
+    const code = await batch.then(
+      () => 'written',
+      (error) => error.code,
+    );
+    expect(code).toBe(new Set(emails).size === emails.length ? 'written' : 'duplicate');
+    if (code === 'written') model = next;
+    expect(await users.checkIndex('email')).toMatchObject({ missing: 0, stray: 0 });
+  }
 });

@@ -33,8 +33,11 @@ export async function checkIndex<Key>(
   for await (const page of pagesOf(reader, shape.storedRange({}), pairsPerPage, pairsPerPage)) {
     const wanted = page.flatMap((pair) => rows.rowOf(indexedEntry(pair)) ?? []);
     const stored = await reader.readPairs(wanted.map((row) => (rows.fits(row) ? row.key : rows.prefix)));
-    for (const [at, { value }] of wanted.entries()) {
-      const row = stored[at];
+    for (const [at, one] of wanted.entries()) {
+      const { value } = one;
+      const [, spare] = rows.placesOf(one);
+      const [atSpare] = spare === undefined ? [] : await reader.readPairs([spare]);
+      const row = atSpare !== undefined && compareKeys(atSpare.value, value) === 0 ? atSpare : stored[at];
       // Expiry goes by the present time, also in a snapshot. So an entry may have gone since its page was read.
       if (row === undefined || compareKeys(row.value, value) !== 0) {
         if ((await reader.readPairs([rows.entryKeyOf(value)]))[0] !== undefined) note('missing', value);

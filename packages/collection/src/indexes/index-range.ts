@@ -1,9 +1,10 @@
 import { types } from 'node:util';
 import { compareKeys, prefixEnd, successorOf } from '@flotilla/region';
+import type { PairReader } from '@flotilla/txn-client';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
 import type { IndexRange } from './index-calls.ts';
-import type { IndexRows } from './index-row.ts';
+import { type IndexRows, variantOf } from './index-row.ts';
 
 /** No part of a row's key begins with this byte, so it ends the rows that go on with further parts. */
 const behindParts = Uint8Array.of(0xff);
@@ -24,14 +25,15 @@ export function fieldsIn(argument: unknown): readonly unknown[] {
  *
  * @throws {TransactionError} with code `invalidArgument`.
  */
-export function rowRange<Key>(
+export async function rowRange<Key>(
+  reader: PairReader,
   rows: IndexRows,
   shape: CollectionShape<unknown, Key>,
   { after, end, prefix, start }: IndexRange<Key>,
   isReverse: boolean,
   prefixField: string,
-): StoredRange {
-  const { name, on } = rows.index;
+): Promise<StoredRange> {
+  const { name, on, unique } = rows.index;
   const keyOf = (field: string, bound: unknown, mayHaveKey: boolean): Uint8Array => {
     const parts = fieldsIn(bound);
     if (parts.length <= on.length) return rows.keyOf(field, parts);
@@ -39,6 +41,13 @@ export function rowRange<Key>(
       return rows.keyOf(field, parts.slice(0, -1), shape.storedKey(parts.at(-1) as Key, `${field}: the last part`));
     }
     throw invalid(`${field}: index ${shown(name)} has only the fields ${shown(on)}, got ${shown(bound)}`);
+  };
+  /** A bound with all fields of a unique index stands where their row is stored. */
+  const placeOf = async (field: string, bound: unknown): Promise<Uint8Array> => {
+    const key = keyOf(field, bound, true);
+    const parts = fieldsIn(bound).slice(0, on.length);
+    const [, spare] = parts.length < on.length ? [] : rows.placesOf({ key, variant: variantOf(parts) });
+    return spare !== undefined && (await reader.readPairs([spare]))[0] !== undefined ? spare : key;
   };
   const lows = [rows.prefix];
   const highs = [prefixEnd(rows.prefix)];
@@ -48,12 +57,12 @@ export function rowRange<Key>(
     // Without the byte that ends a string, the key is the beginning of all longer strings.
     highs.push(typeof prefix === 'string' ? prefixEnd(first.subarray(0, -1)) : Buffer.concat([first, behindParts]));
   }
-  if (start !== undefined) lows.push(keyOf('start', start, true));
+  if (start !== undefined) lows.push(await placeOf('start', start));
   if (after !== undefined) {
-    const key = keyOf('after', after, true);
-    lows.push(fieldsIn(after).length === on.length ? Buffer.concat([key, behindParts]) : successorOf(key));
+    const key = await placeOf('after', after);
+    lows.push(!unique && fieldsIn(after).length === on.length ? Buffer.concat([key, behindParts]) : successorOf(key));
   }
-  if (end !== undefined) highs.push(keyOf('end', end, true));
+  if (end !== undefined) highs.push(await placeOf('end', end));
   return {
     start: lows.sort(compareKeys).at(-1) as Uint8Array,
     end: highs.sort(compareKeys)[0] as Uint8Array,

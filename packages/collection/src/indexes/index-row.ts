@@ -4,10 +4,13 @@
 //   value   the entry's key
 //
 // A Date is written as the number of its milliseconds under the type 8, so dates sort after all other parts.
+// JSON can hold half of a surrogate pair, which UTF-8 cannot. It is written as U+FFFD, so different fields can have the same key, and
+// only their `variant` tells them apart. Where another variant has the key in a unique index, a row lies at its spare key: the key, 00, and
+// the variant in UTF-16LE.
 // The row of an entry that expires outlives it by `rowGraceMs`, since another leader with another clock may hold the row. So only a
 // row without an expiry proves that its entry exists.
 import { types } from 'node:util';
-import { collectionPrefix, indexRowsPrefix } from '@flotilla/region';
+import { collectionPrefix, compareKeys, indexRowsPrefix } from '@flotilla/region';
 import type { BytePair } from '@flotilla/txn-client';
 import type { StoredIndex } from '@flotilla/txn-format';
 import { contentOf, expiryOf, storedValue } from '@flotilla/txn-format';
@@ -22,6 +25,8 @@ export interface Row {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly parts: readonly IndexPart[];
+  /** What `variantOf` gives for the parts. */
+  readonly variant: string;
 }
 
 /** An entry as the indexes see it. Its value is decoded once for all of them. */
@@ -39,6 +44,14 @@ const maxRowKeyBytes = 8 * 1024;
 /** The limit of a bigint in a tuple. */
 const bigintLimit = 256n ** 255n;
 const separator = Uint8Array.of(0);
+const writtenAlike = /[\p{Surrogate}\ufffd]/gu;
+
+/** The characters of these fields that a row's key has as U+FFFD. Nearly always there are none. */
+export function variantOf(parts: readonly unknown[]): string {
+  let variant = '';
+  for (const part of parts) if (typeof part === 'string') variant += part.match(writtenAlike)?.join('') ?? '';
+  return variant;
+}
 
 /** Decodes a stored value, whichever way the program has opened the collection. What is neither JSON nor structured has no fields. */
 export function indexedEntry({ key, value }: Pick<BytePair, 'key' | 'value'>): IndexedEntry {
@@ -82,7 +95,20 @@ export class IndexRows {
     const ownKey = entry.key.subarray(this.#entriesPrefix.length);
     const { expiresAtMs } = entry;
     const value = storedValue(ownKey, expiresAtMs === undefined ? undefined : expiresAtMs + rowGraceMs);
-    return { key: this.keyOf('value', parts, entry.key), value, parts };
+    return { key: this.keyOf('value', parts, entry.key), value, parts, variant: variantOf(parts) };
+  }
+
+  /** The keys at which a row may be stored: its own, and then its spare key if it has one. It is stored at one of them. */
+  placesOf({ key, variant }: Pick<Row, 'key' | 'variant'>): Uint8Array[] {
+    if (variant === '' || !this.index.unique) return [key];
+    const spare = Buffer.concat([key, separator, Buffer.from(variant, 'utf16le')]);
+    return this.fits({ key: spare }) ? [key, spare] : [key];
+  }
+
+  /** The row of an entry, if that row may be stored at this key. */
+  rowAt(place: Uint8Array, entry: BytePair | undefined): Row | undefined {
+    const row = this.rowOf(entry && indexedEntry(entry));
+    return row !== undefined && this.placesOf(row).some((key) => compareKeys(key, place) === 0) ? row : undefined;
   }
 
   /**
@@ -149,8 +175,7 @@ function encodePart(field: string, part: unknown): Uint8Array {
   if (!isPart(part)) {
     throw invalid(`${field}: expected a string, a number, a bigint, a boolean, bytes or a Date, got ${shown(part)}`);
   }
-  // JSON can hold half of a surrogate pair, which UTF-8 cannot.
-  if (typeof part === 'string') return encodeTuple(field, [part.replace(/\p{Surrogate}/gu, '\u{fffd}')]);
+  if (typeof part === 'string') return encodeTuple(field, [part.replace(writtenAlike, '\u{fffd}')]);
   if (types.isUint8Array(part)) return encodeTuple(field, [Buffer.from(part)]);
   if (!types.isDate(part)) return encodeTuple(field, [part]);
   const bytes = encodeTuple(field, [part.getTime()]);

@@ -8,7 +8,7 @@ import type { Entry } from '../entries/entry.ts';
 import type { Index, IndexRange, IndexScan, IndexValue } from './index-calls.ts';
 import { checkIndexName } from './index-management.ts';
 import { fieldsIn, isRange, rowRange } from './index-range.ts';
-import { IndexRows, indexedEntry } from './index-row.ts';
+import { IndexRows, variantOf } from './index-row.ts';
 import { ownRowsOf } from './own-rows.ts';
 
 /** Where the lookups of an index read. */
@@ -45,16 +45,18 @@ export async function readyIndex(reader: PairReader, collection: string, name: s
   throw invalid(`collection ${shown(collection)} has no index ${shown(name)}${others}`);
 }
 
-/** The entries of rows, with `undefined` for a row that its entry no longer accounts for. */
+/** The entries of rows, with `undefined` for a row that its entry no longer accounts for, or whose entry has another variant of the first `fields`. */
 export async function entriesOfRows(
   reader: PairReader,
   rows: IndexRows,
   found: readonly FoundRow[],
+  fields: readonly unknown[] = [],
 ): Promise<(BytePair | undefined)[]> {
+  const variant = variantOf(fields);
   const pairs = found.length === 0 ? [] : await reader.readPairs(found.map(({ value }) => rows.entryKeyOf(value)));
   return pairs.map((pair, at) => {
-    const row = rows.rowOf(pair && indexedEntry(pair));
-    return row !== undefined && compareKeys(row.key, (found[at] as FoundRow).key) === 0 ? pair : undefined;
+    const row = rows.rowAt((found[at] as FoundRow).key, pair);
+    return row !== undefined && variantOf(row.parts.slice(0, fields.length)) === variant ? pair : undefined;
   });
 }
 
@@ -74,8 +76,9 @@ export async function* pagesOf(reader: PairReader, range: StoredRange, first: nu
 /** The entry that has all fields of a unique index. */
 async function uniqueEntry(reader: PairReader, rows: IndexRows, call: string, fields: readonly unknown[]) {
   const key = rows.keyOf(call, fields);
-  const [row] = rows.fits({ key }) ? await reader.readPairs([key]) : [];
-  return row && (await entriesOfRows(reader, rows, [row]))[0];
+  const stored = rows.fits({ key }) ? await reader.readPairs(rows.placesOf({ key, variant: variantOf(fields) })) : [];
+  const found = stored.filter((row) => row !== undefined);
+  return (await entriesOfRows(reader, rows, found, fields)).find((pair) => pair !== undefined);
 }
 
 /** The first argument of a call. A field that is `undefined` by mistake must not select everybody's entries. */
@@ -110,13 +113,14 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
   }
 
   async count(...args: [given?: IndexValue | (IndexRange<Key> & Options), options?: Options]): Promise<number> {
-    const { range, reader, rows } = await this.#open('count', givenIn('count', args), boundOptions, args[1]);
+    const { fields, range, reader, rows } = await this.#open('count', givenIn('count', args), boundOptions, args[1]);
+    const hasVariants = variantOf(fields) !== '';
     let count = 0;
     for await (const page of this.#rowPages(reader, rows, range, countedPerPage, countedPerPage)) {
-      const mortal = page.filter(({ value }) => expiryOf(value) !== undefined);
+      const doubtful = page.filter(({ value }) => hasVariants || expiryOf(value) !== undefined);
       count += page.length;
-      for (let from = 0; from < mortal.length; from += maxPageRows) {
-        const entries = await entriesOfRows(reader, rows, mortal.slice(from, from + maxPageRows));
+      for (let from = 0; from < doubtful.length; from += maxPageRows) {
+        const entries = await entriesOfRows(reader, rows, doubtful.slice(from, from + maxPageRows), fields);
         count -= entries.filter((pair) => pair === undefined).length;
       }
     }
@@ -132,8 +136,13 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
 
   async *#scan(args: readonly [given?: unknown, options?: Options | undefined]): AsyncGenerator<Entry<Value, Key>> {
     const known = { ...boundOptions, limit: true, reverse: true };
-    const { limit, range, reader, rows, signal } = await this.#open('scan', givenIn('scan', args), known, args[1]);
-    for await (const pair of this.#entries(reader, rows, range, limit)) {
+    const { fields, limit, range, reader, rows, signal } = await this.#open(
+      'scan',
+      givenIn('scan', args),
+      known,
+      args[1],
+    );
+    for await (const pair of this.#entries(reader, rows, range, fields, limit)) {
       if (signal?.aborted === true)
         throw new TransactionError('cancelled', 'the caller gave up', { cause: signal.reason });
       yield this.#shape.entryOf(pair);
@@ -151,7 +160,8 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const hit = known?.index.on.length === fields.length ? await uniqueEntry(reader, known, call, fields) : undefined;
     if (hit !== undefined) return hit;
     const rows = await readyIndex(reader, this.#shape.name, this.#name);
-    const range = rowRange(
+    const range = await rowRange(
+      reader,
       rows,
       this.#shape as CollectionShape<unknown, Key>,
       { prefix: fields as IndexValue },
@@ -166,7 +176,7 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     else uniqueIndexes?.delete(knownAs);
     if (rows.index.id === known?.index.id || !rows.fits({ key: range.start })) return undefined;
     if (unique && ownRowsOf(reader.ownWrites, rows) === undefined) return uniqueEntry(reader, rows, call, fields);
-    for await (const pair of this.#entries(reader, rows, range, 1)) return pair;
+    for await (const pair of this.#entries(reader, rows, range, fields, 1)) return pair;
     return undefined;
   }
 
@@ -181,16 +191,31 @@ export class IndexView<Value, Key, Options> implements Index<Value, Key, Options
     const reader = await this.#source.reader(limits);
     const rows = await readyIndex(reader, this.#shape.name, this.#name);
     const shape = this.#shape as CollectionShape<unknown, Key>;
-    const range = rowRange(rows, shape, bounds, bounds.reverse === true, isRange(given) ? 'prefix' : call);
-    return { limit, range, reader, rows, signal: limits.signal };
+    const range = await rowRange(
+      reader,
+      rows,
+      shape,
+      bounds,
+      bounds.reverse === true,
+      isRange(given) ? 'prefix' : call,
+    );
+    // A string by itself is the beginning of a field, and any other prefix has whole fields.
+    const fields = bounds.prefix === undefined || typeof bounds.prefix === 'string' ? [] : fieldsIn(bounds.prefix);
+    return { fields, limit, range, reader, rows, signal: limits.signal };
   }
 
-  async *#entries(reader: PairReader, rows: IndexRows, range: StoredRange, limit: number): AsyncGenerator<BytePair> {
+  async *#entries(
+    reader: PairReader,
+    rows: IndexRows,
+    range: StoredRange,
+    fields: readonly unknown[],
+    limit: number,
+  ): AsyncGenerator<BytePair> {
     let left = limit;
     if (left === 0) return;
     const first = Number.isFinite(limit) ? Math.min(limit, maxPageRows) : firstPageRows;
     for await (const page of this.#rowPages(reader, rows, range, first, maxPageRows)) {
-      for (const pair of await entriesOfRows(reader, rows, page)) {
+      for (const pair of await entriesOfRows(reader, rows, page, fields)) {
         if (pair === undefined) continue;
         yield pair;
         left -= 1;

@@ -4,7 +4,7 @@ import { compareKeys, keyText } from '@flotilla/region';
 import type { BufferedWrite, BytePair } from '@flotilla/txn-client';
 import { shown } from '../call-options.ts';
 import { DuplicateError } from './duplicate-error.ts';
-import { type IndexRows, indexedEntry, type Row } from './index-row.ts';
+import type { IndexRows, Row } from './index-row.ts';
 
 /** Reads stored keys. */
 export type ReadPairs = (keys: readonly Uint8Array[]) => Promise<readonly (BytePair | undefined)[]>;
@@ -28,7 +28,8 @@ export async function rowWrites(
   const removed: Row[] = [];
   const added: Row[] = [];
   for (const { after, before } of changes) {
-    const isSameKey = before !== undefined && after !== undefined && compareKeys(before.key, after.key) === 0;
+    const isSameKey =
+      before !== undefined && before.variant === after?.variant && compareKeys(before.key, after.key) === 0;
     if (isSameKey && compareKeys(before.value, after.value) === 0) continue;
     if (after !== undefined) rows.checkSize(after);
     if (after !== undefined) added.push(after);
@@ -45,36 +46,53 @@ async function uniqueWrites(
   added: readonly Row[],
   read: ReadPairs,
 ): Promise<BufferedWrite[]> {
-  const stored = await read([...added, ...removed].map(({ key }) => key));
-  const otherOwner = (row: Row, at: number): Uint8Array | undefined => {
-    const found = stored[at];
-    const owner = found && rows.entryKeyOf(found.value);
-    return owner !== undefined && compareKeys(owner, rows.entryKeyOf(row.value)) !== 0 ? owner : undefined;
+  const places = [...added, ...removed].flatMap((row) => rows.placesOf(row));
+  const found = await read(places);
+  const stored = new Map(places.map((place, at) => [keyText(place), found[at]?.value]));
+  const isOf = (row: Row, rowValue: Uint8Array | undefined): boolean =>
+    rowValue !== undefined && compareKeys(rows.entryKeyOf(rowValue), rows.entryKeyOf(row.value)) === 0;
+  /** What another entry has stored at a place of this row. */
+  const foreignValue = (row: Row, place: Uint8Array): Uint8Array | undefined => {
+    const value = stored.get(keyText(place));
+    return isOf(row, value) ? undefined : value;
   };
-  const duplicate = (owner: Uint8Array, { parts, value }: Row) =>
-    new DuplicateError(rows, [owner, rows.entryKeyOf(value)], shown(parts.length === 1 ? parts[0] : parts));
 
-  // The owner of a row may have expired, or give the row up in this transaction.
-  const contested = added.flatMap((row, at) => {
-    const owner = otherOwner(row, at);
-    return owner === undefined ? [] : [{ row, owner }];
-  });
+  // The owner of a stored row may have expired, or give the row up in this transaction.
+  const contested = added.flatMap((row) =>
+    rows.placesOf(row).flatMap((place) => {
+      const value = foreignValue(row, place);
+      return value === undefined ? [] : [{ place, owner: rows.entryKeyOf(value) }];
+    }),
+  );
   const owners = contested.length === 0 ? [] : await read(contested.map(({ owner }) => owner));
-  for (const [at, { owner, row }] of contested.entries()) {
-    const pair = owners[at];
-    const held = rows.rowOf(pair && indexedEntry(pair));
-    if (held !== undefined && compareKeys(held.key, row.key) === 0) throw duplicate(owner, row);
+  const holders = new Map(contested.map(({ place }, at) => [keyText(place), rows.rowAt(place, owners[at])]));
+
+  // Every place is written, for the sake of the conflict. Another entry's row is written as it is; during a build even a removal may meet one.
+  const writes = new Map<string, BufferedWrite>();
+  for (const row of [...removed, ...added]) {
+    for (const key of rows.placesOf(row)) {
+      const isGivenUp = writes.has(keyText(key)) && writes.get(keyText(key))?.value === undefined;
+      if (!isGivenUp) writes.set(keyText(key), { key, value: foreignValue(row, key) });
+    }
   }
-  const claims = new Map<string, Row>();
   for (const row of added) {
-    const rival = claims.get(keyText(row.key));
-    if (rival !== undefined) throw duplicate(rows.entryKeyOf(rival.value), row);
-    claims.set(keyText(row.key), row);
+    const free: Uint8Array[] = [];
+    const rivals: Row[] = [];
+    for (const place of rows.placesOf(row)) {
+      const holder = holders.get(keyText(place));
+      if (holder === undefined || isOf(row, holder.value)) free.push(place);
+      else rivals.push(holder);
+    }
+    const key = free.find((place) => isOf(row, stored.get(keyText(place)))) ?? free[0];
+    const equal = rivals.find(({ variant }) => variant === row.variant);
+    if (equal !== undefined || key === undefined) throw duplicateOf(rows, equal ?? (rivals[0] as Row), row);
+    holders.set(keyText(key), row);
+    writes.set(keyText(key), { key, value: row.value });
   }
-  // During a build the row may be another entry's. It is then written as it is, for the sake of the conflict.
-  const removals = removed.map((row, at) => {
-    const place = added.length + at;
-    return { key: row.key, value: otherOwner(row, place) && stored[place]?.value };
-  });
-  return [...removals, ...added];
+  return [...writes.values()];
+}
+
+function duplicateOf(rows: IndexRows, holder: Row, { parts, value }: Row): DuplicateError {
+  const keys = [rows.entryKeyOf(holder.value), rows.entryKeyOf(value)] as const;
+  return new DuplicateError(rows, keys, shown(parts.length === 1 ? parts[0] : parts));
 }

@@ -50,7 +50,7 @@ export const indexMutants: readonly Mutant[] = [
     id: 'unique-row-stolen',
     description: 'a writer takes the row of a unique index from an entry that still has the fields',
     profile,
-    edits: [{ module: 'collection/indexes/row-writes', find: 'held !== undefined &&', replace: 'false &&' }],
+    edits: [{ module: 'collection/indexes/row-writes', find: 'holder === undefined ||', replace: 'true ||' }],
   },
   {
     id: 'abandoned-build-left',
