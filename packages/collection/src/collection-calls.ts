@@ -116,32 +116,41 @@ export interface CollectionFactory {
   ): Collection<Value, KeyTypes[Keys]>;
 }
 
+/** The two ways to give a collection a schema. */
+type SchemaOptions<Value, Keys, Input> =
+  | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
+  | {
+      readonly values?: Values<NoInfer<Value>>;
+      readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
+      readonly keys?: Keys;
+    };
+
 /** Makes a collection, with the types that its options say. */
 export interface WholeCollectionFactory {
   <Value = unknown>(
     name: string,
-    options?: { readonly values?: Values<Value>; readonly keys?: 'text' },
+    options?: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys?: 'text' },
   ): IndexedCollection<Value>;
   <Value = unknown, Key extends TupleKey = TupleKey>(
     name: string,
-    options: { readonly values?: Values<Value>; readonly keys: 'tuple' },
+    options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'tuple' },
   ): IndexedCollection<Value, Key>;
   <Value = unknown>(
     name: string,
-    options: { readonly values?: Values<Value>; readonly keys: 'bytes' },
+    options: { readonly values?: Values<Value>; readonly updateSchema?: ValueSchema<Value>; readonly keys: 'bytes' },
   ): IndexedCollection<Value, Uint8Array>;
   <Values extends 'text' | 'bytes', Keys extends keyof KeyTypes = 'text'>(
     name: string,
     options: { readonly values: Values; readonly keys?: Keys },
   ): IndexedCollection<KeyTypes[Values], KeyTypes[Keys]>;
+  <Value, Keys extends keyof KeyTypes = 'text', Input = Value, UpdateInput = Value>(
+    name: string,
+    options: SchemaOptions<Value, Keys, Input> & {
+      readonly updateSchema: ValueSchema<NoInfer<Value>> | TypedSchema<NoInfer<Value>, UpdateInput>;
+    },
+  ): IndexedCollection<Value, KeyTypes[Keys], Input> & InputUpdate<Value, KeyTypes[Keys], UpdateInput>;
   <Value, Keys extends keyof KeyTypes = 'text', Input = Value>(
     name: string,
-    options:
-      | { readonly values: ValueSchema<Value> | TypedSchema<Value, Input>; readonly keys?: Keys }
-      | {
-          readonly values?: Values<NoInfer<Value>>;
-          readonly schema: ValueSchema<Value> | TypedSchema<Value, Input>;
-          readonly keys?: Keys;
-        },
+    options: SchemaOptions<Value, Keys, Input>,
   ): IndexedCollection<Value, KeyTypes[Keys], Input>;
 }

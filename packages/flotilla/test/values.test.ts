@@ -1,6 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { structuredText } from '@flotilla/transaction';
-import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
+import { afterAll, beforeAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import * as z from 'zod';
 import { type Database, open, type Snapshot, type Transaction, TransactionError } from '../src/index.ts';
 import { FlotillaKeyv } from '../src/keyv.ts';
@@ -33,6 +34,60 @@ test('a structured value comes back as it went in, or is refused with its path',
   expect(await things.get('json')).toStrictEqual({ kept: 1 });
   await things.put('n', 1);
   expect(await things.increment('n')).toBe(2);
+});
+
+const marked = <Value extends object>(value: Value) => Object.assign(value, { mark: 1 });
+
+test.each<[string, unknown]>([
+  [': an instance of Path', new (class Path extends Array {})()],
+  [': an instance of Day', new (class Day extends Date {})()],
+  [': an instance of Bits', new (class Bits extends Uint8Array {})()],
+  [': an instance of Buffer', new (class Buffer {})()],
+  [': an instance of a class', Object.create(marked(Object.create(null)))],
+  ['.index: a property of an instance of Array', Object.assign(['a'], { index: 0 })],
+  ['[Symbol(id)]: a property whose key is a symbol', { [Symbol('id')]: 1 }],
+])('JSON and structured values refuse value.part%s', async (message, part) => {
+  for (const values of ['json', 'structured'] as const)
+    await expect(db.collection('lossy', { values }).put('a', { part })).rejects.toThrow(`value.part${message}`);
+  const checked = db.collection('lossy-checked', { values: z.any() });
+  await checked.put('a', {});
+  await expect(checked.update('a', () => ({ part }))).rejects.toThrow(`value.part${message}`);
+});
+
+test.each<[string, unknown]>([
+  ['.mark: a property of an instance of Date', marked(new Date(0))],
+  ['.mark: a property of an instance of Map', marked(new Map())],
+  ['.mark: a property of an instance of Set', marked(new Set())],
+  ['.mark: a property of an instance of RegExp', marked(/a/)],
+  ['.mark: a property of an instance of Buffer', marked(Buffer.from('ab'))],
+  ['.mark: a property of an instance of Float64Array', marked(Float64Array.of(Number.NaN))],
+  ['[1][1]: half of a surrogate pair', new Map<number, unknown>().set(1, []).set(2, new RegExp('🚢'.slice(1)))],
+  ['[0]: a hole in an array', new Array(1)],
+  [': the lastIndex of a RegExp', Object.assign(/a/g, { lastIndex: 1 })],
+])('structured values refuse value%s', async (message, value) => {
+  await expect(db.collection('lossy', { values: 'structured' }).put('a', value)).rejects.toThrow(`value${message}`);
+});
+
+test('JSON refuses an object whose toJSON would take its place', async () => {
+  const part = Object.defineProperty({ a: 1 }, 'toJSON', { value: () => 'other' });
+  await expect(db.collection('lossy').put('a', [part])).rejects.toThrow('value[0]: an object with a method toJSON');
+});
+
+test('far dates, deep values and those of another realm come back, or are refused', async () => {
+  const things = db.collection('far', { values: 'structured' });
+  const refusals = new Set<string>();
+  for (let ms = 4.45e15; ms < 4.45e15 + 40; ms += 1) {
+    const stored = await things.update('a', () => new Date(ms)).catch((error) => void refusals.add(error.message));
+    expect(stored ?? new Date(ms)).toEqual(new Date(ms));
+  }
+  expect([...refusals]).toEqual([expect.stringContaining('the milliseconds of a date')]);
+  let nested: unknown = 1;
+  for (let depth = 0; depth < 1_000; depth += 1) nested = new Map([[0, nested]]);
+  expect(await things.update('a', () => nested)).toBeInstanceOf(Map);
+  await expect(things.put('a', [nested])).rejects.toThrow(/^value(\[\d\]){32}…: nesting of more than 1000 levels/);
+  const source = '({ list: [new Date(1), new Map([[1, new Set([/a/])]]), Int8Array.of(1)] })';
+  await things.put('a', runInNewContext(source));
+  expect(await things.get('a')).toEqual({ list: [new Date(1), new Map([[1, new Set([/a/])]]), Int8Array.of(1)] });
 });
 
 test('a structured value is stored as self-described CBOR, which the tools print', async () => {
@@ -152,6 +207,81 @@ test('an update renews a time that the schema sets', async () => {
   const items = db.collection('stamped', { values: stamped });
   await items.put('a', { price: 2 });
   expect(await items.update('a', (old) => old)).toEqual({ price: 200, at: 2 });
+});
+
+test.each<[string, (ms: number) => unknown]>([
+  ['an ISO text', (ms) => new Date(ms).toISOString()],
+  ['a number', (ms) => ms],
+  ['a Date', (ms) => new Date(ms)],
+  ['digits', (ms) => String(ms)],
+  ['a text of its own', (ms) => `day ${Math.floor(ms / 86_400_000)}`],
+])('an update renews a time that is %s, between whichever runs of the schema the clock ticks', async (name, timeAt) => {
+  const day = 86_400_000;
+  let now = 20_000 * day;
+  let runsToTick = 0;
+  const stamp = z.unknown().transform(() => timeAt(--runsToTick === 0 ? ++now : now));
+  const capped = z.number().max(500).pipe(cents);
+  for (const price of name === 'a text of its own' ? [z.number()] : [z.number(), capped]) {
+    const items = db.collection(name, { values: 'structured', schema: z.object({ at: stamp, price }) });
+    await items.put('a', { at: 0, price: 3 });
+    for (let tick = 1; tick < 8; tick += 1) {
+      now = (Math.floor(now / day) + 3) * day - 1;
+      runsToTick = tick;
+      const expected = timeAt(tick === 1 ? now + 1 : now);
+      expect(await items.update('a', (old) => old)).toEqual({ at: expected, price: price === capped ? 300 : 3 });
+    }
+  }
+});
+
+test('an update never adds the time to a stored time again', async () => {
+  let runs = 0;
+  let step = 0;
+  const leases = db.collection('leases', {
+    values: z.object({ end: z.number().transform((ms) => ms + 1.7e12 + step * ++runs) }),
+  });
+  await leases.put('a', { end: 5 });
+  for (step of [0, 1]) expect(await leases.update('a', (old) => old)).toEqual({ end: 1.7e12 + 5 });
+});
+
+function updateWarnings(): string[] {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(process, 'emitWarning').mockImplementation((text) => void warnings.push(String(text)));
+  onTestFinished(() => spy.mockRestore());
+  return warnings;
+}
+
+test('a schema that converts values warns once of the missing updateSchema, and one that tidies does not', async () => {
+  const warnings = updateWarnings();
+  const tidy = db.collection('tidy', { values: z.object({ name: z.string().trim(), sold: z.number().default(0) }) });
+  await tidy.put('a', { name: 'a' });
+  await tidy.update('a', () => ({ name: ' b ' }));
+  for (let round = 0; round < 3; round += 1)
+    await db.collection('warned', { values: z.number().pipe(cents) }).increment('a');
+  expect(warnings).toEqual([expect.stringMatching(/'warned'.*updateSchema/)]);
+});
+
+test('an updateSchema alone checks the results of update and increment, once each', async () => {
+  const warnings = updateWarnings();
+  let runs = 0;
+  const items = db.collection('explicit', {
+    values: z.object({ price: z.string().transform((euros) => Number(euros) * 100), run: z.number().default(0) }),
+    updateSchema: z.object({ price: z.number().min(100) }).transform((item) => ({ ...item, run: ++runs })),
+  });
+  expect(await items.update('absent', () => ({ price: 120 }))).toEqual({ price: 120, run: 1 });
+  await items.batch([{ type: 'put', key: 'a', value: { price: '2' } }]);
+  const raised = await db.transaction((tx) => tx.in(items).update('a', (old) => ({ ...old!, price: old!.price + 1 })));
+  expect(raised).toEqual({ price: 201, run: 2 });
+  expectTypeOf(raised).toEqualTypeOf<{ price: number; run: number }>();
+  await expect(items.update('a', () => ({ price: 99 }))).rejects.toMatchObject({ issues: [{ path: ['price'] }] });
+  const stock = db.collection('explicit-stock', { updateSchema: z.number().min(0) });
+  expectTypeOf(await stock.get('a')).toEqualTypeOf<number | undefined>();
+  await expect(stock.increment('a', -1)).rejects.toMatchObject({ issues: [{ code: 'too_small' }] });
+  await expect(db.transaction((tx) => tx.in(stock).increment('a', -1))).rejects.toThrow('value:');
+  await stock.put('a', -1);
+  expect(warnings).toEqual([]);
+  // @ts-expect-error Its output is no value of the collection.
+  db.collection('explicit', { values: z.number(), updateSchema: z.string() });
+  expect(() => db.collection('explicit', { updateSchema: {} as never })).toThrow('updateSchema: must be');
 });
 
 test('an update is refused where it would leave a computed field stale, or transform a filtered array again', async () => {

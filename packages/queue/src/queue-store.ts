@@ -19,7 +19,7 @@ import { type QueueCollections, QueueEdit } from './queue-edit.ts';
 import { prefixOf, queueCollectionPrefix } from './queue-records.ts';
 
 /** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
-export type QueueOptions = Omit<WholeCollectionOptions, 'keys'>;
+export type QueueOptions = Omit<WholeCollectionOptions, 'keys' | 'updateSchema'>;
 
 type EditOptions = CollectionCallOptions & { readonly attempts?: number };
 

@@ -26,6 +26,8 @@ export interface CollectionOptions {
   readonly values?: 'json' | 'structured' | 'text' | 'bytes' | ValueSchema | undefined;
   /** A schema for values that are not stored as JSON. */
   readonly schema?: ValueSchema | undefined;
+  /** Checks the results of `update` and `increment` in the place of the other schema. It describes values as they are stored. */
+  readonly updateSchema?: ValueSchema | undefined;
   /** `'text'` unless given. */
   readonly keys?: 'text' | 'bytes' | 'tuple' | undefined;
 }
@@ -67,6 +69,7 @@ export class CollectionShape<Value, Key> {
   readonly #keys: (typeof keyCodecs)[keyof typeof keyCodecs];
   readonly #values: ContentCodec;
   readonly #schema: ValueSchema | undefined;
+  readonly #updateSchema: ValueSchema | undefined;
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: WholeCollectionOptions = {}) {
@@ -79,13 +82,15 @@ export class CollectionShape<Value, Key> {
       throw invalid(`name: a collection's name has 1 to ${maxCollectionNameLength} characters, got ${shown(name)}`);
     }
     bytesOfText('name', name);
-    checkOptions('collection', options, { values: true, schema: true, keys: true });
-    const { keys = 'text', values = 'json' } = options;
+    checkOptions('collection', options, { values: true, schema: true, updateSchema: true, keys: true });
+    const { keys = 'text', updateSchema, values = 'json' } = options;
     if (!Object.hasOwn(keyCodecs, keys)) throw invalid(`keys: must be 'text', 'bytes' or 'tuple', got ${shown(keys)}`);
     const { schema = isSchema(values) ? values : undefined } = options;
     if (schema !== undefined && !isSchema(schema))
       throw invalid(`schema: must be a Standard Schema, got ${shown(schema)}`);
     if (isSchema(values) && schema !== values) throw invalid('schema: cannot be combined with a schema in values');
+    if (updateSchema !== undefined && !isSchema(updateSchema))
+      throw invalid(`updateSchema: must be a Standard Schema, got ${shown(updateSchema)}`);
     this.name = name;
     this.hasTextKeys = keys === 'text';
     this.keyKind = keys;
@@ -94,7 +99,9 @@ export class CollectionShape<Value, Key> {
     this.#keys = keyCodecs[keys];
     this.#values = contentCodecOf(values);
     this.#schema = schema;
-    this.hasPlainNumbers = schema === undefined && typeof values === 'string' && values !== 'structured';
+    this.#updateSchema = updateSchema;
+    this.hasPlainNumbers =
+      (schema ?? updateSchema) === undefined && typeof values === 'string' && values !== 'structured';
   }
 
   storedKey(key: Bound<Key>, field = 'key'): Uint8Array {
@@ -120,9 +127,12 @@ export class CollectionShape<Value, Key> {
     return Promise.resolve(result).then((late) => this.#encode(outputOf(late)));
   }
 
-  /** As `content`, for a value that was made from the stored one. */
-  async revisedContent(value: unknown, stored: () => unknown): Promise<Content> {
-    return this.#encode(this.#schema === undefined ? value : await revisedOutput(this.#schema, stored(), value));
+  /** As `content`, for the result of `update` or `increment`. `stored` gives the value that it was made from, if there was one. */
+  async revisedContent(value: unknown, stored: (() => unknown) | undefined): Promise<Content> {
+    if (this.#updateSchema !== undefined)
+      return this.#encode(outputOf(await this.#updateSchema['~standard'].validate(value)));
+    if (this.#schema === undefined || stored === undefined) return this.content(value);
+    return this.#encode(await revisedOutput(this.name, this.#schema, stored(), value));
   }
 
   /** The stored keys that lie within all bounds. The start may lie behind the end. */

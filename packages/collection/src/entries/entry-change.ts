@@ -21,7 +21,7 @@ export function updating<Value, Key>(
     const next = await change(read());
     if (next === undefined) return undefined;
     // Read again, because the function may have changed its argument.
-    const content = await (present === undefined ? shape.content(next) : shape.revisedContent(next, read));
+    const content = await shape.revisedContent(next, present && read);
     return withExpiry(content, expiry, present?.value);
   };
 }

@@ -6,27 +6,56 @@ import { inspect, types } from 'node:util';
 import { copyToBuffer } from '@flotilla/runtime';
 import { type DecodeOptions, type EncodeOptions, Token, Tokenizer, Type } from 'cborg';
 import { decode, encode, TAG_DATE_EPOCH, uint8ArrayEncoder } from 'cborg/extended';
-import { encodeExactly, type ValueFormat } from './value-flaw.ts';
+import {
+  encodeExactly,
+  instanceText,
+  isOfBuiltIn,
+  isPlainArray,
+  isPlainObject,
+  type ValueFormat,
+} from './value-flaw.ts';
 
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7);
-const leafClasses = /^(Date|RegExp|Buffer|(Big)?(Int|Uint)(8|16|32|64)Array|Uint8ClampedArray|Float(32|64)Array)$/;
+const typedArrays = /^((Big)?(Int|Uint)(8|16|32|64)|Uint8Clamped|Float(32|64))Array$/;
 const halfSurrogate = /\p{Surrogate}/u;
 
 const structured: ValueFormat = {
   name: 'a structured value',
+  // The decoder recurses, and Node's stack holds about 2,500 Maps within each other.
+  maxDepth: 1_000,
   flawOfPrimitive(value) {
     if (typeof value === 'string') return halfSurrogate.test(value) ? 'half of a surrogate pair' : undefined;
     return typeof value === 'function' || typeof value === 'symbol' ? `a ${typeof value}` : undefined;
   },
-  // Classes go by their names, because test runners have a realm of their own. A subclass would come back as its base.
-  partsOf(instance) {
-    const name = instance.constructor?.name;
-    if (name === 'Map' && types.isMap(instance)) return [...instance];
-    if (name === 'Set' && types.isSet(instance)) return [...instance];
-    // Fake timers put a subclass in the place of Date.
-    return types.isDate(instance) || leafClasses.test(name) ? [] : undefined;
+  flawOfObject(value) {
+    if (isPlainObject(value) || isPlainArray(value)) return undefined;
+    if (!isKeptInstance(value)) return instanceText(value);
+    if (types.isDate(value)) {
+      const isExact = Object.is(dateOf(value.getTime() / 1000).getTime(), value.getTime());
+      return isExact ? undefined : 'the milliseconds of a date this far from 1970';
+    }
+    if (!types.isRegExp(value)) return undefined;
+    if (halfSurrogate.test(value.source)) return 'half of a surrogate pair';
+    return value.lastIndex === 0 ? undefined : 'the lastIndex of a RegExp';
   },
 };
+
+/** An instance of a subclass would come back as one of its base. */
+function isKeptInstance(value: object): boolean {
+  // Fake timers put a subclass in the place of Date.
+  if (types.isDate(value)) return Object.getPrototypeOf(value) === Date.prototype || isOfBuiltIn(value, 'Date');
+  if (Buffer.isBuffer(value)) return Object.getPrototypeOf(value) === Buffer.prototype;
+  if (types.isMap(value)) return isOfBuiltIn(value, 'Map');
+  if (types.isSet(value)) return isOfBuiltIn(value, 'Set');
+  if (types.isRegExp(value)) return isOfBuiltIn(value, 'RegExp');
+  if (!types.isTypedArray(value)) return false;
+  return typedArrays.test(value[Symbol.toStringTag]) && isOfBuiltIn(value, value[Symbol.toStringTag]);
+}
+
+/** The library cuts the product off, which makes some dates a millisecond early. */
+function dateOf(seconds: number): Date {
+  return new Date(Math.round(seconds * 1000));
+}
 
 const encoding: EncodeOptions = {
   typeEncoders: {
@@ -40,8 +69,7 @@ const decoding: DecodeOptions = {
   allowUndefined: true,
   allowNaN: true,
   allowInfinity: true,
-  // The library cuts the product off, which makes some dates a millisecond early.
-  tags: { [TAG_DATE_EPOCH]: (seconds) => new Date(Math.round((seconds() as number) * 1000)) },
+  tags: { [TAG_DATE_EPOCH]: (seconds) => dateOf(seconds() as number) },
 };
 
 /** Gives byte strings as Buffers of their own. */

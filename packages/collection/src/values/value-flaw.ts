@@ -1,4 +1,5 @@
 // Finds the part of a value that a format would change or drop, so that a write can be refused with that part's path.
+import { isDeepStrictEqual, types } from 'node:util';
 import { invalid } from '../call-options.ts';
 
 /** What a format keeps beside plain objects and arrays. */
@@ -7,16 +8,20 @@ export interface ValueFormat {
   readonly name: string;
   /** Follows that sentence. */
   readonly advice?: string;
+  /** How many objects, arrays, Maps and Sets may lie within each other. */
+  readonly maxDepth: number;
   /** Names a primitive or a function that the format does not keep. */
   flawOfPrimitive(value: unknown, isProperty: boolean): string | undefined;
-  /** The values inside an instance of a class; `undefined` if the format does not keep that class. */
-  partsOf(instance: object): readonly unknown[] | undefined;
+  /** Names an object that the format does not keep, whatever its properties and elements are. */
+  flawOfObject(value: object): string | undefined;
 }
 
 interface Flaw {
-  readonly path: string;
+  readonly steps: PropertyKey[];
   readonly what: string;
 }
+
+const maxShownSteps = 32;
 
 /**
  * Encodes a value that the format keeps.
@@ -31,7 +36,8 @@ export function encodeExactly<Content>(
   try {
     const flaw = flawOf(value, format, [], false);
     if (flaw === undefined) return encode(value);
-    throw invalid(`value${flaw.path}: ${flaw.what} cannot be stored as ${format.name}${format.advice ?? ''}`);
+    const path = pathOf(flaw.steps.slice(0, maxShownSteps)) + (flaw.steps.length > maxShownSteps ? '…' : '');
+    throw invalid(`value${path}: ${flaw.what} cannot be stored as ${format.name}${format.advice ?? ''}`);
   } catch (error) {
     throw error instanceof RangeError
       ? invalid(`value: is nested too deeply, or too large, for ${format.name}`)
@@ -42,8 +48,38 @@ export function encodeExactly<Content>(
 /** Whether a value is an object of no class. Each realm has an `Object.prototype` of its own, so that is not compared. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === null || prototype === Object.prototype) return true;
+  return Object.getPrototypeOf(prototype) === null && Object.keys(prototype).length === 0;
+}
+
+/** Whether a value is an array of no subclass. The `Array.prototype` of every realm is an array itself, unlike that of a subclass. */
+export function isPlainArray(value: unknown): value is unknown[] {
+  return Array.isArray(value) && Array.isArray(Object.getPrototypeOf(value));
+}
+
+/** Whether an object is of this built-in class and of no subclass. Classes go by their names, because each realm has its own. */
+export function isOfBuiltIn(value: object, name: string): boolean {
+  const own: unknown = value.constructor;
+  if (typeof own !== 'function' || own.name !== name) return false;
+  return ['', 'TypedArray'].includes(Object.getPrototypeOf(own).name);
+}
+
+/** Names an object by its class. */
+export function instanceText(value: object): string {
+  return `an instance of ${value.constructor?.name || 'a class'}`;
+}
+
+/** The key of an enumerable property that no format keeps: a symbol, or any property of a built-in object beside its elements. */
+export function strayKeyOf(value: object): PropertyKey | undefined {
+  for (const symbol of Object.getOwnPropertySymbols(value)) {
+    if (Object.prototype.propertyIsEnumerable.call(value, symbol)) return symbol;
+  }
+  // Listing the keys of an array makes a string for each element. So that is done only where there is another key.
+  if (Array.isArray(value)) return Object.values(value).length > value.length ? Object.keys(value).at(-1) : undefined;
+  if (types.isTypedArray(value))
+    return isDeepStrictEqual(value, value.subarray()) ? undefined : Object.keys(value)[value.length];
+  return isPlainObject(value) ? undefined : Object.keys(value)[0];
 }
 
 /** A path into a value as JavaScript writes it, such as `.lines[2]`. */
@@ -58,21 +94,42 @@ export function pathOf(steps: readonly PropertyKey[]): string {
 
 function flawOf(value: unknown, format: ValueFormat, parents: object[], isProperty: boolean): Flaw | undefined {
   if (value === null) return undefined;
-  if (typeof value !== 'object') {
-    const what = format.flawOfPrimitive(value, isProperty);
-    return what === undefined ? undefined : { path: '', what };
-  }
-  if (parents.includes(value)) return { path: '', what: 'a cycle' };
-  const parts = Array.isArray(value) || isPlainObject(value) ? value : format.partsOf(value);
-  if (parts === undefined) return { path: '', what: `an instance of ${value.constructor?.name || 'a class'}` };
+  const isObject = typeof value === 'object';
+  const what = isObject ? format.flawOfObject(value) : format.flawOfPrimitive(value, isProperty);
+  if (what !== undefined) return { steps: [], what };
+  if (!isObject) return undefined;
+  if (parents.includes(value)) return { steps: [], what: 'a cycle' };
+  if (parents.length === format.maxDepth) return { steps: [], what: `nesting of more than ${format.maxDepth} levels` };
+  const stray = strayKeyOf(value);
+  if (typeof stray === 'symbol') return { steps: [stray], what: 'a property whose key is a symbol' };
+  if (stray !== undefined) return { steps: [stray], what: `a property of ${instanceText(value)}` };
   parents.push(value);
-  const isList = Array.isArray(parts);
-  for (const name of isList ? parts.keys() : Object.keys(parts)) {
-    const flaw =
-      flawOf((parts as Record<string, unknown>)[name], format, parents, !isList) ??
-      (isList ? undefined : flawOf(name, format, parents, false));
-    if (flaw !== undefined) return { path: pathOf([name]) + flaw.path, what: flaw.what };
-  }
+  const flaw = flawWithin(value, format, parents);
   parents.pop();
+  return flaw;
+}
+
+/** The elements of a Map or a Set have the paths that they have in `[...value]`. */
+function flawWithin(value: object, format: ValueFormat, parents: object[]): Flaw | undefined {
+  if (isPlainObject(value)) {
+    for (const name of Object.keys(value)) {
+      const flaw = flawOf(value[name], format, parents, true) ?? flawOf(name, format, parents, false);
+      if (flaw !== undefined) return { steps: [name, ...flaw.steps], what: flaw.what };
+    }
+    return undefined;
+  }
+  const isMap = !Array.isArray(value) && types.isMap(value);
+  const elements = Array.isArray(value) ? value : elementsOf(value);
+  for (let at = 0; at < elements.length; at += 1) {
+    if (elements[at] === undefined && !(at in elements)) return { steps: [at], what: 'a hole in an array' };
+    const flaw = flawOf(elements[at], format, parents, false);
+    if (flaw !== undefined) return { steps: [...(isMap ? [at >> 1, at & 1] : [at]), ...flaw.steps], what: flaw.what };
+  }
   return undefined;
+}
+
+/** The keys and values of a Map alternate. */
+function elementsOf(value: object): unknown[] {
+  if (types.isMap(value)) return [...value].flat();
+  return types.isSet(value) ? [...value] : [];
 }

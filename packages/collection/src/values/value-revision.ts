@@ -1,4 +1,5 @@
-// What `update` stores under a schema. Its function makes a value from a stored one, which has been through the schema's transforms already.
+// What `update` stores in a collection that has a schema and no `updateSchema`. These rules exist only so that programs written for 0.4 keep
+// their results. Do not extend them: `updateSchema` is the answer to every further case.
 //
 // A standard schema cannot check without transforming. So it runs on its own output, which tells its transforms apart. One that leaves its own
 // output alone (a default, trimming) is applied. One that changes its output again (euros to cents, a hash) is applied only
@@ -6,14 +7,12 @@
 // Further runs find the cases in which a part's output depends on other parts. Those are refused.
 import { isDeepStrictEqual, types } from 'node:util';
 import type { SchemaIssue } from '@flotilla/txn-client';
-import { invalid } from '../call-options.ts';
-import { isPlainObject, pathOf } from './value-flaw.ts';
+import { invalid, shown } from '../call-options.ts';
+import { pathOf } from './value-flaw.ts';
+import { copyOf, elementsOf, merged, opened, type Path, partAt, storedPartsOf } from './value-parts.ts';
 import { outputOf, type SchemaResult, stepsOf, type ValueSchema } from './value-schema.ts';
 
-type Path = readonly PropertyKey[];
-
-// The function cannot simply return input, since a number would be taken for a stored one.
-const usePut = 'write the entry with put, and with ifVersion if others change it';
+const remedy = 'give the collection an updateSchema, or write the entry with put';
 
 /** A part of the function's result that the schema changes, and would change again. */
 interface ConvertedPart {
@@ -22,8 +21,19 @@ interface ConvertedPart {
   readonly after: unknown;
 }
 
+/** Two times that differ by less than this share, which is half an hour, may be two readings of a clock. */
+const sameMoment = 1e-6;
+
+/** A program may open one collection with many copies of a schema, or many collections with one schema. */
+const warned = { collections: new Set<string>(), schemas: new WeakSet<ValueSchema>() };
+
 /** @throws {TransactionError} with code `invalidArgument` if the schema refuses the value, or no right value can be told. */
-export async function revisedOutput(schema: ValueSchema, stored: unknown, given: unknown): Promise<unknown> {
+export async function revisedOutput(
+  collection: string,
+  schema: ValueSchema,
+  stored: unknown,
+  given: unknown,
+): Promise<unknown> {
   const first = await schema['~standard'].validate(copyOf(given));
   const once = outputOf(first, first.issues && hintAt(first.issues, stored, given));
   if (isDeepStrictEqual(once, given)) return once;
@@ -35,25 +45,36 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
     converted.push({ path, before, after });
     return before;
   });
+  const old = opened(stored);
+  const ofStored = await trial(schema, stored);
+  if (converted.length > 0 || ofStored.changesPart) warnOnce(collection, schema);
   if (converted.length === 0) return once;
-  // Only a salt or a clock makes these runs differ.
-  const [ofStored, ofTidied, again] = [
-    await trial(schema, stored),
-    await trial(schema, tidied),
-    await trial(schema, given),
-  ];
+  const withNewTimes = merged([], given, once, (_, before, after) => (mayBeClock(before, after) ? after : before));
+  const hasTimes = converted.some(({ after, before }) => mayBeClock(before, after));
+  const ofTimes = hasTimes ? await trial(schema, withNewTimes) : undefined;
+  const ofTidied = await trial(schema, tidied);
+  // Only a salt or a clock makes this run differ from the first. It comes last, so that no other run has seen a later time.
+  const again = await trial(schema, given);
   merged([], given, once, (path, _, after) => {
     const isMisplaced = ofTidied.isValid && again.gives(path, after) && !ofTidied.gives(path, after);
     if (isMisplaced) throw undecidable(path, 'moves or combines');
   });
-  const old = opened(stored);
   const isStored = storedPartsOf(old);
   const isApplied = ({ after, before, path }: ConvertedPart): boolean => {
-    const isSteady = again.gives(path, after);
-    if (!isSteady && (isNumber(after) || types.isDate(after))) return true;
+    // Whether a clock has ticked between two runs is chance, and must not decide.
+    const time = timeOf(after);
+    const lastTime = timeOf(again.at(path));
+    const isTime = mayBeClock(before, after) && Math.abs(lastTime - time) <= time * sameMoment;
+    const timeBetween = timeOf(ofTimes?.at(path));
+    if (isTime && time <= timeBetween && timeBetween <= lastTime) return true;
+    const isSteady = isTime || again.gives(path, after);
+    const ignoresInput = second.isValid && ofStored.gives(path, second.at(path));
+    if (!isSteady && (isNumber(after) || types.isDate(after) || ignoresInput)) return true;
     if (isStored(path, opened(before))) {
       // An unchanged part of which the schema now makes something else is computed from changed ones.
-      const isStale = isSteady && ofStored.isValid && !ofStored.gives(path, after);
+      const timeOfStored = timeOf(ofStored.at(path));
+      const isSame = isTime ? time <= timeOfStored && timeOfStored <= lastTime : ofStored.gives(path, after);
+      const isStale = isSteady && ofStored.isValid && !isSame;
       if (isStale && isDeepStrictEqual(opened(before), partAt(old, path))) throw undecidable(path, 'moves or computes');
       return false;
     }
@@ -76,7 +97,7 @@ export async function revisedOutput(schema: ValueSchema, stored: unknown, given:
 function hintAt(issues: readonly SchemaIssue[], stored: unknown, given: unknown): string {
   const [isStored, wanted] = [storedPartsOf(opened(stored)), opened(given)];
   const isOfStored = issues.map(stepsOf).some((path) => isStored(path, partAt(wanted, path)));
-  return isOfStored ? ` (the schema refuses this part as it is stored; ${usePut})` : '';
+  return isOfStored ? ` (the schema refuses this part as it is stored; ${remedy})` : '';
 }
 
 /** Runs the schema to learn what it does. A transform may refuse its own output, or throw at it. */
@@ -86,8 +107,15 @@ async function trial(schema: ValueSchema, value: unknown) {
   const result = await run().catch((): SchemaResult<unknown> => ({ issues: [{ message: '' }] }));
   const output = result.issues === undefined ? opened(result.value) : undefined;
   const refused = result.issues?.map(stepsOf) ?? [];
+  let changesPart = false;
+  merged([], opened(value), output, (_, before, after) => {
+    changesPart ||= before !== undefined && after !== undefined && !isDeepStrictEqual(before, after);
+  });
   return {
     isValid: result.issues === undefined,
+    /** Whether the schema has changed a part, and has not only added or dropped some. */
+    changesPart,
+    at: (path: Path) => partAt(output, path),
     gives: (path: Path, part: unknown) =>
       result.issues === undefined && isDeepStrictEqual(opened(part), partAt(output, path)),
     refuses: (path: Path) => refused.some((other) => other.every((step, at) => at >= path.length || step === path[at])),
@@ -96,85 +124,30 @@ async function trial(schema: ValueSchema, value: unknown) {
 
 function undecidable(path: Path, action: string): Error {
   const cause = `the schema ${action} this part and also converts values, so update cannot tell what to store`;
-  return invalid(`value${pathOf(path)}: ${cause}; return the part as it is to be stored, or ${usePut}`);
+  return invalid(`value${pathOf(path)}: ${cause}; ${remedy}`);
+}
+
+function warnOnce(collection: string, schema: ValueSchema): void {
+  if (warned.collections.has(collection) || warned.schemas.has(schema)) return;
+  warned.collections.add(collection);
+  warned.schemas.add(schema);
+  const text = `The schema of collection ${shown(collection)} converts values, so update and increment have to infer which conversions to apply. Give the collection the option updateSchema: a schema for values as they are stored.`;
+  process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_UPDATE_SCHEMA' });
+}
+
+/** Whether a part looks like a time, and the schema is likely to take it in the place of what it was made from. */
+function mayBeClock(before: unknown, after: unknown): boolean {
+  // The seconds since 1970 passed a billion in 2001.
+  return timeOf(after) >= 1e9 && (before === undefined || typeof before === typeof after);
+}
+
+/** A part as a number that grows with time; NaN if it is neither a number nor a date, nor the text of either. */
+function timeOf(part: unknown): number {
+  if (typeof part !== 'string') return isNumber(part) || types.isDate(part) ? Number(part) : Number.NaN;
+  if (/^\d{10,13}$/.test(part)) return Number(part);
+  return /\d\d:\d\d:\d\d/.test(part) ? Date.parse(part) : Number.NaN;
 }
 
 function isNumber(part: unknown): boolean {
   return typeof part === 'number' || typeof part === 'bigint';
-}
-
-/** Walks a value and the schema's output for it side by side, and has `choose` decide on each part in which they cannot be followed further. */
-function merged(
-  path: Path,
-  before: unknown,
-  after: unknown,
-  choose: (path: Path, before: unknown, after: unknown) => unknown,
-): unknown {
-  if (isPlainObject(before) && isPlainObject(after)) {
-    const partOf = (name: string) => merged([...path, name], before[name], after[name], choose);
-    return Object.fromEntries(Object.keys(after).map((name) => [name, partOf(name)]));
-  }
-  const isSameKind = types.isMap(before) === types.isMap(after);
-  const [given, made] = [elementsOf(before), elementsOf(after, before)];
-  if (!isSameKind || given === undefined || made?.length !== given.length) return choose(path, before, after);
-  return withElements(
-    after,
-    made.map((part, at) => merged([...path, at], given[at], part, choose)),
-  );
-}
-
-/** Tells whether a stored value has a part at a path. The function of `update` may move elements, so any position in an array counts. */
-function storedPartsOf(stored: unknown): (path: Path, part: unknown) => boolean {
-  const known = new Map<string, ReadonlySet<unknown>>();
-  const partsAt = (path: Path): unknown[] =>
-    path.reduce<unknown[]>(
-      (parts, step) => parts.flatMap((part) => (Array.isArray(part) ? part : [partAt(part, [step])])),
-      [stored],
-    );
-  return (path, part) => {
-    if (part === undefined) return false;
-    if (isDeepStrictEqual(part, partAt(stored, path))) return true;
-    const name = pathOf(path.map((step) => (typeof step === 'number' ? 0 : step)));
-    const parts = known.get(name) ?? new Set(partsAt(path));
-    known.set(name, parts);
-    return typeof part === 'object' ? [...parts].some((one) => isDeepStrictEqual(one, part)) : parts.has(part);
-  };
-}
-
-function partAt(value: unknown, path: Path): unknown {
-  return path.reduce((part, step) => (part as Record<PropertyKey, unknown> | undefined)?.[step], value);
-}
-
-/**
- * The elements of an array, a Set or a Map, the latter as `{ key, value }`. A Map with the keys of `like` gives them in that order, which an
- * asynchronous schema does not keep.
- */
-function elementsOf(value: unknown, like?: unknown): unknown[] | undefined {
-  if (Array.isArray(value)) return value;
-  if (types.isSet(value)) return [...value];
-  if (!types.isMap(value)) return undefined;
-  const isAlike = types.isMap(like) && like.size === value.size && [...like.keys()].every((key) => value.has(key));
-  return [...(isAlike ? like : value).keys()].map((key) => ({ key, value: value.get(key) }));
-}
-
-/** The inverse of `elementsOf`, for a container of the kind of `like`. */
-function withElements(like: unknown, elements: unknown[]): unknown {
-  if (types.isSet(like)) return new Set(elements);
-  if (!types.isMap(like)) return elements;
-  return new Map((elements as { key: unknown; value: unknown }[]).map(({ key, value }) => [key, value]));
-}
-
-/** A copy with an array of elements in the place of each Set and Map, so that a path reaches every part. */
-function opened(value: unknown): unknown {
-  return elementsOf(value)?.map(opened) ?? withParts(value, opened);
-}
-
-function copyOf(value: unknown): unknown {
-  const elements = elementsOf(value);
-  return elements === undefined ? withParts(value, copyOf) : withElements(value, elements.map(copyOf));
-}
-
-function withParts(value: unknown, change: (part: unknown) => unknown): unknown {
-  if (!isPlainObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, change(part)]));
 }

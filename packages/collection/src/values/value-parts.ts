@@ -1,0 +1,89 @@
+// Compares a value with a schema's output for it, part by part.
+import { isDeepStrictEqual, types } from 'node:util';
+import { isOfBuiltIn, isPlainArray, isPlainObject, pathOf, strayKeyOf } from './value-flaw.ts';
+
+/** The way to a part of a value. */
+export type Path = readonly PropertyKey[];
+
+/** Walks a value and the schema's output for it side by side, and has `choose` decide on each part in which they cannot be followed further. */
+export function merged(
+  path: Path,
+  before: unknown,
+  after: unknown,
+  choose: (path: Path, before: unknown, after: unknown) => unknown,
+): unknown {
+  if (before === after) return choose(path, before, after);
+  if (isPlainObject(before) && isPlainObject(after)) {
+    const partOf = (name: string) => merged([...path, name], before[name], after[name], choose);
+    return Object.fromEntries(Object.keys(after).map((name) => [name, partOf(name)]));
+  }
+  const isSameKind = types.isMap(before) === types.isMap(after);
+  const given = elementsOf(before);
+  const made = elementsOf(after, before);
+  if (!isSameKind || given === undefined || made?.length !== given.length) return choose(path, before, after);
+  return withElements(
+    after,
+    made.map((part, at) => merged([...path, at], given[at], part, choose)),
+  );
+}
+
+/** Tells whether a stored value has a part at a path. The function of `update` may move elements, so any position in an array counts. */
+export function storedPartsOf(stored: unknown): (path: Path, part: unknown) => boolean {
+  const known = new Map<string, ReadonlySet<unknown>>();
+  const partsAt = (path: Path): unknown[] =>
+    path.reduce<unknown[]>(
+      (parts, step) => parts.flatMap((part) => (Array.isArray(part) ? part : [partAt(part, [step])])),
+      [stored],
+    );
+  return (path, part) => {
+    if (part === undefined) return false;
+    if (isDeepStrictEqual(part, partAt(stored, path))) return true;
+    const name = pathOf(path.map((step) => (typeof step === 'number' ? 0 : step)));
+    const parts = known.get(name) ?? new Set(partsAt(path));
+    known.set(name, parts);
+    return typeof part === 'object' ? [...parts].some((one) => isDeepStrictEqual(one, part)) : parts.has(part);
+  };
+}
+
+/** The part at a path; `undefined` if the value has none there. */
+export function partAt(value: unknown, path: Path): unknown {
+  return path.reduce((part, step) => (part as Record<PropertyKey, unknown> | undefined)?.[step], value);
+}
+
+/**
+ * The elements of an array, a Set or a Map, the latter as `{ key, value }`. A Map with the keys of `like` gives them in that order, which an
+ * asynchronous schema does not keep.
+ */
+export function elementsOf(value: unknown, like?: unknown): unknown[] | undefined {
+  if (Array.isArray(value)) return value;
+  if (types.isSet(value)) return [...value];
+  if (!types.isMap(value)) return undefined;
+  const isAlike = types.isMap(like) && like.size === value.size && [...like.keys()].every((key) => value.has(key));
+  return [...(isAlike ? like : value).keys()].map((key) => ({ key, value: value.get(key) }));
+}
+
+/** The inverse of `elementsOf`, for a container of the kind of `like`. */
+function withElements(like: unknown, elements: unknown[]): unknown {
+  if (types.isSet(like)) return new Set(elements);
+  if (!types.isMap(like)) return elements;
+  return new Map((elements as { key: unknown; value: unknown }[]).map(({ key, value }) => [key, value]));
+}
+
+/** A copy with an array of elements in the place of each Set and Map, so that a path reaches every part. */
+export function opened(value: unknown): unknown {
+  return elementsOf(value)?.map(opened) ?? withParts(value, opened);
+}
+
+/** A copy of the containers in a value. One that no format keeps stays as it is, so that the write is refused for it. */
+export function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  const isPlain = isPlainObject(value) || isPlainArray(value) || isOfBuiltIn(value, 'Map') || isOfBuiltIn(value, 'Set');
+  if (!isPlain || strayKeyOf(value) !== undefined) return value;
+  const elements = elementsOf(value);
+  return elements === undefined ? withParts(value, copyOf) : withElements(value, elements.map(copyOf));
+}
+
+function withParts(value: unknown, change: (part: unknown) => unknown): unknown {
+  if (!isPlainObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, change(part)]));
+}
