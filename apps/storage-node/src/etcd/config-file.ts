@@ -2,9 +2,10 @@
 // (`configYAML` in etcd's `server/embed/config.go`).
 import { readFileSync } from 'node:fs';
 import { OptionsError } from '@flotilla/program';
-import { parseDocument } from 'yaml';
+import { type Document, isAlias, isScalar, parseDocument, Scalar, visit } from 'yaml';
 import { etcdFlags } from './etcd-flags.ts';
 import { judgeOtherFlag } from './other-flags.ts';
+import { etcdScalarOf } from './yaml-scalar.ts';
 
 /** One option, from any source, with its value as the flag would have it. */
 export interface Setting {
@@ -28,6 +29,9 @@ const sharedKeys = [
 
 /** Parts of the names of keys that protect a port. */
 const securityWords = /cert|tls|cipher|trusted|allowed|transport|secur|verif|auth|(^|[-_])(ca|crl)([-_]|$)/;
+
+/** The keys of names, paths and words. etcd turns `name: no` into the name `false`, which nobody means. */
+const textKeys = /(^name|^proxy|-dir|-file|-cn|-hostname|-token)$/i;
 
 /** For each section, the flag of each of its keys. */
 const sections = new Map<string, ReadonlyMap<string, string>>([
@@ -100,6 +104,7 @@ function parse(path: string): object {
     const document = parseDocument(text, { merge: true, uniqueKeys: false });
     const [error] = document.errors.filter(({ code }) => code !== 'MULTIPLE_DOCS');
     if (error !== undefined) throw error;
+    resolveAsEtcd(document);
     content = document.toJS() ?? {};
   } catch (error) {
     const [reason = ''] = (error as Error).message.split('\n');
@@ -109,7 +114,21 @@ function parse(path: string): object {
   return content;
 }
 
-/** A duration is a number of nanoseconds in the file, and a switch may have the words of YAML 1.1. */
+/** Gives the values of a document the meaning that they have in YAML 1.1. */
+function resolveAsEtcd(document: Document): void {
+  visit(document, {
+    Pair(_, pair) {
+      const node = isAlias(pair.value) ? pair.value.resolve(document) : pair.value;
+      if (!isScalar(node) || node.type !== Scalar.PLAIN || node.tag !== undefined) return;
+      const value = textKeys.test(String(pair.key)) ? undefined : etcdScalarOf(node.source ?? '');
+      if (value === undefined) return;
+      if (node === pair.value) node.value = value;
+      else pair.value = new Scalar(value);
+    },
+  });
+}
+
+/** A duration is a number of nanoseconds in the file, and a switch may have the words of YAML 1.1 also in quotes. */
 function flagValueOf(name: string, value: unknown): string {
   const text = textOf(value);
   if (typeof value === 'number' && name.endsWith('watch-progress-notify-interval')) return `${text}ns`;

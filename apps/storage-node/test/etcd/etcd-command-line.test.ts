@@ -200,6 +200,26 @@ test.each([
   });
 });
 
+test.each(['8_000_000_000', '+8e9', '0x1_dcd6_5000', '073465450000', '0b111011100110101100101000000000000', '*size'])(
+  'a configuration file has the numbers of YAML 1.1: %s',
+  (number) => {
+    const path = fileWith(`max-wals: &size 8_000_000_000\nquota-backend-bytes: ${number}`);
+    expect(read(`--config-file ${path}`)).toMatchObject({ config: { etcdQuotaBackendBytes: 8e9 } });
+  },
+);
+
+test.each(['no', 'y', '2024_01', '2024-01-01'])(
+  'a configuration file keeps the name %s, and has the switches of YAML 1.1',
+  (name) => {
+    const path = fileWith(`name: ${name}\nenable-grpc-tracing: off\nclient-cert-auth: No`);
+    expect(read(`--config-file ${path}`)).toMatchObject({ config: { etcdName: name } });
+  },
+);
+
+test('a configuration file has no numbers of base 60, as in etcd', () => {
+  expect(linesOf(`--config-file ${fileWith('quota-backend-bytes: 1:30')}`)[0]).toContain('1:30');
+});
+
 test("a configuration file takes the place of etcd's flags and variables, but not of Flotilla's", () => {
   const path = fileWith('{ "name": "a", "nmae": "b" }');
   const environment = { ETCD_CONFIG_FILE: path, ETCD_DATA_DIR: '/data', FLOTILLA_ETCD_VERSION: '3.5.24' };
