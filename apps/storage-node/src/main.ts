@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { setFlagsFromString } from 'node:v8';
 import {
   type CommandLine,
   createProgramLogger,
@@ -17,7 +16,6 @@ import { bannerOf } from './banner.ts';
 import type { StorageNodeConfig } from './config.ts';
 import { type EtcdCommand, etcdArgumentsOf, readEtcdCommand } from './etcd/etcd-command-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { saveMemoryWhileIdle } from './idle-memory.ts';
 import { type NodeError, toNodeError } from './node-error.ts';
 import { PlaygroundLink } from './playground-link.ts';
 import { startStorageNode } from './start-storage-node.ts';
@@ -133,7 +131,6 @@ try {
   if (etcd !== undefined) logger.info('ready to serve client requests', { ...node.addresses, storeId: node.storeId });
   else if (isTty && isPretty) process.stdout.write(bannerOf(node, config, version, hasColour));
   else logger.info('the node is ready', { ...node.addresses, clusterId: node.clusterId, storeId: node.storeId });
-  saveMemoryWhileIdle({ v8Version: process.versions.v8, cpuMs, setV8Flag: setFlagsFromString }, runtime.timers);
   outcome = refuse(await node.failed);
   requestStop();
 } catch (error) {
@@ -141,11 +138,6 @@ try {
     outcome = refuse(toNodeError('the node cannot start', error));
     process.exit(outcome);
   }
-}
-
-function cpuMs(): number {
-  const { system, user } = process.cpuUsage();
-  return (system + user) / 1_000;
 }
 
 /** Reports why the node stops, as one readable line or as a JSON log line. The stack is included only where it helps. */
