@@ -39,7 +39,8 @@ const namedSkips = 20;
  */
 export const load: Command<LoadArguments> = (context, args) =>
   withText(context, args, (text) => {
-    const source = recordSource(text, { ...args, encoding: encodingOf(args) });
+    const note = (line: string): void => context.terminal.writeError(`${line}\n`);
+    const source = recordSource(text, { ...args, encoding: encodingOf(args) }, note);
     return withKeys(context, args, (keys) => run(context, keys, text, source, args));
   });
 

@@ -28,16 +28,16 @@ export interface SourceOptions extends RecordShape, TableOptions {
 export type RecordSource = (start: InputPosition, limits: RecordLimits) => AsyncIterable<InputRecord>;
 
 /**
- * Finds out how the records of an input are written.
+ * Finds out how the records of an input are written. `note` tells the user of a reading that may not be the intended one.
  *
  * @throws {CommandError} that says what was seen and which option decides, when the input leaves it open.
  */
-export function recordSource(input: TextInput, options: SourceOptions): RecordSource {
+export function recordSource(input: TextInput, options: SourceOptions, note: (text: string) => void): RecordSource {
   const format = options.format ?? detectFormat(input.name, input.head);
   if (format === 'json') {
     return (start, limits) => after(start, readJsonDocument(input.read(0), options, maxRecordBytes(limits)), limits);
   }
-  const table = format === 'ndjson' ? undefined : tableOf(input, format, options);
+  const table = format === 'ndjson' ? undefined : tableOf(input, format, options, note);
   if (table !== undefined) {
     return (start, limits) => after(start, readTable(input.read(0), table, options, maxRecordBytes(limits)), limits);
   }
@@ -74,7 +74,12 @@ function isDocument(text: string): boolean {
 }
 
 /** TSV is a table where it has a heading or quotes that only spreadsheets write; otherwise lines as `scan` prints them. */
-function tableOf(input: TextInput, format: 'tsv' | 'csv', options: SourceOptions): TableShape | undefined {
+function tableOf(
+  input: TextInput,
+  format: 'tsv' | 'csv',
+  options: SourceOptions,
+  note: (text: string) => void,
+): TableShape | undefined {
   const head = input.head.toString('utf8');
   if (format === 'csv') return tableShape(head, input.name, options);
   const { key, value, header, separator, quotes } = options;
@@ -89,7 +94,11 @@ function tableOf(input: TextInput, format: 'tsv' | 'csv', options: SourceOptions
   if (names !== undefined) {
     const above = rows.slice(0, at);
     const isPlain = names.length === 2 && !names.some((name) => name.startsWith('"'));
-    if (!isPlain || (at > 0 && !mayBeScanned(rows))) return tableShape(head, input.name, tabbed);
+    if (!isPlain || !mayBeScanned(rows)) return tableShape(head, input.name, tabbed);
+    if (at === 0) {
+      note(`the first line of ${input.name} names the columns; if it is a record, load the file with --no-header`);
+      return tableShape(head, input.name, tabbed);
+    }
     // A title with an empty cell beside it reads like a key with an empty value.
     if (above.every(isTitle)) {
       const beginning = [...above, names].map((cells) => cells.join('\\t')).join('\\n');

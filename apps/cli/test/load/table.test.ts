@@ -64,7 +64,6 @@ test.each([
   ['a.csv', 'key,value\na,3,14\n', ['line 2: 3 fields where 2 are expected']],
   ['a.csv', 'key,value\na,"b"c\n', ['line 2: text follows the quote that ends a field']],
   ['a.csv', Buffer.from('key,value\na,\xe9\n', 'latin1'), ['line 2: not valid UTF-8; --charset windows-1252']],
-  ['a.tsv', 'key\tvalue\na\tb\n', ['begins with "key\\tvalue"']],
   ['a.tsv', 'Fruit\t\nkey\tvalue\nlime\tgreen\n', ['begins with "Fruit\\t\\nkey\\tvalue"']],
   ['a.tsv', 'Fruit\t2024\nkey\tvalue\napple\tred\n', ['has no columns "key" and "value"']],
   ['a.tsv', 'a\t"b, c"\nd\te\n', ['line 1: a field stands in quotes', '--quotes remove or --quotes keep']],
@@ -84,6 +83,8 @@ test('an encoding of old spreadsheets is read when it is named', async () => {
 
 test.each<[string, string | Buffer, ...string[]]>([
   ['a.tsv', 'key\tvalue\na\t"b, c"\n', '--header'],
+  ['a.tsv', 'key\tvalue\na\t"b, c"\n'],
+  ['a', '\ufeffValue\tKey\r\nb, c\ta\r\n'],
   ['a.tsv', '"key"\t"value"\n"a"\t"b, c"\n'],
   ['a.tsv', 'Fruit\t\n\t\nkey\tvalue\na\t"b, c"\n'],
   ['a.tsv', 'Fruit\nkey\tvalue\na\tb, c\n'],
@@ -98,6 +99,13 @@ test.each<[string, string | Buffer, ...string[]]>([
   ['a.ndjson', '{"id":"a","text":"b, c"}\n', '--key', 'id', '--value', 'text'],
 ])('reads %s holding %j', async (name, content, ...flags) => {
   expect(await loaded(name, content, ...flags)).toEqual({ a: 'b, c' });
+});
+
+test('a first line "key", "value" is a heading, with a note where scan may have printed it', async () => {
+  const content = 'key\tvalue\nlime\tgreen\n';
+  expect(await loaded('a.tsv', content)).toEqual({ lime: 'green' });
+  expect(bench.terminal.errors).toContain('--no-header');
+  expect(await loaded('a.tsv', content, '--no-header')).toEqual({ key: 'value', lime: 'green' });
 });
 
 test('a key "key" among the lines of scan is no heading', async () => {
