@@ -15,7 +15,7 @@ export function addIndexCommands(program: Command, run: Run): void {
     .description('create, list and check the indexes of collections, and look up by them');
   const commands = () => import('./index-commands.ts');
   const inOne = () => inOption('the collection').makeOptionMandatory();
-  const inAny = () => inOption('only this collection; all that hold keys unless given');
+  const inAny = () => inOption('only this collection; all that have or had an index unless given');
   const more = (text: string, earlier: readonly string[] = []) => [...earlier, text];
   index
     .command('list')

@@ -9,7 +9,8 @@ import { FlotillaError } from '@flotilla/runtime';
  * - `leaseExists`: a grant of an id that is taken.
  * - `compacted`: the revision asked for is compacted; `revision` has the oldest that is left.
  * - `futureRevision`: the revision asked for is yet to come.
- * - `unauthenticated`, `permissionDenied`: user, password or rights are not enough.
+ * - `unauthenticated`: the user or the password is missing or wrong, or the login has ended.
+ * - `permissionDenied`: the user has no permission for this call or these keys.
  * - `noSpace`: the server is full.
  * - `restoring`: a backup is being restored, and the server takes no other calls before it is done.
  * - `damaged`: a file of the only store is damaged; the message names it.
