@@ -10,7 +10,7 @@ import {
 } from './records/collectable-versions.ts';
 import { KeyVersions } from './records/key-versions.ts';
 import type { RecordChanges } from './records/record-changes.ts';
-import { scanLocks } from './records/region-locks.ts';
+import { scanLocks } from './steps/scan-locks.ts';
 import { recordSafePoint } from './records/safe-point-record.ts';
 import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
 import type { ShortcutHits, TransactionCounts } from './transaction-figures.ts';

@@ -13,7 +13,8 @@ import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/r
 import type { EntryEvent } from './records/record-changes.ts';
 import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
-import { type IndexRefusal, RequestScope, type SharedState } from './request-scope.ts';
+import { RequestScope, type SharedState } from './request-scope.ts';
+import type { StoreHooks } from './store-hooks.ts';
 import { createShortcutHits, type ShortcutHits } from './transaction-figures.ts';
 
 /** Every answer can tell that the region refused the request. */
@@ -54,6 +55,7 @@ const callerHasGone = errorpb.Error.create({
 });
 
 interface RegionStepsOptions {
+  readonly hooks: StoreHooks;
   readonly storage: RegionStorage;
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
@@ -82,15 +84,11 @@ export class RegionSteps {
   readonly limits: TransactionLimits;
   readonly hits: ShortcutHits = createShortcutHits();
   readonly waiters: LockWaiters;
-  /** Hears of each entry that is given an expiry. */
-  onExpiry: (regionId: number, name: string, atMs: number) => void = () => {};
-  /** Hears of the keys whose deletion a step has committed. */
-  onDeleted: (context: kvrpcpb.Context, names: readonly string[]) => void = () => {};
-  /** Checks each write to an entry against its collection's indexes. */
-  indexRefusal: IndexRefusal = () => undefined;
+  readonly hooks: StoreHooks;
   readonly #shared: SharedState;
 
-  constructor({ hasHistoryFamily, limits, runtime, storage, time }: RegionStepsOptions) {
+  constructor({ hasHistoryFamily, hooks, limits, runtime, storage, time }: RegionStepsOptions) {
+    this.hooks = hooks;
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
@@ -107,10 +105,8 @@ export class RegionSteps {
       hits,
     });
     this.caches = new LeaderCaches(this.knowledge, limits);
-    const indexRefusal: IndexRefusal = (name, generation, view, scope) =>
-      this.indexRefusal(name, generation, view, scope);
     this.#shared = {
-      indexRefusal,
+      hooks,
       known: this.caches.known,
       searches: this.caches.searches,
       hits,
@@ -214,7 +210,7 @@ export class RegionSteps {
       const outcome = await this.storage.write(context, view.value.term, changes, addsData, scope.changes.needsRoom);
       settled = endWrite(outcome);
       if (outcome.error !== undefined) return refuse(outcome.error);
-      if (scope.changes.deleted.length > 0) this.onDeleted(context, scope.changes.deleted);
+      if (scope.changes.deleted.length > 0) this.hooks.onDeleted(context, scope.changes.deleted);
       for (const { family, key, value } of changes)
         if (family === 'lock' && value === undefined) this.waiters.wake(key);
       return response;
@@ -279,7 +275,7 @@ export class RegionSteps {
     if (isPolled && this.runtime.clock.monotonicMs() - recent.watchedAtMs > watchedForMs) recent.unwatch();
     for (const event of events) {
       if (event.type === 'changed' && event.expiresAtMs !== undefined)
-        this.onExpiry(view.regionId, event.name, event.expiresAtMs);
+        this.hooks.onExpiry(view.regionId, event.name, event.expiresAtMs);
     }
   }
 }

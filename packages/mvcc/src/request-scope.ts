@@ -4,25 +4,23 @@ import { assert } from '@flotilla/runtime';
 import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
-import type { KnownKey, KnownKeys } from './memory/known-keys.ts';
+import type { KnownKeys } from './memory/known-keys.ts';
+import type { KnownKey } from './records/key-state.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-figures.ts';
 
-/** See `RequestScope.indexRefusal`. */
-export type IndexRefusal = (
-  name: string,
-  generation: bigint,
-  view: RegionView,
-  scope: RequestScope,
-) => errorpb.Error | undefined;
+/** Checks each write to an entry against its collection's indexes. */
+export interface IndexCheck {
+  /** See `RequestScope.indexRefusal`. */
+  indexRefusal(name: string, generation: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
+}
 
 /** What the requests of one store share. */
 export interface SharedState {
-  /** The check of a write to an entry against its collection's indexes. Reads need none. */
-  readonly indexRefusal?: IndexRefusal;
+  readonly hooks: IndexCheck;
   readonly historyFamily: { readonly isOpen: boolean };
   readonly known: KnownKeys;
   readonly latches: Latches;
@@ -79,7 +77,7 @@ export class RequestScope implements Histories {
 
   /** The refusal of a write to an entry, by its `keyText`, that keeps another generation of indexes than its collection has. */
   indexRefusal(name: string, generation: bigint): errorpb.Error | undefined {
-    return this.#shared.indexRefusal?.(name, generation, this.#view, this);
+    return this.#shared.hooks.indexRefusal(name, generation, this.#view, this);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {

@@ -3,7 +3,7 @@ import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf, stamped } from '@flotilla/txn-format';
-import { EntryStore } from './entries/entry-store.ts';
+import { EntryStore } from './entry-store.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import type { HistoryFamilySource } from './history-family-gate.ts';
@@ -11,9 +11,9 @@ import { type CatalogSource, IndexGates } from './indexes/index-gates.ts';
 import { lockInfoOf } from './key-error.ts';
 import { KeyReservations } from './key-reservations.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
-import { DeletionSurveys } from './memory/deletion-surveys.ts';
+import { DeletionSurveys } from './deletion-surveys.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
-import { scanLocks } from './records/region-locks.ts';
+import { scanLocks } from './steps/scan-locks.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -26,6 +26,8 @@ import { lockToAwait, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
 import { checkTxnStatus } from './steps/status.ts';
+import { StoreSweepers } from './entries/store-sweepers.ts';
+import type { StoreHooks } from './store-hooks.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
 import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
 import { WaitTable } from './wait-table.ts';
@@ -89,14 +91,26 @@ export class TransactionStore {
     this.#arbiter = arbiter;
     this.time = time && new SchedulerTime(time, runtime);
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
-    this.#steps = new RegionSteps({ hasHistoryFamily, limits, runtime, storage, time });
+    const hooks: StoreHooks = {
+      indexRefusal: (name, generation, view, scope) => gates.refusalOf(name, generation, view, scope),
+      onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
+      onDeleted: (context, names) => this.#surveys.note(context, names),
+      onLeading: (context) => {
+        this.#surveys.resume(context);
+        this.entries.onLeading(context);
+      },
+      onLeadingEnded: (regionId) => {
+        this.#surveys.forget(regionId);
+        this.entries.onLeadingEnded(regionId);
+      },
+    };
+    this.#steps = new RegionSteps({ hasHistoryFamily, hooks, limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#surveys = new DeletionSurveys(this.#reads, this.#steps);
-    this.#steps.onDeleted = (context, names) => this.#surveys.note(context, names);
-    this.entries = new EntryStore(this.#steps, writer, this.#reads, new IndexGates(this.#steps, indexAgent));
-    this.entries.onLeading = (context) => this.#surveys.resume(context);
-    this.entries.onLeadingEnded = (regionId) => this.#surveys.forget(regionId);
+    const gates = new IndexGates(this.#steps, indexAgent);
+    const sweepers = new StoreSweepers(this.#steps, writer);
+    this.entries = new EntryStore(this.#steps, writer, this.#reads, gates, sweepers);
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.#waits = new WaitTable(runtime.clock);
     this.#reservations = new KeyReservations(this.#steps);

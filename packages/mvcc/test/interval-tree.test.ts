@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { IntervalTree } from '../src/watch/interval-tree.ts';
+import { IntervalTree } from '../src/commits/interval-tree.ts';
 
 const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
 

@@ -20,6 +20,7 @@ function createRegion() {
   const shared = {
     known: new KnownKeys(limits),
     latches,
+    hooks: { indexRefusal: () => expect.unreachable('a read checks no index') },
     historyFamily: { isOpen: true },
     searches: new CommitSearches(),
     limits,

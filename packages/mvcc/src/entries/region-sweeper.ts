@@ -4,11 +4,11 @@ import { compareKeys, entriesEnd, entriesPrefix, keyText, successorOf } from '@f
 import type { TimerHandle } from '@flotilla/runtime';
 import { expiryRule, userKeyOf } from '@flotilla/txn-format';
 import { decodeMark, isMarkKey } from '../records/expiry-mark.ts';
-import { rangeWithin } from '../records/live-walk.ts';
+import { rangeWithin } from '../records/key-walk.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { EntryWriter } from './entry-writer.ts';
 import { ExpirySchedule } from './expiry-schedule.ts';
-import { sweptKeysAtOnce as keysPerStep, type SweepTurns } from './sweep-turns.ts';
+import { sweptKeysAtOnce as keysPerStep, type SweepLimit } from './sweep-limit.ts';
 
 /** Entries that expire within this time of each other share a step. */
 const gatherMs = 20;
@@ -22,7 +22,7 @@ export class RegionSweeper {
   readonly #context: kvrpcpb.Context;
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
-  readonly #turns: SweepTurns;
+  readonly #limit: SweepLimit;
   readonly #onRefusal: () => void;
   readonly #schedule: ExpirySchedule;
   #timer: TimerHandle | undefined;
@@ -34,13 +34,13 @@ export class RegionSweeper {
     context: kvrpcpb.Context,
     steps: RegionSteps,
     writer: EntryWriter,
-    turns: SweepTurns,
+    limit: SweepLimit,
     onRefusal: () => void,
   ) {
     this.#context = context;
     this.#steps = steps;
     this.#writer = writer;
-    this.#turns = turns;
+    this.#limit = limit;
     this.#schedule = new ExpirySchedule(steps.limits.scheduledExpiries);
     this.#onRefusal = onRefusal;
     this.#arm(0);
@@ -147,7 +147,7 @@ export class RegionSweeper {
   async #expire(keys: readonly Uint8Array[]): Promise<boolean> {
     for (let from = 0; from < keys.length; from += keysPerStep) {
       const some = keys.slice(from, from + keysPerStep);
-      if (!(await this.#turns.run(some.length, () => this.#step(some)))) return false;
+      if (!(await this.#limit.run(some.length, () => this.#step(some)))) return false;
     }
     return true;
   }

@@ -1,7 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, keyText, prefixEnd } from '@flotilla/region';
 import { maxKeyErrors } from '../key-error.ts';
-import { scanLocks } from '../records/region-locks.ts';
+import { scanLocks } from '../steps/scan-locks.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { IndexGates } from './index-gates.ts';
 

@@ -52,11 +52,10 @@ export class IndexGates {
   constructor(steps: RegionSteps, source: CatalogSource | undefined) {
     this.#steps = steps;
     this.source = source;
-    steps.indexRefusal = (name, generation, view, scope) => this.#refusalOf(name, generation, view, scope);
   }
 
   /** `name` is the `keyText` of a key for which `isEntryKey` holds. Sets `scope.awaited` where the answer is provisional. */
-  #refusalOf(name: string, generation: bigint, view: RegionView, scope: RequestScope): Refusal {
+  refusalOf(name: string, generation: bigint, view: RegionView, scope: RequestScope): Refusal {
     const end = name.startsWith(entriesText) ? name.indexOf('\xff', entriesText.length) : -1;
     if (end < 0) {
       if (name.startsWith(jobsText)) this.onIndexWork();

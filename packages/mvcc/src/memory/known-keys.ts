@@ -1,28 +1,10 @@
 import { ByteRing, TransientMap } from '@flotilla/runtime';
 import type { TransactionLimits } from '../limits.ts';
-import type { HeadForm } from '../records/head-record.ts';
-import type { Newest } from '../records/write-record.ts';
+import type { KeyState, KnownKey } from '../records/key-state.ts';
 import type { RegionView } from '../region-storage.ts';
 
 /** A region in one raft term and one version of its range. Meanwhile only that term's leader writes to the range. */
 type RegionTerm = Pick<RegionView, 'regionId' | 'term' | 'version'>;
-
-/** The newest commit and rollback of a key, and its lock record if it has one. */
-export interface KeyState extends Newest {
-  readonly form: HeadForm;
-  readonly lock: Uint8Array | undefined;
-  /** The write record of the newest commit, where that is at hand. */
-  readonly write?: Uint8Array | undefined;
-  /** What was known of the key before a step that has changed only its lock. The write record stays where it is kept. */
-  readonly before?: KnownKey | undefined;
-}
-
-/** A key's state as it is kept. `KnownKeys.writeOf` gives its write record. */
-export interface KnownKey extends Omit<KeyState, 'write' | 'before'> {
-  readonly writePosition: number;
-  /** 0 where the record is not kept. */
-  readonly writeBytes: number;
-}
 
 /** Changed in place, so that a commit leaves no object behind for the old generation. A term of -1 marks an entry that is forgotten. */
 type Entry = { -readonly [Field in keyof (RegionTerm & KnownKey)]: (RegionTerm & KnownKey)[Field] };

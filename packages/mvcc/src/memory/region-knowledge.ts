@@ -6,7 +6,7 @@ import type { TransactionLimits } from '../limits.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
-import { RecentChanges } from '../watch/recent-changes.ts';
+import { RecentChanges } from '../commits/recent-changes.ts';
 import { DeadRanges } from './dead-ranges.ts';
 import { LockedKeys } from './locked-keys.ts';
 import type { ReadHorizon } from './read-horizon.ts';

@@ -1,6 +1,6 @@
 import { isEntryKey } from '@flotilla/region';
 import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
-import type { KeyState, KnownKey } from '../memory/known-keys.ts';
+import type { KeyState, KnownKey } from './key-state.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
 import { KeyVersions, type VersionPlaces } from './key-versions.ts';

@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
-import type { KnownKey } from '../memory/known-keys.ts';
+import type { KnownKey } from './key-state.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';
 import type { RecordChanges } from './record-changes.ts';

@@ -1,6 +1,7 @@
 import type { KeyValue } from '@flotilla/engine';
 import { compareKeys, transactionalKeyLength } from '@flotilla/region';
 import {
+  clusterKeyOf,
   keyAfterVersions,
   pooledUserKeyOf,
   transactionKeyEnd,
@@ -50,6 +51,21 @@ export function transactionalRange(region: { readonly startKey: Uint8Array; read
   const start = compareKeys(startKey, transactionKeyStart) > 0 ? startKey : transactionKeyStart;
   const isWithin = endKey.length > 0 && compareKeys(endKey, transactionKeyEnd) < 0;
   return { start, end: isWithin ? endKey : transactionKeyEnd };
+}
+
+/** A range of users' keys, as far as the region reaches, as keys of the cluster. An empty end is open. */
+export function rangeWithin(
+  snapshot: Pick<RecordSnapshot, 'startKey' | 'endKey'>,
+  startKey: Uint8Array,
+  endKey: Uint8Array,
+): { readonly start: Uint8Array; readonly end: Uint8Array } {
+  const region = transactionalRange(snapshot);
+  const start = clusterKeyOf(startKey);
+  const end = endKey.length === 0 ? region.end : clusterKeyOf(endKey);
+  return {
+    start: compareKeys(start, region.start) > 0 ? start : region.start,
+    end: compareKeys(end, region.end) < 0 ? end : region.end,
+  };
 }
 
 /** The key whose records a walk is passing. */

@@ -1,5 +1,5 @@
 import type { StoredFamily } from '@flotilla/engine';
-import type { KeyState } from '../memory/known-keys.ts';
+import type { KeyState } from './key-state.ts';
 import type { RecordChange } from '../region-storage.ts';
 
 /** A step in the life of an entry of a collection. `name` is the `keyText`. */

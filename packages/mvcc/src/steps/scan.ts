@@ -5,7 +5,7 @@ import type { TransactionLimits } from '../limits.ts';
 import type { DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
 import { markKeyOf } from '../records/expiry-mark.ts';
 import type { WalkedKey } from '../records/key-walk.ts';
-import { LiveWalk } from '../records/live-walk.ts';
+import { LiveWalk } from './live-walk.ts';
 import { valueIn } from '../records/version-search.ts';
 import type { Version } from '../records/write-record.ts';
 import type { RecordSnapshot } from '../region-storage.ts';

@@ -8,7 +8,7 @@ import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { changeOf } from './change-page.ts';
-import type { NameRange } from './earliest-changes.ts';
+import type { NameRange } from '../commits/earliest-changes.ts';
 import { remembers } from './watched-region.ts';
 
 /** Where a subscription begins. */

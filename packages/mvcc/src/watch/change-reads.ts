@@ -5,10 +5,10 @@ import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { isBlocking, snapshotRefusal } from '../steps/read.ts';
 import { ChangePage, changeOf } from './change-page.ts';
-import { EarliestChanges, type RecentChange } from './earliest-changes.ts';
-import { HistoryBudget } from './history-budget.ts';
-import { HistoryIndex } from './history-index.ts';
-import type { RecentChanges } from './recent-changes.ts';
+import { EarliestChanges, type RecentChange } from '../commits/earliest-changes.ts';
+import { HistoryBudget } from '../commits/history-budget.ts';
+import { HistoryIndex } from '../commits/history-index.ts';
+import type { RecentChanges } from '../commits/recent-changes.ts';
 import { beginWatching, rangeOf, remembers, watchedView } from './watched-region.ts';
 
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */

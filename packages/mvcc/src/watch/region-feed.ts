@@ -21,9 +21,9 @@ import type { RequestScope } from '../request-scope.ts';
 import { Backlogs, type Beginning } from './backlogs.ts';
 import { changeOf } from './change-page.ts';
 import type { ClientFeed } from './client-feed.ts';
-import type { RecentChange } from './earliest-changes.ts';
-import { IntervalTree } from './interval-tree.ts';
-import type { RecentChanges } from './recent-changes.ts';
+import type { RecentChange } from '../commits/earliest-changes.ts';
+import { IntervalTree } from '../commits/interval-tree.ts';
+import type { RecentChanges } from '../commits/recent-changes.ts';
 import { beginWatching, watchedView } from './watched-region.ts';
 
 /** A client's interest in a range of one region. */

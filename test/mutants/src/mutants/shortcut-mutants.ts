@@ -62,7 +62,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'mvcc/records/live-walk',
+        module: 'mvcc/steps/live-walk',
         find: "picked?.write.kind !== 'put' &&",
         replace: "(version === 2n ** 64n - 1n || picked?.write.kind !== 'put') &&",
       },
@@ -72,7 +72,7 @@ export const shortcutMutants: readonly Mutant[] = [
     id: 'dropped-commits-not-noted',
     description: 'a leader that has dropped a block of commits still claims to remember them',
     profile: 'collections',
-    edits: [{ module: 'mvcc/watch/commit-list', find: 'this.forgottenUpTo = latest;', replace: ';' }],
+    edits: [{ module: 'mvcc/commits/commit-list', find: 'this.forgottenUpTo = latest;', replace: ';' }],
   },
   {
     id: 'history-page-skips-versions',
@@ -92,7 +92,7 @@ export const shortcutMutants: readonly Mutant[] = [
     profile: 'collections',
     edits: [
       {
-        module: 'mvcc/watch/history-index',
+        module: 'mvcc/commits/history-index',
         find: '?? this.upTo;\n        this.upTo = upTo;',
         replace: '?? this.upTo;',
       },

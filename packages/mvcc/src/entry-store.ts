@@ -1,18 +1,15 @@
-import { flotillapb, kvrpcpb } from '@flotilla/protocol';
-import { entriesEnd, entriesPrefix, overlap } from '@flotilla/region';
-import { clearingRule, clusterKeyOf } from '@flotilla/txn-format';
-import { fenceEntries } from '../indexes/entry-fence.ts';
-import type { IndexGates } from '../indexes/index-gates.ts';
-import type { RegionSteps } from '../region-steps.ts';
-import type { SnapshotReads } from '../snapshot-reads.ts';
-import { ChangeReads } from '../watch/change-reads.ts';
-import type { FeedUser } from '../watch/client-feed.ts';
-import { StoreFeeds } from '../watch/store-feeds.ts';
-import type { EntryWriter } from './entry-writer.ts';
-import { RegionSweeper } from './region-sweeper.ts';
-import { SweepTurns } from './sweep-turns.ts';
+import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
+import { clearingRule } from '@flotilla/txn-format';
+import { fenceEntries } from './indexes/entry-fence.ts';
+import type { IndexGates } from './indexes/index-gates.ts';
+import type { RegionSteps } from './region-steps.ts';
+import type { SnapshotReads } from './snapshot-reads.ts';
+import { ChangeReads } from './watch/change-reads.ts';
+import type { FeedUser } from './watch/client-feed.ts';
+import { StoreFeeds } from './watch/store-feeds.ts';
+import type { EntryWriter } from './entries/entry-writer.ts';
+import type { StoreSweepers } from './entries/store-sweepers.ts';
 
-const entryRange = { startKey: clusterKeyOf(entriesPrefix), endKey: clusterKeyOf(entriesEnd) };
 const countedPerRequest = 4_096;
 const clearedPerRequest = 1_024;
 
@@ -20,28 +17,26 @@ const clearedPerRequest = 1_024;
 export class EntryStore {
   /** Pushes changes to watches. */
   readonly feeds: StoreFeeds;
-  /** Hears of each region of collections that the store has begun to lead, or whose range has changed. */
+  /** @deprecated The store does not listen here. Kept for programs written against 0.4, which hear of each region that the store begins to lead. */
   onLeading: (context: kvrpcpb.Context) => void = () => {};
-  /** Hears of each such region that the store no longer leads. */
+  /** @deprecated As `onLeading`, for the regions that the store no longer leads. */
   onLeadingEnded: (regionId: number) => void = () => {};
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
   readonly #gates: IndexGates;
   readonly #reads: SnapshotReads;
   readonly #changes: ChangeReads;
-  readonly #sweepTurns: SweepTurns;
-  readonly #sweepers = new Map<number, { readonly era: string; readonly sweeper: RegionSweeper }>();
+  readonly #sweepers: StoreSweepers;
   #isClosed = false;
 
-  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads, gates: IndexGates) {
+  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads, gates: IndexGates, sweepers: StoreSweepers) {
     this.#gates = gates;
     this.#steps = steps;
     this.#writer = writer;
     this.#reads = reads;
     this.#changes = new ChangeReads(steps);
     this.feeds = new StoreFeeds(steps);
-    this.#sweepTurns = new SweepTurns(steps.runtime.timers);
-    steps.onExpiry = (regionId, name, atMs) => this.#sweepers.get(regionId)?.sweeper.add(name, atMs);
+    this.#sweepers = sweepers;
   }
 
   write(request: kvrpcpb.WriteEntryRequest): Promise<kvrpcpb.WriteEntryResponse> {
@@ -89,7 +84,7 @@ export class EntryStore {
   noteRestored(regionId: number): void {
     this.#steps.caches.forget(regionId);
     this.feeds.review();
-    this.#sweepers.get(regionId)?.sweeper.reload();
+    this.#sweepers.of(regionId)?.reload();
     this.#gates.onIndexWork();
   }
 
@@ -98,27 +93,7 @@ export class EntryStore {
    * calls `lookAgain`, since an epoch can change without an event, as when a merge is rolled back.
    */
   sweepIn(regions: readonly flotillapb.RegionStatus[], lookAgain: () => void = () => {}): void {
-    const led = new Set<number>();
-    for (const { peer, region, role, term } of this.#isClosed ? [] : regions) {
-      if (region === undefined || role !== flotillapb.RaftRole.Leader || !overlap(region, entryRange)) continue;
-      const { id: regionId, regionEpoch } = region;
-      const era = `${term} ${regionEpoch?.version}`;
-      const known = this.#sweepers.get(regionId);
-      led.add(regionId);
-      if (known?.era === era) continue;
-      known?.sweeper.close();
-      const context = kvrpcpb.Context.create({ regionId, regionEpoch, peer });
-      const sweeper = new RegionSweeper(context, this.#steps, this.#writer, this.#sweepTurns, lookAgain);
-      this.#sweepers.set(regionId, { era, sweeper });
-      this.onLeading(context);
-    }
-    for (const [regionId, { sweeper }] of this.#sweepers) {
-      if (led.has(regionId)) continue;
-      sweeper.close();
-      this.#sweepers.delete(regionId);
-      this.#steps.knowledge.forget(regionId);
-      this.onLeadingEnded(regionId);
-    }
+    this.#sweepers.follow(this.#isClosed ? [] : regions, lookAgain);
   }
 
   close(): void {

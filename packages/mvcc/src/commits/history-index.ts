@@ -3,7 +3,7 @@ import { firstWhere } from '@flotilla/runtime';
 import { userKeyOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { walkCommits } from '../records/commit-walk.ts';
-import { rangeWithin } from '../records/live-walk.ts';
+import { rangeWithin } from '../records/key-walk.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 

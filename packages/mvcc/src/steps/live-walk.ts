@@ -1,9 +1,9 @@
 import type { kvrpcpb } from '@flotilla/protocol';
-import { compareKeys, isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
+import { isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
 import { clusterKeyOf, laterOf } from '@flotilla/txn-format';
 import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
-import { KeyWalk, transactionalRange, type WalkedKey, type WalkOptions } from './key-walk.ts';
+import { KeyWalk, rangeWithin, type WalkedKey, type WalkOptions } from '../records/key-walk.ts';
 
 /** A range of users' keys, and how it is walked. */
 export interface LiveWalkOptions
@@ -90,21 +90,6 @@ export class LiveWalk {
     this.#run.end(edge, far, true);
     return Buffer.from(far, 'latin1');
   }
-}
-
-/** A range of users' keys, as far as the region reaches, as keys of the cluster. An empty end is open. */
-export function rangeWithin(
-  snapshot: Pick<RecordSnapshot, 'startKey' | 'endKey'>,
-  startKey: Uint8Array,
-  endKey: Uint8Array,
-): { readonly start: Uint8Array; readonly end: Uint8Array } {
-  const region = transactionalRange(snapshot);
-  const start = clusterKeyOf(startKey);
-  const end = endKey.length === 0 ? region.end : clusterKeyOf(endKey);
-  return {
-    start: compareKeys(start, region.start) > 0 ? start : region.start,
-    end: compareKeys(end, region.end) < 0 ? end : region.end,
-  };
 }
 
 /** The bound of a range at which a walk stands when the key comes next. */

@@ -2,12 +2,12 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isReservedKey, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { maxTimestamp, userKeyOf } from '@flotilla/txn-format';
-import { decodeHead } from '../records/head-record.ts';
-import { kindOf } from '../records/write-record.ts';
-import type { RegionSteps } from '../region-steps.ts';
-import type { RegionView } from '../region-storage.ts';
-import type { SnapshotReads } from '../snapshot-reads.ts';
-import type { DeadRange } from './dead-ranges.ts';
+import { decodeHead } from './records/head-record.ts';
+import { kindOf } from './records/write-record.ts';
+import type { RegionSteps } from './region-steps.ts';
+import type { RegionView } from './region-storage.ts';
+import type { SnapshotReads } from './snapshot-reads.ts';
+import type { DeadRange } from './memory/dead-ranges.ts';
 
 interface Deletions {
   context: kvrpcpb.Context;

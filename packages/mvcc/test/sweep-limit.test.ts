@@ -1,17 +1,17 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { SweepTurns, sweptKeysAtOnce } from '../src/entries/sweep-turns.ts';
+import { SweepLimit, sweptKeysAtOnce } from '../src/entries/sweep-limit.ts';
 
-test('small steps run side by side, full ones in turn, and one that hangs is passed', async () => {
+test('small steps run side by side, full ones one after another, and one that hangs is passed', async () => {
   const timeouts: (() => void)[] = [];
   const after = (_ms: number, callback: () => void) => {
     timeouts.push(callback);
     return { cancel() {} };
   };
-  const turns = new SweepTurns({ after });
+  const limit = new SweepLimit({ after });
   const ends: (() => void)[] = [];
   for (const keys of [1, 1, sweptKeysAtOnce, sweptKeysAtOnce, 1]) {
-    void turns.run(keys, () => new Promise<void>((end) => ends.push(end)));
+    void limit.run(keys, () => new Promise<void>((end) => ends.push(end)));
   }
   const begunAfter = async (event?: () => void) => {
     event?.();
