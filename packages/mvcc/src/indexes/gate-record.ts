@@ -1,14 +1,13 @@
-// A region that begins in the middle of a collection keeps that collection's gate next to its safe point:
+// The `RegionRecord` in which a region that begins in the middle of a collection keeps a copy of that collection's schema:
 //
-//   cluster id (8 bytes)   version of the region (8)   generation (8)   whether there are indexes (1)   the collection's prefix
+//   version of the region (8 bytes)   cluster id (8)   schema version (8)   whether there are indexes (1)   collection prefix
 //
-// The record is only a copy, which holds for one range in one cluster. After a split, a merge or a restore it counts as missing.
+// With the cluster's id, the record counts as missing after a restore too.
 //
-// Release 0.4 writes the record without the prefix, and a misrouted request could make it write that of another collection. So such a record
-// counts as missing too, as a record with the prefix does for 0.4. Either leader then reads the catalog, and replaces the record.
-import { compareKeys } from '@flotilla/region';
+// Release 0.4 writes 25 bytes without the prefix, and a misrouted request could make it write the schema of another collection. So such a
+// record counts as missing, as a longer one does for 0.4. Either leader then reads the catalog, and replaces the record.
 import type { RecordChanges } from '../records/record-changes.ts';
-import { readUnlessDamaged, recordKeyOf } from '../records/safe-point-record.ts';
+import { RegionRecord } from '../records/region-record.ts';
 import type { RegionView } from '../region-storage.ts';
 
 /** What a collection demands of its writers. */
@@ -18,44 +17,27 @@ export interface Gate {
   readonly hasIndexes: boolean;
 }
 
-const stampBytes = 16;
-const prefixAt = stampBytes + 9;
+const record = new RegionRecord({ family: 'default', isSecond: true, versionAt: 0 });
+const schemaVersionAt = 8;
+const hasIndexesAt = 16;
+const prefixAt = 17;
 
 /** The recorded gate, if the record is for this collection and the region as it is. */
 export function readGate(view: RegionView, clusterId: number, stem: string): Gate | undefined {
-  const key = gateKeyOf(view);
-  const record = Buffer.from((key && readUnlessDamaged(view, key)) ?? []);
-  if (record.toString('latin1', prefixAt) !== stem || !stampOf(view, clusterId).equals(record.subarray(0, stampBytes)))
-    return undefined;
-  return { generation: record.readBigUInt64BE(stampBytes), hasIndexes: record[prefixAt - 1] === 1 };
+  const { content, state } = record.read(view);
+  if (state !== 'current' || content.toString('latin1', prefixAt) !== stem) return undefined;
+  if (content.readDoubleBE() !== clusterId) return undefined;
+  return { generation: content.readBigUInt64BE(schemaVersionAt), hasIndexes: content[hasIndexesAt] === 1 };
 }
 
-/** Adds the change that records a gate, unless the record says so already or has no place. */
-export function recordGate(
-  changes: RecordChanges,
-  view: RegionView,
-  clusterId: number,
-  stem: string,
-  gate: Gate,
-): void {
-  const key = gateKeyOf(view);
-  if (key === undefined || readGate(view, clusterId, stem)?.generation === gate.generation) return;
-  const record = Buffer.concat([stampOf(view, clusterId)], prefixAt + stem.length);
-  record.writeBigUInt64BE(gate.generation, stampBytes);
-  record[prefixAt - 1] = gate.hasIndexes ? 1 : 0;
-  record.write(stem, prefixAt, 'latin1');
-  changes.put('default', key, record);
-}
-
-function gateKeyOf(view: RegionView): Uint8Array | undefined {
-  const safePointKey = recordKeyOf(view);
-  const key = safePointKey && Buffer.concat([safePointKey, Buffer.of(0, 0xff)]);
-  return key !== undefined && (view.endKey.length === 0 || compareKeys(key, view.endKey) < 0) ? key : undefined;
-}
-
-function stampOf({ version }: RegionView, clusterId: number): Buffer {
-  const stamp = Buffer.allocUnsafe(stampBytes);
-  stamp.writeDoubleBE(clusterId);
-  stamp.writeDoubleBE(version, 8);
-  return stamp;
+/** Adds the change that records a gate, unless the record says so already or the region has no room for one. */
+export function recordGate(changes: RecordChanges, view: RegionView, clusterId: number, stem: string, gate: Gate): void {
+  if (readGate(view, clusterId, stem)?.generation === gate.generation) return;
+  const content = Buffer.allocUnsafe(prefixAt + stem.length);
+  content.writeDoubleBE(clusterId);
+  content.writeBigUInt64BE(gate.generation, schemaVersionAt);
+  content[hasIndexesAt] = gate.hasIndexes ? 1 : 0;
+  content.write(stem, prefixAt, 'latin1');
+  const change = record.changeTo(view, content);
+  if (change !== undefined) changes.list.push(change);
 }

@@ -1,17 +1,19 @@
-// A region keeps its longest runs of deleted keys in one record of the history family, under the key that its safe point has in `default`:
+// The `RegionRecord` in which a region keeps its longest tombstone runs:
 //
 //   version of the region (8), and for each range: since (8), keys (8), length (2) and bytes of `from`, length (2) and bytes of `to`
-import { DamageError, dataRange, type Engine, userKey } from '@flotilla/engine';
+import { dataRange, type Engine, userKey } from '@flotilla/engine';
 import { isVersionKey, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
-import { recordKeyOf } from '../records/safe-point-record.ts';
-import type { RegionView } from '../region-storage.ts';
+import { type RegionRange, RegionRecord } from '../records/region-record.ts';
+import type { RecordChange, RegionView } from '../region-storage.ts';
 import type { DeadRange } from './dead-ranges.ts';
 
 /** A range with a longer bound is not saved, so that the record stays small. */
 const maxBoundBytes = 512;
+
+const record = new RegionRecord({ family: 'history', isSecond: false, versionAt: 0 });
 
 /**
  * The dead ranges that outlast a leader. A write that gives a key within one of them a value carries the corrected record in the same command,
@@ -23,34 +25,27 @@ export class SavedDeadRanges {
   ranges: readonly DeadRange[] = [];
   /** Where the region had deleted keys before its last split or merge; `undefined` if its record is for its present range. */
   readonly formerRanges: readonly DeadRange[] | undefined = [];
-  readonly #key: Uint8Array | undefined;
-  readonly #version: bigint;
+  readonly #region: RegionRange;
   readonly #latches: Latches;
   readonly #gate: { readonly isOpen: boolean };
   /** Whether the record could not be read. Other replicas may have it whole, so the next write empties it. */
-  #isDamaged = false;
+  #isDamaged: boolean;
   readonly #limits: TransactionLimits;
   /** The record as it should be, while the region's data may have another. */
-  #unconfirmed: Uint8Array | undefined;
+  #unconfirmed: RecordChange | undefined;
 
   constructor(view: RegionView, latches: Latches, limits: TransactionLimits, gate: { readonly isOpen: boolean }) {
     this.#gate = gate;
-    this.#key = recordKeyOf(view);
-    this.#version = BigInt(view.version);
+    this.#region = { startKey: view.startKey, endKey: view.endKey, version: view.version };
     this.#latches = latches;
     this.#limits = limits;
-    try {
-      const record = this.#key && view.get('history', this.#key);
-      if (record === undefined) return;
-      const { ranges, version } = decodeRanges(Buffer.from(record));
-      this.formerRanges = version === this.#version ? undefined : ranges;
-      if (version !== this.#version) return;
-      this.ranges = ranges;
-      this.#remove(latches.names());
-    } catch (error) {
-      if (!(error instanceof DamageError)) throw error;
-      this.#isDamaged = true;
-    }
+    const { content, state } = record.read(view);
+    this.#isDamaged = state === 'damaged';
+    if (state === 'outdated') this.formerRanges = decodeRanges(content);
+    if (state !== 'current') return;
+    this.formerRanges = undefined;
+    this.ranges = decodeRanges(content);
+    this.#remove(latches.names());
   }
 
   /** Adds the change that saves the longest of `ranges`, unless those are saved already. */
@@ -61,7 +56,7 @@ export class SavedDeadRanges {
       .sort((left, right) => right.keys - left.keys)
       .slice(0, savedDeadRanges)
       .sort((left, right) => (left.from < right.from ? -1 : 1));
-    if (encodeRanges(this.#version, longest).equals(encodeRanges(this.#version, this.ranges))) return;
+    if (encodeRanges(longest).equals(encodeRanges(this.ranges))) return;
     this.#set(longest);
     // The leader's memory hears of a write only when that has ended.
     this.cut(this.#latches.names(), changes);
@@ -71,9 +66,7 @@ export class SavedDeadRanges {
   cut(names: readonly string[], changes: RecordChanges): void {
     if (this.#isDamaged && this.#gate.isOpen) this.#set([]);
     if (this.ranges.length > 0) this.#remove(names);
-    if (this.#unconfirmed === undefined || this.#key === undefined) return;
-    changes.put('history', this.#key, this.#unconfirmed);
-    changes.savedDeadRanges = this.#unconfirmed;
+    if (this.#unconfirmed !== undefined) changes.list.push(this.#unconfirmed);
   }
 
   /** Adds the change that empties the record, unless the record is known to be empty. */
@@ -82,8 +75,8 @@ export class SavedDeadRanges {
     this.cut([], changes);
   }
 
-  noteApplied({ savedDeadRanges }: RecordChanges): void {
-    if (savedDeadRanges === this.#unconfirmed) this.#unconfirmed = undefined;
+  noteApplied({ list }: RecordChanges): void {
+    if (this.#unconfirmed !== undefined && list.includes(this.#unconfirmed)) this.#unconfirmed = undefined;
   }
 
   #remove(names: readonly string[]): void {
@@ -105,7 +98,7 @@ export class SavedDeadRanges {
   #set(ranges: readonly DeadRange[]): void {
     this.ranges = ranges;
     this.#isDamaged = false;
-    this.#unconfirmed = encodeRanges(this.#version, ranges);
+    this.#unconfirmed = record.changeTo(this.#region, encodeRanges(ranges));
   }
 }
 
@@ -121,9 +114,9 @@ export async function dropSavedDeadRanges(kvEngine: Engine): Promise<void> {
   await kvEngine.write(batch, { sync: true });
 }
 
-function encodeRanges(version: bigint, ranges: readonly DeadRange[]): Buffer {
-  const bytes = Buffer.allocUnsafe(ranges.reduce((sum, { from, to }) => sum + 20 + from.length + to.length, 8));
-  let at = bytes.writeBigUInt64BE(version);
+function encodeRanges(ranges: readonly DeadRange[]): Buffer {
+  const bytes = Buffer.allocUnsafe(ranges.reduce((sum, { from, to }) => sum + 20 + from.length + to.length, 0));
+  let at = 0;
   for (const { from, keys, since, to } of ranges) {
     at = bytes.writeDoubleBE(keys, bytes.writeBigUInt64BE(since, at));
     for (const bound of [from, to]) {
@@ -134,18 +127,19 @@ function encodeRanges(version: bigint, ranges: readonly DeadRange[]): Buffer {
   return bytes;
 }
 
-function decodeRanges(bytes: Buffer): { readonly version: bigint; readonly ranges: DeadRange[] } {
+function decodeRanges(bytes: Buffer): DeadRange[] {
   const ranges: DeadRange[] = [];
-  let at = 8;
+  let at = 0;
   const nextBound = (): string => {
     const from = at + 2;
     at = from + bytes.readUInt16BE(at);
     return bytes.toString('latin1', from, at);
   };
   while (at < bytes.length) {
-    const [since, keys] = [bytes.readBigUInt64BE(at), bytes.readDoubleBE(at + 8)];
+    const since = bytes.readBigUInt64BE(at);
+    const keys = bytes.readDoubleBE(at + 8);
     at += 16;
     ranges.push({ since, keys, from: nextBound(), to: nextBound() });
   }
-  return { version: bytes.readBigUInt64BE(), ranges };
+  return ranges;
 }

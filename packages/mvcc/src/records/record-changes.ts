@@ -29,9 +29,6 @@ export class RecordChanges {
   /** The `keyText` of the keys whose deletion the changes commit. */
   readonly deleted: string[] = [];
 
-  /** The record of the region's dead ranges, if the changes write it. */
-  savedDeadRanges: Uint8Array | undefined;
-
   /** Whether the changes begin a deletion that copies much to the history. A nearly exhausted disk lets them wait. */
   needsRoom = false;
 
