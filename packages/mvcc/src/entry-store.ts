@@ -1,14 +1,14 @@
 import { type flotillapb, kvrpcpb } from '@flotilla/protocol';
 import { clearingRule } from '@flotilla/txn-format';
-import { fenceEntries } from './indexes/entry-fence.ts';
-import type { IndexGates } from './indexes/index-gates.ts';
+import type { EntryWriter } from './entries/entry-writer.ts';
+import type { StoreSweepers } from './entries/store-sweepers.ts';
+import type { SchemaVersions } from './indexes/schema-versions.ts';
+import { awaitSchemaVersion } from './indexes/schema-wait.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
 import { ChangeReads } from './watch/change-reads.ts';
 import type { FeedUser } from './watch/client-feed.ts';
 import { StoreFeeds } from './watch/store-feeds.ts';
-import type { EntryWriter } from './entries/entry-writer.ts';
-import type { StoreSweepers } from './entries/store-sweepers.ts';
 
 const countedPerRequest = 4_096;
 const clearedPerRequest = 1_024;
@@ -23,14 +23,20 @@ export class EntryStore {
   onLeadingEnded: (regionId: number) => void = () => {};
   readonly #steps: RegionSteps;
   readonly #writer: EntryWriter;
-  readonly #gates: IndexGates;
+  readonly #schemas: SchemaVersions;
   readonly #reads: SnapshotReads;
   readonly #changes: ChangeReads;
   readonly #sweepers: StoreSweepers;
   #isClosed = false;
 
-  constructor(steps: RegionSteps, writer: EntryWriter, reads: SnapshotReads, gates: IndexGates, sweepers: StoreSweepers) {
-    this.#gates = gates;
+  constructor(
+    steps: RegionSteps,
+    writer: EntryWriter,
+    reads: SnapshotReads,
+    schemas: SchemaVersions,
+    sweepers: StoreSweepers,
+  ) {
+    this.#schemas = schemas;
     this.#steps = steps;
     this.#writer = writer;
     this.#reads = reads;
@@ -64,8 +70,9 @@ export class EntryStore {
     });
   }
 
+  /** Waits until the region demands a schema version of a collection. */
   fence(request: kvrpcpb.FenceEntriesRequest): Promise<kvrpcpb.FenceEntriesResponse> {
-    return fenceEntries(request, this.#steps, this.#gates);
+    return awaitSchemaVersion(request, this.#steps, this.#schemas);
   }
 
   readClock(): kvrpcpb.ReadClockResponse {
@@ -85,7 +92,7 @@ export class EntryStore {
     this.#steps.caches.forget(regionId);
     this.feeds.review();
     this.#sweepers.of(regionId)?.reload();
-    this.#gates.onIndexWork();
+    this.#schemas.onIndexWork();
   }
 
   /**
@@ -98,7 +105,7 @@ export class EntryStore {
 
   close(): void {
     this.#isClosed = true;
-    this.#gates.source?.close();
+    this.#schemas.source?.close();
     this.sweepIn([]);
     this.#changes.close();
     this.feeds.close();

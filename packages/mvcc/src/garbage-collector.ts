@@ -10,9 +10,9 @@ import {
 } from './records/collectable-versions.ts';
 import { KeyVersions } from './records/key-versions.ts';
 import type { RecordChanges } from './records/record-changes.ts';
-import { scanLocks } from './steps/scan-locks.ts';
 import { recordSafePoint } from './records/safe-point-record.ts';
 import type { RecordSnapshot, RegionOutcome, RegionView } from './region-storage.ts';
+import { scanLocks } from './steps/scan-locks.ts';
 import type { ShortcutHits, TransactionCounts } from './transaction-figures.ts';
 
 type Refusal = errorpb.Error | undefined;
@@ -90,7 +90,7 @@ export class GarbageCollector {
     const pass = { safePoint, passesHeads: !memory.isConverted, converts, onLeft: noteUnclean, onFormerLayout };
     if (memory.isConverted) this.#hits.historyPasses += 1;
     try {
-      // A write that was decided before the gate opened brings the former layout, and the pass has to meet it.
+      // A write that was decided before the new layout was allowed brings the former layout, and the pass has to meet it.
       if (converts && pass.passesHeads) await region.writesEnded();
       const error = await region.read(async (snapshot) => {
         // The locks of a clean region are not looked for.

@@ -1,9 +1,9 @@
 export { createEngineRegionStorage } from './engine-region-storage.ts';
 export type { HistoryFamilySource } from './history-family-gate.ts';
-export type { CatalogSource } from './indexes/index-gates.ts';
+export type { CatalogSource } from './indexes/schema-versions.ts';
 export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';
-export { dropSavedDeadRanges } from './memory/saved-dead-ranges.ts';
+export { dropSavedDeadRanges } from './memory/saved-tombstone-runs.ts';
 export { createRaftRegionStorage } from './raft-region-storage.ts';
 export { type FamilyRecords, toBackupLayout } from './records/backup-records.ts';
 export { decodeHead, type Head, versionIn } from './records/head-record.ts';

@@ -21,7 +21,7 @@ const keyBytes = 100;
 const { create } = kvrpcpb.ReserveKeysResponse;
 
 /**
- * Lets transactions take turns on contended keys before they write anything. A transaction that loses in one region has otherwise locked
+ * Lets transactions queue for contended keys before they write anything. A transaction that loses in one region has otherwise locked
  * its keys in the others, and has to roll them back.
  *
  * This is an optimisation alone. A reservation is neither logged nor confirmed, and no prewrite heeds it.

@@ -12,21 +12,21 @@ export interface HeldKeys {
   release(): void;
 }
 
-type Lines = TransientMap<string, Claim[]>;
+type Queues = TransientMap<string, Claim[]>;
 
-/** A request's place in the line of each of its keys. */
+/** A request's position in the wait queue of each of its keys. */
 class Claim implements HeldKeys {
   readonly names: string[] = [];
   visibleFrom = 0n;
   /** The number of keys on which earlier requests are still ahead of this one. */
   behind = 0;
   proceed: ((held: HeldKeys) => void) | undefined;
-  readonly #lines: Lines;
+  readonly #queues: Queues;
   #released: Promise<void> | undefined;
   #onRelease: (() => void) | undefined;
 
-  constructor(lines: Lines) {
-    this.#lines = lines;
+  constructor(queues: Queues) {
+    this.#queues = queues;
   }
 
   released(): Promise<void> {
@@ -39,13 +39,13 @@ class Claim implements HeldKeys {
   release(): void {
     this.#onRelease?.();
     for (const name of this.names) {
-      const line = this.#lines.get(name) as Claim[];
-      if (line.length === 1) {
-        this.#lines.delete(name);
+      const queue = this.#queues.get(name) as Claim[];
+      if (queue.length === 1) {
+        this.#queues.delete(name);
         continue;
       }
-      line.shift();
-      const next = line[0] as Claim;
+      queue.shift();
+      const next = queue[0] as Claim;
       next.behind -= 1;
       if (next.behind === 0) next.proceed?.(next);
     }
@@ -53,26 +53,26 @@ class Claim implements HeldKeys {
 }
 
 /**
- * Lets requests that touch a common key take effect one after another. A request stands in line for all its keys at once, so
+ * Lets requests that touch a common key take effect one after another. A request queues for all its keys at once, so
  * that no two can wait for each other.
  */
 export class Latches {
-  readonly #lines: Lines = new TransientMap();
+  readonly #queues: Queues = new TransientMap();
 
   /** The keys once no earlier request holds any of them: at once where that is so already. */
   acquire(keys: readonly Uint8Array[]): HeldKeys | Promise<HeldKeys> {
-    const claim = new Claim(this.#lines);
+    const claim = new Claim(this.#queues);
     for (const key of keys) {
       const name = keyText(key);
-      const line = this.#lines.get(name);
+      const queue = this.#queues.get(name);
       // The request names this key twice.
-      if (line?.at(-1) === claim) continue;
+      if (queue?.at(-1) === claim) continue;
       claim.names.push(name);
-      if (line === undefined) {
-        this.#lines.set(name, [claim]);
+      if (queue === undefined) {
+        this.#queues.set(name, [claim]);
       } else {
         claim.behind += 1;
-        line.push(claim);
+        queue.push(claim);
       }
     }
     if (claim.behind === 0) return claim;
@@ -83,17 +83,17 @@ export class Latches {
 
   /** Whether a request holds the key with this `keyText`, or waits for it. */
   isHeld(name: string): boolean {
-    return this.#lines.has(name);
+    return this.#queues.has(name);
   }
 
-  /** The request that is first in a key's line. */
+  /** The request that is first in a key's queue. */
   firstOf(key: Uint8Array): HeldKeys | undefined {
-    return this.#lines.size === 0 ? undefined : this.#lines.get(keyText(key))?.[0];
+    return this.#queues.size === 0 ? undefined : this.#queues.get(keyText(key))?.[0];
   }
 
-  /** The requests that are first in any line. */
+  /** The requests that are first in any queue. */
   firsts(): HeldKeys[] {
-    return [...new Set(this.#lines.values().map((line) => line[0] as Claim))];
+    return [...new Set(this.#queues.values().map((queue) => queue[0] as Claim))];
   }
 
   /** Resolves once those who hold keys now have released them. */
@@ -108,6 +108,6 @@ export class Latches {
 
   /** Keys that are held or waited for. */
   get size(): number {
-    return this.#lines.size;
+    return this.#queues.size;
   }
 }

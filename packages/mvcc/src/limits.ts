@@ -16,16 +16,16 @@ export const defaultTransactionLimits = {
   lockedKeys: 65_536,
   /** A leader reads its region's locks at this request, so that a region that is hardly used is spared the pass. */
   requestsBeforeLockedKeys: 16,
-  /** The `DeadRanges` of a region; 0 turns them off. */
+  /** The `TombstoneRuns` of a region; 0 turns them off. */
   deadRanges: 2_048,
   /** Shorter runs of deleted keys are not worth remembering. */
   minKeysPerDeadRange: 8,
-  /** The dead ranges that a region keeps in its data for its next leader, and the keys that make a range worth keeping. */
+  /** The tombstone runs that a region keeps in its data for its next leader, and the keys that make a run worth keeping. */
   savedDeadRanges: 32,
   minKeysPerSavedRange: 256,
-  /** A scan beside more writes than this leaves no dead ranges. */
+  /** A scan beside more writes than this leaves no tombstone runs. */
   writesBesideScan: 16_384,
-  /** The deletions in a region after which its leader surveys them; fewer cost a scan little. `Infinity` turns surveys off. */
+  /** The deletions in a region after which its leader scans them in the background; fewer cost a scan little. `Infinity` turns that off. */
   deletionsPerSurvey: 256,
   /** The versions of a key that a request reads one by one. Older ones are searched for without holding up the thread. */
   walkedVersions: 128,

@@ -8,7 +8,7 @@ import { LockWaiters } from './lock-waiters.ts';
 import type { CommitQuestion } from './memory/commit-searches.ts';
 import { LeaderCaches } from './memory/leader-caches.ts';
 import type { LockedKeys } from './memory/locked-keys.ts';
-import { ReadHorizon } from './memory/read-horizon.ts';
+import { MaxReadTimestamp } from './memory/max-read-timestamp.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
 import type { EntryEvent } from './records/record-changes.ts';
 import { enterRegion, type NamedKeys } from './region-door.ts';
@@ -78,7 +78,7 @@ export class RegionSteps {
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
   readonly latches: Latches = new Latches();
-  readonly horizon: ReadHorizon = new ReadHorizon(this.latches);
+  readonly maxReadTs: MaxReadTimestamp = new MaxReadTimestamp(this.latches);
   readonly knowledge: RegionKnowledge;
   readonly caches: LeaderCaches;
   readonly limits: TransactionLimits;
@@ -97,7 +97,7 @@ export class RegionSteps {
     const historyFamily = new HistoryFamilyGate(hasHistoryFamily, runtime);
     this.knowledge = new RegionKnowledge({
       time,
-      horizon: this.horizon,
+      maxReadTs: this.maxReadTs,
       historyFamily,
       latches,
       runtime,
@@ -228,7 +228,7 @@ export class RegionSteps {
     locked.load(open).catch((error: unknown) => this.runtime.logger.debug("a region's locks were not read", { error }));
   }
 
-  /** A line of steps whose callers have given up would keep those who still wait from being served in time. */
+  /** A queue of steps whose callers have given up would keep those who still wait from being served in time. */
   #hasCallerGone({ maxExecutionDurationMs = 0 }: kvrpcpb.Context, queuedAtMs: number): boolean {
     return maxExecutionDurationMs > 0 && this.runtime.clock.monotonicMs() - queuedAtMs > maxExecutionDurationMs;
   }

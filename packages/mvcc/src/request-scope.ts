@@ -5,9 +5,9 @@ import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
 import type { KnownKeys } from './memory/known-keys.ts';
-import type { KnownKey } from './records/key-state.ts';
 import type { LeaderMemory } from './memory/region-knowledge.ts';
 import { type Histories, KeyRecords } from './records/key-records.ts';
+import type { KnownKey } from './records/key-state.ts';
 import { RecordChanges } from './records/record-changes.ts';
 import type { RegionView } from './region-storage.ts';
 import type { ShortcutHits } from './transaction-figures.ts';
@@ -15,7 +15,7 @@ import type { ShortcutHits } from './transaction-figures.ts';
 /** Checks each write to an entry against its collection's indexes. */
 export interface IndexCheck {
   /** See `RequestScope.indexRefusal`. */
-  indexRefusal(name: string, generation: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
+  indexRefusal(name: string, schemaVersion: bigint, view: RegionView, scope: RequestScope): errorpb.Error | undefined;
 }
 
 /** What the requests of one store share. */
@@ -75,9 +75,9 @@ export class RequestScope implements Histories {
     return this.#memory.locked.mayHave(name);
   }
 
-  /** The refusal of a write to an entry, by its `keyText`, that keeps another generation of indexes than its collection has. */
-  indexRefusal(name: string, generation: bigint): errorpb.Error | undefined {
-    return this.#shared.hooks.indexRefusal(name, generation, this.#view, this);
+  /** The refusal of a write to an entry, by its `keyText`, that keeps another schema version than its collection has. */
+  indexRefusal(name: string, schemaVersion: bigint): errorpb.Error | undefined {
+    return this.#shared.hooks.indexRefusal(name, schemaVersion, this.#view, this);
   }
 
   knownWrite(known: KnownKey): Uint8Array | undefined {
@@ -113,7 +113,7 @@ export class RequestScope implements Histories {
   }
 }
 
-/** Each key once, in its first place. */
+/** Each key once, at its first position. */
 export function distinctKeys(keys: readonly Uint8Array[]): readonly Uint8Array[] {
   if (isAscending(keys, (key) => key)) return keys;
   return [...new Map(keys.map((key) => [keyText(key), key])).values()];

@@ -26,8 +26,8 @@ export class SnapshotReads {
     const context = contextOf(request);
     let seen = steps.enter(request, { keys: [request.key] });
     if (seen.type === 'refused') return create({ regionError: seen.error });
-    steps.horizon.raise(request.version);
-    const before = steps.horizon.beforeKey(request.key, request.version);
+    steps.maxReadTs.raise(request.version);
+    const before = steps.maxReadTs.beforeKey(request.key, request.version);
     if (before !== undefined) {
       await before;
       seen = steps.storage.view(context);
@@ -56,12 +56,12 @@ export class SnapshotReads {
     const context = contextOf(request);
     const entered = steps.enter(request, { ranges: [request] });
     if (entered.type === 'refused') return create({ regionError: entered.error });
-    steps.horizon.raise(version);
-    await steps.horizon.beforeRange(startKey, endKey, version);
+    steps.maxReadTs.raise(version);
+    await steps.maxReadTs.beforeRange(startKey, endKey, version);
     const view = steps.storage.view(context);
-    const surveyed = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
-    const survey = surveyed?.dead.survey();
-    const locks = surveyed?.locked.beginReading();
+    const memoryBefore = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
+    const recorder = memoryBefore?.tombstones.record();
+    const locks = memoryBefore?.locked.beginReading();
     const hasHistoryFamily = steps.knowledge.historyFamily.isOpen;
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
@@ -71,26 +71,33 @@ export class SnapshotReads {
       .withSnapshot(request, create, async (snapshot, safePoint, memory) => {
         const error = snapshotRefusal(version, safePoint);
         if (error !== undefined) return create({ pairs: [kvrpcpb.KvPair.create({ error })] });
-        const mayBeLocked = memory === surveyed ? locks?.mayBeLocked : undefined;
-        const help = { limits: steps.limits, dead: memory.dead, survey, isExpired, mayBeLocked, hasHistoryFamily };
+        const mayBeLocked = memory === memoryBefore ? locks?.mayBeLocked : undefined;
+        const help = {
+          limits: steps.limits,
+          tombstones: memory.tombstones,
+          recorder,
+          isExpired,
+          mayBeLocked,
+          hasHistoryFamily,
+        };
         return scanRegion(snapshot, request, help);
       })
       .finally(() => {
-        survey?.end();
+        recorder?.end();
         locks?.end();
       });
-    if (surveyed?.dead.takeLearned() === true && hasHistoryFamily) this.#saveDeadRanges(context);
+    if (memoryBefore?.tombstones.takeLearned() === true && hasHistoryFamily) this.#saveTombstoneRuns(context);
     const regionError = expired.length === 0 ? undefined : await this.#writer.expire(context, expired);
     return regionError === undefined ? response : create({ regionError });
   }
 
   /** Nobody waits for this step: without it, the next leader only has to pass the deleted keys once more. */
-  #saveDeadRanges(context: kvrpcpb.Context): void {
+  #saveTombstoneRuns(context: kvrpcpb.Context): void {
     const { knowledge, runtime } = this.#steps;
     const { create } = kvrpcpb.GcResponse;
     const decide = ({ changes }: RequestScope, view: RegionView) => {
-      const { dead, savedDead } = knowledge.memory(view);
-      savedDead.replace(dead.joined(), changes);
+      const { tombstones, savedTombstones } = knowledge.memory(view);
+      savedTombstones.replace(tombstones.joined(), changes);
       return create();
     };
     this.#steps

@@ -36,11 +36,11 @@ export function createShortcutHits() {
     lockedKeys: 0,
     /** Questions about a long history that `CommitSearches` answered. */
     commitSearches: 0,
-    /** Jumps over `DeadRanges`. */
+    /** Jumps over `TombstoneRuns`. */
     deadRanges: 0,
-    /** Dead ranges that a new leader has taken from `SavedDeadRanges`. */
+    /** Tombstone runs that a new leader has taken from `SavedTombstoneRuns`. */
     savedDeadRanges: 0,
-    /** Scans that `DeletionSurveys` began. */
+    /** Scans that `BackgroundScans` began. */
     deletionSurveys: 0,
     /** Requests of watches that a `CommitList` answered, and that a `HistoryIndex` did. */
     commitList: 0,

@@ -3,17 +3,17 @@ import { complete, type errorpb, kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf, stamped } from '@flotilla/txn-format';
-import { EntryStore } from './entry-store.ts';
+import { BackgroundScans } from './background-scans.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
+import { StoreSweepers } from './entries/store-sweepers.ts';
+import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage-collector.ts';
 import type { HistoryFamilySource } from './history-family-gate.ts';
-import { type CatalogSource, IndexGates } from './indexes/index-gates.ts';
+import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
 import { lockInfoOf } from './key-error.ts';
 import { KeyReservations } from './key-reservations.ts';
 import { defaultTransactionLimits, type TransactionLimits } from './limits.ts';
-import { DeletionSurveys } from './deletion-surveys.ts';
 import type { ClusterTime } from './memory/region-knowledge.ts';
-import { scanLocks } from './steps/scan-locks.ts';
 import { contextOf, emptyContext, RegionSteps } from './region-steps.ts';
 import type { RecordSnapshot, RegionStorage, RegionView } from './region-storage.ts';
 import { distinctKeys, type RequestScope } from './request-scope.ts';
@@ -25,8 +25,8 @@ import { pessimisticLock, pessimisticRollback } from './steps/pessimistic.ts';
 import { lockToAwait, prewrite } from './steps/prewrite.ts';
 import { batchRollback } from './steps/rollback.ts';
 import { findChange, findChangedKey } from './steps/scan.ts';
+import { scanLocks } from './steps/scan-locks.ts';
 import { checkTxnStatus } from './steps/status.ts';
-import { StoreSweepers } from './entries/store-sweepers.ts';
 import type { StoreHooks } from './store-hooks.ts';
 import { TransactionCounts, type TransactionFigures } from './transaction-figures.ts';
 import { type Arbiter, VerifiedResolution } from './verified-resolution.ts';
@@ -70,7 +70,7 @@ export class TransactionStore {
   readonly #garbageCollector: GarbageCollector;
   readonly #steps: RegionSteps;
   readonly #reads: SnapshotReads;
-  readonly #surveys: DeletionSurveys;
+  readonly #backgroundScans: BackgroundScans;
   readonly #waits: WaitTable;
   readonly #reservations: KeyReservations;
   readonly #counts = new TransactionCounts();
@@ -92,25 +92,25 @@ export class TransactionStore {
     this.time = time && new SchedulerTime(time, runtime);
     this.verified = arbiter && new VerifiedResolution(this, arbiter);
     const hooks: StoreHooks = {
-      indexRefusal: (name, generation, view, scope) => gates.refusalOf(name, generation, view, scope),
+      indexRefusal: (name, schemaVersion, view, scope) => schemas.refusalOf(name, schemaVersion, view, scope),
       onExpiry: (regionId, name, atMs) => sweepers.of(regionId)?.add(name, atMs),
-      onDeleted: (context, names) => this.#surveys.note(context, names),
+      onDeleted: (context, names) => this.#backgroundScans.note(context, names),
       onLeading: (context) => {
-        this.#surveys.resume(context);
+        this.#backgroundScans.resume(context);
         this.entries.onLeading(context);
       },
       onLeadingEnded: (regionId) => {
-        this.#surveys.forget(regionId);
+        this.#backgroundScans.forget(regionId);
         this.entries.onLeadingEnded(regionId);
       },
     };
     this.#steps = new RegionSteps({ hasHistoryFamily, hooks, limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
-    this.#surveys = new DeletionSurveys(this.#reads, this.#steps);
-    const gates = new IndexGates(this.#steps, indexAgent);
+    this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
+    const schemas = new SchemaVersions(this.#steps, indexAgent);
     const sweepers = new StoreSweepers(this.#steps, writer);
-    this.entries = new EntryStore(this.#steps, writer, this.#reads, gates, sweepers);
+    this.entries = new EntryStore(this.#steps, writer, this.#reads, schemas, sweepers);
     this.#garbageCollector = new GarbageCollector(this.#steps.knowledge, limits, this.#counts, this.#steps.hits);
     this.#waits = new WaitTable(runtime.clock);
     this.#reservations = new KeyReservations(this.#steps);
@@ -122,7 +122,7 @@ export class TransactionStore {
     this.#reservations.close();
     this.#steps.waiters.close();
     this.entries.close();
-    this.#surveys.close();
+    this.#backgroundScans.close();
     this.#arbiter?.close();
   }
 
@@ -157,7 +157,7 @@ export class TransactionStore {
         if (request.maxCommitTs > 0n) this.#steps.knowledge.doubtReadsFrom(request.maxCommitTs);
       },
       decide: (scope, view) => {
-        const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.horizon.maxReadTs : undefined;
+        const maxReadTs = this.#steps.knowledge.knowsReads(view) ? this.#steps.maxReadTs.value : undefined;
         const outcome = prewrite(withExpiries(request, this.#steps.nowMs()), scope, maxReadTs);
         computed = outcome.computed;
         lock = lockToAwait(request, outcome.response, scope);
@@ -204,7 +204,7 @@ export class TransactionStore {
   async checkTxnStatus(given: kvrpcpb.CheckTxnStatusRequest): Promise<kvrpcpb.CheckTxnStatusResponse> {
     const request = complete(kvrpcpb.CheckTxnStatusRequest, given);
     const whenEntered = (): void => {
-      for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.horizon.raise(read);
+      for (const read of [request.lockTs, request.currentTs, request.callerStartTs]) this.#steps.maxReadTs.raise(read);
     };
     const decide = (scope: RequestScope) => checkTxnStatus(request, scope);
     const create = kvrpcpb.CheckTxnStatusResponse.create;
@@ -266,7 +266,7 @@ export class TransactionStore {
   async pessimisticLock(request: kvrpcpb.PessimisticLockRequest): Promise<kvrpcpb.PessimisticLockResponse> {
     const { forUpdateTs, keys, returnValues } = request;
     const whenEntered = (): void => {
-      if (returnValues) this.#steps.horizon.raise(forUpdateTs);
+      if (returnValues) this.#steps.maxReadTs.raise(forUpdateTs);
     };
     const decide = (scope: RequestScope) => pessimisticLock(request, scope);
     const { create } = kvrpcpb.PessimisticLockResponse;
@@ -288,7 +288,7 @@ export class TransactionStore {
 
   checkSecondaryLocks(request: kvrpcpb.CheckSecondaryLocksRequest): Promise<kvrpcpb.CheckSecondaryLocksResponse> {
     const { keys, startVersion } = request;
-    const whenEntered = (): void => this.#steps.horizon.raise(startVersion);
+    const whenEntered = (): void => this.#steps.maxReadTs.raise(startVersion);
     const decide = (scope: RequestScope) => checkSecondaryLocks(request, scope);
     return this.#steps.change(request, kvrpcpb.CheckSecondaryLocksResponse.create, { keys, whenEntered, decide });
   }
@@ -298,7 +298,7 @@ export class TransactionStore {
     const entered = this.#steps.enter(request, { ranges: [{ startKey: request.startKey, endKey: openEnd }] });
     if (entered.type === 'refused') return kvrpcpb.ScanLocksResponse.create({ regionError: entered.error });
     // A transaction that locks after this look commits above the safe point.
-    this.#steps.horizon.raise(request.maxVersion);
+    this.#steps.maxReadTs.raise(request.maxVersion);
     // Each garbage collection begins here, and converts the region once the cluster is upgraded.
     await this.#steps.knowledge.historyFamily.refresh();
     const view = this.#steps.storage.view(contextOf(request));
@@ -319,15 +319,15 @@ export class TransactionStore {
     const { keys, ranges, version } = request;
     const entered = this.#steps.enter(request, { keys, ranges });
     if (entered.type === 'refused') return kvrpcpb.ValidateReadsResponse.create({ regionError: entered.error });
-    this.#steps.horizon.raise(version);
-    for (const key of keys) await this.#steps.horizon.beforeKey(key, version);
-    for (const { endKey, startKey } of ranges) await this.#steps.horizon.beforeRange(startKey, endKey, version);
+    this.#steps.maxReadTs.raise(version);
+    for (const key of keys) await this.#steps.maxReadTs.beforeKey(key, version);
+    for (const { endKey, startKey } of ranges) await this.#steps.maxReadTs.beforeRange(startKey, endKey, version);
     return this.#steps.withSnapshot(
       request,
       kvrpcpb.ValidateReadsResponse.create,
-      async (snapshot, _safePoint, { dead }) => {
+      async (snapshot, _safePoint, { tombstones }) => {
         for (const range of ranges) {
-          const error = await findChange(snapshot, range, request, dead);
+          const error = await findChange(snapshot, range, request, tombstones);
           if (error !== undefined) return kvrpcpb.ValidateReadsResponse.create({ error });
         }
         const view = this.#steps.withSafePoint(this.#steps.storage.view(contextOf(request)));
@@ -368,9 +368,9 @@ export class TransactionStore {
   async dropDeadRanges(context: kvrpcpb.Context): Promise<errorpb.Error | undefined> {
     const { create } = kvrpcpb.GcResponse;
     const decide = ({ changes }: RequestScope, view: RegionView) => {
-      const { dead, savedDead } = this.#steps.knowledge.memory(view);
-      dead.clear();
-      savedDead.clear(changes);
+      const { tombstones, savedTombstones } = this.#steps.knowledge.memory(view);
+      tombstones.clear();
+      savedTombstones.clear(changes);
       return create();
     };
     return (await this.#steps.change({ context }, create, { keys: [], decide, isFinal: () => true })).regionError;

@@ -1,9 +1,9 @@
 import { createSeededRandom } from '@flotilla/runtime';
 import { timestampOf } from '@flotilla/txn-format';
 import { expect, test } from 'vitest';
-import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { CommitList } from '../src/commits/commit-list.ts';
 import { EarliestChanges, type RecentChange } from '../src/commits/earliest-changes.ts';
+import { defaultTransactionLimits as limits } from '../src/limits.ts';
 
 const nameAt = (at: number, length = 4) => String(at).padStart(length, '0');
 const sorted = (changes: readonly RecentChange[]) => changes.map(({ commit, name }) => `${name} ${commit}`).sort();

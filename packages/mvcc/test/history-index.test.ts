@@ -2,14 +2,14 @@ import { keyText } from '@flotilla/region';
 import { createSeededRandom, createSystemTimers, firstWhere } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultTransactionLimits as limits } from '../src/limits.ts';
-import { decodeHead, encodeHead } from '../src/records/head-record.ts';
-import { encodeWrite } from '../src/records/write-record.ts';
-import type { RecordSnapshot } from '../src/region-storage.ts';
 import { EarliestChanges, type RecentChange } from '../src/commits/earliest-changes.ts';
 import { HistoryBudget } from '../src/commits/history-budget.ts';
 import { HistoryIndex } from '../src/commits/history-index.ts';
 import { RecentChanges } from '../src/commits/recent-changes.ts';
+import { defaultTransactionLimits as limits } from '../src/limits.ts';
+import { decodeHead, encodeHead } from '../src/records/head-record.ts';
+import { encodeWrite } from '../src/records/write-record.ts';
+import type { RecordSnapshot } from '../src/region-storage.ts';
 
 const none = new Uint8Array(0);
 const range = { from: 'a', to: 'z' };

@@ -204,7 +204,7 @@ test('a new leader jumps over deleted keys at once, and finds a key that came ba
   expect(await createLeader(engine).scan(15n)).toHaveLength(600);
 });
 
-test('a write that is under way as the gate opens is converted too', async () => {
+test('a write that is under way as the new layout is allowed is converted too', async () => {
   let isUpgraded = false;
   const { gc, scan, stalls, store, write } = createLeader(new MemoryEngine(), async () => isUpgraded);
   let collected: Promise<unknown> | undefined;

@@ -3,13 +3,13 @@ import { laterOf, timestampOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import { bytesOfCommits, type EarliestChanges, type NameRange, type RecentChange } from './earliest-changes.ts';
 
-interface Placed {
+interface Listed {
   /** The latest commit up to here, which rises along the list although commits come out of order. */
   readonly latest: bigint;
 }
 
 /** Commits that were proposed one after the other, sorted by name. */
-interface Block extends Placed {
+interface Block extends Listed {
   readonly names: readonly string[];
   readonly commits: BigUint64Array;
   readonly earliest: bigint;
@@ -32,7 +32,7 @@ export class CommitList {
   readonly #blocks: Block[] = [];
   #bytes = 0;
   /** The commits behind the last block. */
-  #newest: (RecentChange & Placed)[] = [];
+  #newest: (RecentChange & Listed)[] = [];
   #latest = 0n;
   #heldUntil = 0n;
 
@@ -72,13 +72,13 @@ export class CommitList {
     const { unwatchedCommits } = this.#limits;
     if (this.#newest.length <= 2 * unwatchedCommits) return;
     while (this.#blocks.length > 0) this.#dropBlock();
-    this.forgottenUpTo = (this.#newest.at(-unwatchedCommits - 1) as Placed).latest;
+    this.forgottenUpTo = (this.#newest.at(-unwatchedCommits - 1) as Listed).latest;
     this.#newest = this.#newest.slice(-unwatchedCommits);
   }
 
   /** Adds the commits after a timestamp to `found`. */
   gather(after: bigint, found: EarliestChanges): void {
-    for (const block of partAfter(this.#blocks, after)) {
+    for (const block of itemsAfter(this.#blocks, after)) {
       if (block.earliest <= found.upTo) for (const change of changesIn(block, after, found)) found.add(change);
     }
     for (const change of this.#newestIn(after, found)) found.add(change);
@@ -86,20 +86,20 @@ export class CommitList {
 
   /** The commits of a range after a timestamp, in no order. */
   *after(after: bigint, range: NameRange): Generator<RecentChange> {
-    for (const block of partAfter(this.#blocks, after)) yield* changesIn(block, after, range);
+    for (const block of itemsAfter(this.#blocks, after)) yield* changesIn(block, after, range);
     yield* this.#newestIn(after, range);
   }
 
   /** One of the latest commits of a range after a timestamp; 0 if there is none. */
   anyAfter(after: bigint, range: NameRange): bigint {
     let found = this.#newestIn(after, range);
-    const blocks = partAfter(this.#blocks, after);
+    const blocks = itemsAfter(this.#blocks, after);
     while (blocks.length > 0 && found.length === 0) found = changesIn(blocks.pop() as Block, after, range);
     return found.reduce((latest, { commit }) => laterOf(latest, commit), 0n);
   }
 
   #newestIn(after: bigint, { from, to }: NameRange): RecentChange[] {
-    return partAfter(this.#newest, after).filter(({ commit, name }) => from <= name && name < to && commit > after);
+    return itemsAfter(this.#newest, after).filter(({ commit, name }) => from <= name && name < to && commit > after);
   }
 
   #dropBlock(): void {
@@ -125,6 +125,6 @@ function changesIn({ commits, names }: Block, after: bigint, { from, to }: NameR
   return found;
 }
 
-function partAfter<Item extends Placed>(items: readonly Item[], after: bigint): Item[] {
+function itemsAfter<Item extends Listed>(items: readonly Item[], after: bigint): Item[] {
   return items.slice(firstWhere(0, items.length, (at) => (items[at] as Item).latest > after));
 }

@@ -44,7 +44,7 @@ export class EntryWriter {
   /** The writes of this turn, by region. */
   readonly #gathering = new Map<string, Group>();
   /** The writes that wait for a latch, by region and key. */
-  readonly #lines = new Map<string, Group>();
+  readonly #queues = new Map<string, Group>();
   /** The repetitions that are under way, by region and write. */
   readonly #repetitions = new Map<string, Promise<Response>>();
 
@@ -65,7 +65,7 @@ export class EntryWriter {
    */
   #repeat(request: kvrpcpb.WriteEntryRequest): Promise<Response> {
     const { hasCondition, key, op, startTs } = request;
-    const name = `${placeOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
+    const name = `${groupNameOf(contextOf(request), true)} ${startTs} ${op} ${hasCondition} ${keyText(key)}`;
     const answer = this.#repetitions.get(name) ?? this.#begin(request).finally(() => this.#repetitions.delete(name));
     this.#repetitions.set(name, answer);
     return answer;
@@ -109,14 +109,14 @@ export class EntryWriter {
   }
 
   #gather(context: kvrpcpb.Context, addsData: boolean, write: Pending): void {
-    const place = placeOf(context, addsData);
-    let group = this.#gathering.get(place);
+    const groupName = groupNameOf(context, addsData);
+    let group = this.#gathering.get(groupName);
     if (group === undefined || !hasRoom(group, write, this.#steps)) {
       const fresh = groupOf(context, addsData);
-      this.#gathering.set(place, fresh);
+      this.#gathering.set(groupName, fresh);
       // Not `queueMicrotask`, which Jest's fake timers replace.
       void Promise.resolve().then(() => {
-        if (this.#gathering.get(place) === fresh) this.#gathering.delete(place);
+        if (this.#gathering.get(groupName) === fresh) this.#gathering.delete(groupName);
         this.#flush(fresh);
       });
       group = fresh;
@@ -127,36 +127,37 @@ export class EntryWriter {
 
   #flush(group: Group): void {
     const names = new Set<string>();
-    const [free, busy]: [Pending[], Pending[]] = [[], []];
+    const free: Pending[] = [];
+    const busy: Pending[] = [];
     for (const write of group.writes) {
       const isBusy = names.has(write.name) || this.#steps.latches.isHeld(write.name);
       (isBusy ? busy : free).push(write);
       names.add(write.name);
     }
     if (free.length > 0) void this.#run({ ...group, writes: free }, false);
-    this.#standInLine(group, busy);
+    this.#enqueue(group, busy);
   }
 
   /** Each write joins the group that waits for its key. The others make one new group, as a step for each key would cost far more. */
-  #standInLine({ addsData, context }: Group, writes: readonly Pending[]): void {
+  #enqueue({ addsData, context }: Group, writes: readonly Pending[]): void {
     if (writes.length === 0) return;
-    const region = placeOf(context, addsData);
+    const groupName = groupNameOf(context, addsData);
     const fresh = groupOf(context, addsData);
-    const places: string[] = [];
+    const queueNames: string[] = [];
     for (const write of writes) {
-      const place = `${region} ${write.name}`;
-      let line = this.#lines.get(place);
-      if (line === undefined || line.isClosed || !hasRoom(line, write, this.#steps)) {
-        line = fresh;
-        this.#lines.set(place, fresh);
-        places.push(place);
+      const queueName = `${groupName} ${write.name}`;
+      let queued = this.#queues.get(queueName);
+      if (queued === undefined || queued.isClosed || !hasRoom(queued, write, this.#steps)) {
+        queued = fresh;
+        this.#queues.set(queueName, fresh);
+        queueNames.push(queueName);
       }
-      line.writes.push(write);
-      line.bytes += write.bytes;
+      queued.writes.push(write);
+      queued.bytes += write.bytes;
     }
-    if (places.length === 0) return;
+    if (queueNames.length === 0) return;
     void this.#run(fresh, true).then(() => {
-      for (const place of places) if (this.#lines.get(place) === fresh) this.#lines.delete(place);
+      for (const queueName of queueNames) if (this.#queues.get(queueName) === fresh) this.#queues.delete(queueName);
     });
   }
 
@@ -191,7 +192,7 @@ export class EntryWriter {
         else if (response instanceof Error) write.reject(response);
         else write.resolve(response);
       }
-      this.#standInLine(group, unstamped);
+      this.#enqueue(group, unstamped);
     } catch (error) {
       group.isClosed = true;
       for (const { reject } of writes) reject(error);
@@ -200,10 +201,10 @@ export class EntryWriter {
 
   /** `undefined` stands for a write that needs a timestamp of the scheduler. */
   #decide(writes: readonly Pending[], stamps: readonly bigint[], scope: RequestScope, view: RegionView) {
-    const { horizon, knowledge } = this.#steps;
+    const { knowledge } = this.#steps;
     const memory = knowledge.memory(view);
     const knowsReads = knowledge.knowsReads(view);
-    const { maxReadTs } = horizon;
+    const maxReadTs = this.#steps.maxReadTs.value;
     const mayBeAppliedUpTo = knowsReads ? laterOf(memory.began, memory.repeatedUpTo) : maxTimestamp;
     const step = new EntryStep(scope, { nowMs: this.#steps.nowMs(), maxReadTs, mayBeAppliedUpTo });
     return writes.map((write, at) => {
@@ -221,12 +222,12 @@ export class EntryWriter {
   }
 
   async #fetchStamps(count: number): Promise<readonly bigint[] | undefined> {
-    const { horizon, time } = this.#steps;
+    const { maxReadTs, time } = this.#steps;
     if (time !== undefined)
       return Promise.all(Array.from({ length: count }, () => time.timestamp())).catch(() => undefined);
     // A store that is alone knows of every timestamp that was read.
-    const first = horizon.maxReadTs + 1n;
-    horizon.raise(first + BigInt(count));
+    const first = maxReadTs.value + 1n;
+    maxReadTs.raise(first + BigInt(count));
     return Array.from({ length: count }, (_, at) => first + BigInt(at));
   }
 }
@@ -235,7 +236,7 @@ function groupOf(context: kvrpcpb.Context, addsData: boolean): Group {
   return { context, addsData, writes: [], bytes: 0, isClosed: false };
 }
 
-function placeOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boolean): string {
+function groupNameOf({ peer, regionEpoch, regionId }: kvrpcpb.Context, addsData: boolean): string {
   return `${regionId} ${regionEpoch?.version} ${peer?.id} ${addsData}`;
 }
 

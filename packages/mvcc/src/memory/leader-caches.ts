@@ -36,17 +36,17 @@ export class LeaderCaches {
     this.#knowledge.noteWrite(view.regionId);
     for (const name of names) this.known.forget(name);
     const free = memory.locked.noteProposed(changes);
-    if (addsData) memory.savedDead.cut(names, changes);
+    if (addsData) memory.savedTombstones.cut(names, changes);
     if (entries.length > 0) memory.recent.propose(entries);
     return ({ error, settled }) => {
       const noteEnd = (): undefined => {
-        if (addsData) memory.dead.cut(names);
+        if (addsData) memory.tombstones.cut(names);
         if (entries.length > 0) memory.recent.settle(entries, error === undefined);
       };
       this.#knowledge.noteWrite(view.regionId);
       if (error === undefined) {
         memory.locked.noteApplied(changes);
-        memory.savedDead.noteApplied(changes);
+        memory.savedTombstones.noteApplied(changes);
         this.known.noteWritten(view, states);
       } else if (settled === undefined) memory.locked.noteRefused(free);
       return settled === undefined ? noteEnd() : settled.then(noteEnd);

@@ -1,16 +1,16 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
+import { RecentChanges } from '../commits/recent-changes.ts';
 import type { HistoryFamilyGate } from '../history-family-gate.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
-import { RecentChanges } from '../commits/recent-changes.ts';
-import { DeadRanges } from './dead-ranges.ts';
 import { LockedKeys } from './locked-keys.ts';
-import type { ReadHorizon } from './read-horizon.ts';
-import { SavedDeadRanges } from './saved-dead-ranges.ts';
+import type { MaxReadTimestamp } from './max-read-timestamp.ts';
+import { SavedTombstoneRuns } from './saved-tombstone-runs.ts';
+import { TombstoneRuns } from './tombstone-runs.ts';
 
 /** Timestamps and the safe point, which are the same for the whole cluster. */
 export interface ClusterTime {
@@ -22,8 +22,8 @@ export interface ClusterTime {
 
 /** What a leader has seen itself, in one term and one version of its region. */
 export interface LeaderMemory {
-  readonly dead: DeadRanges;
-  readonly savedDead: SavedDeadRanges;
+  readonly tombstones: TombstoneRuns;
+  readonly savedTombstones: SavedTombstoneRuns;
   readonly locked: LockedKeys;
   /** Whether a pass has found no record of the former layout in the region, and none can come any more. */
   isConverted: boolean;
@@ -56,7 +56,7 @@ interface RegionKnowledgeOptions {
   /** Without a cluster there are no earlier leaders. */
   readonly time: ClusterTime | undefined;
   readonly historyFamily: HistoryFamilyGate;
-  readonly horizon: ReadHorizon;
+  readonly maxReadTs: MaxReadTimestamp;
   readonly latches: Latches;
   readonly runtime: Runtime;
   readonly limits: TransactionLimits;
@@ -74,7 +74,7 @@ const maxLearningMs = 500;
 export class RegionKnowledge {
   readonly historyFamily: HistoryFamilyGate;
   readonly #time: ClusterTime | undefined;
-  readonly #horizon: ReadHorizon;
+  readonly #maxReadTs: MaxReadTimestamp;
   readonly #latches: Latches;
   readonly #timers: Timers;
   readonly #logger: Logger;
@@ -82,13 +82,13 @@ export class RegionKnowledge {
   readonly #hits: ShortcutHits;
   readonly #regions = new Map<number, Knowledge>();
 
-  constructor({ historyFamily, hits, horizon, latches, limits, runtime, time }: RegionKnowledgeOptions) {
+  constructor({ historyFamily, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
     this.historyFamily = historyFamily;
     this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
     this.#time = time;
-    this.#horizon = horizon;
+    this.#maxReadTs = maxReadTs;
     this.#timers = runtime.timers;
     this.#logger = runtime.logger;
   }
@@ -108,13 +108,13 @@ export class RegionKnowledge {
     return this.#of(view).isComplete;
   }
 
-  /** Renews the read horizon in the background if it has reached `future`, the latest commit timestamp that a client accepts. */
+  /** Renews the max read timestamp in the background if it has reached `future`, the latest commit timestamp that a client accepts. */
   doubtReadsFrom(future: bigint): void {
     const time = this.#time;
-    if (time === undefined || this.#horizon.maxReadTs < future) return;
-    this.#horizon
+    if (time === undefined || this.#maxReadTs.value < future) return;
+    this.#maxReadTs
       .renew(() => time.timestamp())
-      .catch((error: unknown) => this.#logger.debug('the horizon of reads was not renewed', { error }));
+      .catch((error: unknown) => this.#logger.debug('the max read timestamp was not renewed', { error }));
   }
 
   /** Whether `safePoint` holds for all keys of the region. */
@@ -137,7 +137,7 @@ export class RegionKnowledge {
     this.#regions.delete(regionId);
   }
 
-  /** As `forget`, within a term. The saved dead ranges stay, since a write of their record may be under way. */
+  /** As `forget`, within a term. The saved tombstone runs stay, since a write of their record may be under way. */
   renew(regionId: number): void {
     const known = this.#regions.get(regionId);
     if (known !== undefined) known.isOutdated = true;
@@ -175,9 +175,9 @@ export class RegionKnowledge {
     const isSame = known?.term === term && known.version === version;
     if (isSame && !known.isOutdated) return known;
     const { isCurrent, safePoint } = readSafePoint(view);
-    const savedDead = isSame
-      ? known.savedDead
-      : new SavedDeadRanges(view, this.#latches, this.#limits, this.historyFamily);
+    const savedTombstones = isSame
+      ? known.savedTombstones
+      : new SavedTombstoneRuns(view, this.#latches, this.#limits, this.historyFamily);
     const fresh = {
       term,
       version,
@@ -187,8 +187,8 @@ export class RegionKnowledge {
       learning: undefined,
       isClean: false,
       isOutdated: false,
-      dead: new DeadRanges(this.#limits, this.#hits, savedDead.ranges),
-      savedDead,
+      tombstones: new TombstoneRuns(this.#limits, this.#hits, savedTombstones.runs),
+      savedTombstones,
       isConverted: false,
       locked: new LockedKeys(this.#limits, this.#hits),
       recent: new RecentChanges(this.#limits),
@@ -207,7 +207,7 @@ export class RegionKnowledge {
         time.safePoint(),
         this.historyFamily.refresh(),
       ]);
-      this.#horizon.raise(timestamp);
+      this.#maxReadTs.raise(timestamp);
       known.safePoint = laterOf(known.safePoint, safePoint);
       known.began = timestamp;
       known.isComplete = true;

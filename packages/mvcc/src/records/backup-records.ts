@@ -11,7 +11,7 @@ export interface FamilyRecords {
   readonly pairs: readonly KeyValue[];
 }
 
-/** The records as a backup has them: each head as a pointer, all versions in the write family, and no saved dead ranges. */
+/** The records as a backup has them: each head as a pointer, all versions in the write family, and no saved tombstone runs. */
 export function toBackupLayout(records: FamilyRecords): FamilyRecords {
   const { family, pairs } = records;
   if (family === 'history') return { family: 'write', pairs: pairs.filter(({ key }) => isVersionKey(key)) };

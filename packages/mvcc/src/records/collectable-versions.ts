@@ -9,8 +9,8 @@ import { RecordCursor } from './record-cursor.ts';
 import { decodeWrite, encodeWrite, isData, type Version } from './write-record.ts';
 
 /** A version, and where it lay when it was found. */
-interface PlacedVersion extends Version {
-  readonly place: 'head' | 'history' | 'write';
+interface FoundVersion extends Version {
+  readonly location: 'head' | 'history' | 'write';
 }
 
 /** A key with versions that nobody can read any more, or whose newest version belongs in its head. */
@@ -18,11 +18,11 @@ export interface CollectableKey {
   readonly key: Uint8Array;
   readonly clusterKey: Uint8Array;
   /** The newest version up to the safe point, when it is a put and so has to stay. */
-  readonly kept: PlacedVersion | undefined;
+  readonly kept: FoundVersion | undefined;
   /** The commit of the oldest record after the safe point that is no rollback; 0 for none. */
   readonly oldestLater: bigint;
   /** The newest first. */
-  readonly collectable: readonly PlacedVersion[];
+  readonly collectable: readonly FoundVersion[];
   /** Whether it has such versions, or a head without any. */
   readonly hasGarbage: boolean;
   /** Where its newest version lies, if that is a put outside the head. */
@@ -45,8 +45,8 @@ export interface CollectingPass {
 /** Passes the keys of a region that have versions which no reader from the safe point on can see. */
 export async function* findCollectable(snapshot: RecordSnapshot, pass: CollectingPass): AsyncGenerator<CollectableKey> {
   const range = { ...transactionalRange(snapshot), isReverse: false, pagePairs: 256 };
-  const places = pass.passesHeads ? (['write', 'history'] as const) : (['history'] as const);
-  const cursors = places.map((place) => ({ place, records: new RecordCursor(snapshot, place, range) }));
+  const families = pass.passesHeads ? (['write', 'history'] as const) : (['history'] as const);
+  const cursors = families.map((location) => ({ location, records: new RecordCursor(snapshot, location, range) }));
   while (true) {
     let clusterKey: Uint8Array | undefined;
     for (const { records } of cursors) {
@@ -56,17 +56,17 @@ export async function* findCollectable(snapshot: RecordSnapshot, pass: Collectin
     }
     if (clusterKey === undefined) return;
     const key = pooledUserKeyOf(clusterKey);
-    const versions: PlacedVersion[] = [];
+    const versions: FoundVersion[] = [];
     let head = pass.passesHeads ? undefined : snapshot.getSync('write', clusterKey);
-    for (const { place, records } of cursors) {
+    for (const { location, records } of cursors) {
       for (; ; records.advance()) {
         if (records.needsLoad) await records.load();
         const record = records.current;
         if (record === undefined || compareKeys(clusterKeyIn(record.key), clusterKey) !== 0) break;
         if (key === undefined) continue;
         if (isVersionKey(record.key))
-          versions.push({ at: versionOf(record.key), write: decodeWrite(record.value), place });
-        else if (place === 'write' && record.key.length === clusterKey.length) head = record.value;
+          versions.push({ at: versionOf(record.key), write: decodeWrite(record.value), location });
+        else if (location === 'write' && record.key.length === clusterKey.length) head = record.value;
       }
     }
     const decoded = head !== undefined && isHead(head) ? decodeHead(head) : undefined;
@@ -79,12 +79,12 @@ function judge(
   key: Uint8Array,
   clusterKey: Uint8Array,
   head: Head | undefined,
-  versions: PlacedVersion[],
+  versions: FoundVersion[],
   pass: CollectingPass,
 ): CollectableKey | undefined {
   const { safePoint } = pass;
-  if (head?.form === 'pointer' || versions.some(({ place }) => place === 'write')) pass.onFormerLayout();
-  if (head?.write !== undefined) versions.push({ at: head.commit, write: decodeWrite(head.write), place: 'head' });
+  if (head?.form === 'pointer' || versions.some(({ location }) => location === 'write')) pass.onFormerLayout();
+  if (head?.write !== undefined) versions.push({ at: head.commit, write: decodeWrite(head.write), location: 'head' });
   versions.sort((left, right) => (left.at < right.at ? 1 : -1));
   const picked = versions.find(({ at, write }) => at <= safePoint && isData(write.kind));
   const kept = picked?.write.kind === 'put' ? picked : undefined;
@@ -96,7 +96,7 @@ function judge(
   const hasGarbage = collectable.length > 0 || (versions.length === 0 && head !== undefined);
   const newest = later[0] ?? kept;
   const mayMove = newest?.write.kind === 'put' && (pass.converts || head?.form === 'bare');
-  const promotableFrom = mayMove && newest.place !== 'head' ? newest.place : undefined;
+  const promotableFrom = mayMove && newest.location !== 'head' ? newest.location : undefined;
   if (!hasGarbage && promotableFrom === undefined) return undefined;
   return { key, clusterKey, kept, oldestLater: later.at(-1)?.at ?? 0n, collectable, hasGarbage, promotableFrom };
 }
@@ -121,7 +121,7 @@ export function unlinkCollectable(
   const write = record && decodeWrite(record);
   if (write !== undefined && write.previous !== keptAt)
     versions.put(changes, later, encodeWrite({ ...write, previous: keptAt }));
-  if (kept?.place === 'write' && kept.write.previous !== 0n)
+  if (kept?.location === 'write' && kept.write.previous !== 0n)
     versions.put(changes, kept.at, encodeWrite({ ...kept.write, previous: 0n }));
   if (endsAtOnce(found)) {
     const isInHead = versions.form === 'full' && commit === collectable[0]?.at;
@@ -131,7 +131,7 @@ export function unlinkCollectable(
   const keptRollback = kept?.write.hidesRollback === true ? kept.at : 0n;
   const next = { commit: later > 0n ? commit : keptAt, rollback: rollback > safePoint ? rollback : keptRollback };
   // Without its head a scan would show the key's versions in the write family, and miss the deletion in the history that hides them.
-  const hidesVersions = versions.form !== 'pointer' && collectable.some(({ place }) => place === 'write');
+  const hidesVersions = versions.form !== 'pointer' && collectable.some(({ location }) => location === 'write');
   if (next.commit === 0n && next.rollback === 0n && !hidesVersions && !isLocked()) {
     if (versions.form === 'full') versions.setNewest(changes, next);
     versions.deleteHead(changes);
@@ -148,13 +148,13 @@ export function deleteCollectable(found: CollectableKey): RecordChange[] {
 
 /** Whether the key's garbage goes in the step that unlinks it: a deletion in the head, and the one put that it has replaced. */
 function endsAtOnce({ collectable }: CollectableKey): boolean {
-  return collectable[0]?.place === 'head' && collectable.length <= 2;
+  return collectable[0]?.location === 'head' && collectable.length <= 2;
 }
 
 /** A version that was in the head has moved to the history by now. */
-function deletionsOf(clusterKey: Uint8Array, versions: readonly PlacedVersion[]): RecordChange[] {
-  return versions.toReversed().flatMap(({ at, place, write: { kind, start, value } }) => {
-    const family = place === 'write' ? place : 'history';
+function deletionsOf(clusterKey: Uint8Array, versions: readonly FoundVersion[]): RecordChange[] {
+  return versions.toReversed().flatMap(({ at, location, write: { kind, start, value } }) => {
+    const family = location === 'write' ? location : 'history';
     const write: RecordChange = { family, key: versionKeyOf(clusterKey, at), value: undefined };
     if (kind !== 'put' || value !== undefined) return [write];
     return [{ family: 'default', key: versionKeyOf(clusterKey, start), value: undefined }, write];

@@ -1,4 +1,4 @@
-// An entry that expires has a mark in the lock family, just behind the place of its lock. That family is otherwise almost empty, so
+// An entry that expires has a mark in the lock family, just behind the key of its lock. That family is otherwise almost empty, so
 // that a new leader finds the expiring entries of its region without reading any others. A mark may outlast its expiry: the entry decides.
 import { transactionalKeyLength } from '@flotilla/region';
 

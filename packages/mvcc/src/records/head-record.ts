@@ -6,7 +6,7 @@
 //   full      commit (8), rollback (8), 5, a write record    the newest in the head, the others in the history family
 //
 // The pointer is the layout before format 5. A key that had one may keep some versions in the write family until they are collected. Each
-// version lies in one place.
+// version is stored once.
 import type { StoredFamily } from '@flotilla/engine';
 import { transactionalKeyLength } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';

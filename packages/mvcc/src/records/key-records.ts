@@ -1,9 +1,9 @@
 import { isEntryKey } from '@flotilla/region';
 import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
-import type { KeyState, KnownKey } from './key-state.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
-import { KeyVersions, type VersionPlaces } from './key-versions.ts';
+import type { KeyState, KnownKey } from './key-state.ts';
+import { KeyVersions, type VersionLocations } from './key-versions.ts';
 import { decodeLock, encodeLock, type Lock, type LockKind } from './lock-record.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { decodeWrite, encodeWrite, isData, type Newest, type Version, type Write } from './write-record.ts';
@@ -15,7 +15,7 @@ export type Fate =
   | { readonly type: 'unknown' };
 
 /** How a request finds the versions of keys without reading each. */
-export interface Histories extends VersionPlaces {
+export interface Histories extends VersionLocations {
   /** Whether garbage collection no longer passes the heads of the region. */
   readonly isConverted: boolean;
   /** False for a key that the leader knows to have no lock. */

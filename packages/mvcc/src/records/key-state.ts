@@ -17,4 +17,3 @@ export interface KnownKey extends Omit<KeyState, 'write' | 'before'> {
   /** 0 where the record is not kept. */
   readonly writeBytes: number;
 }
-

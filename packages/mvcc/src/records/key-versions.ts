@@ -1,16 +1,16 @@
 import { assert } from '@flotilla/runtime';
 import { clusterKeyOf, versionKeyOf } from '@flotilla/txn-format';
-import type { KnownKey } from './key-state.ts';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeHead, encodeHead, type HeadForm, readVersion } from './head-record.ts';
+import type { KnownKey } from './key-state.ts';
 import type { RecordChanges } from './record-changes.ts';
 import { kindOf, type Newest } from './write-record.ts';
 
 /** Moving a write record of this size to the history costs clearly more room than the rest of a deletion does. */
 const bulkyRecordBytes = 256;
 
-/** What a store knows about the places of versions. */
-export interface VersionPlaces {
+/** What a store knows about where versions lie. */
+export interface VersionLocations {
   /** Whether every store can read heads that are no pointers. */
   readonly hasHistoryFamily: boolean;
   /** The write record of a known key's newest commit, if the store has that in memory. */
@@ -27,7 +27,7 @@ export interface VersionPlaces {
 export class KeyVersions {
   readonly #key: Uint8Array;
   readonly #reader: RecordReader;
-  readonly #places: VersionPlaces;
+  readonly #locations: VersionLocations;
   #encodedKey: Uint8Array | undefined;
   #known: KnownKey | undefined;
   #newest: Newest | undefined;
@@ -36,10 +36,10 @@ export class KeyVersions {
   /** The write record of the newest commit, if that had to be read from the database. */
   loadedRecord: Uint8Array | undefined;
 
-  constructor(key: Uint8Array, reader: RecordReader, places: VersionPlaces, known?: KnownKey) {
+  constructor(key: Uint8Array, reader: RecordReader, locations: VersionLocations, known?: KnownKey) {
     this.#key = key;
     this.#reader = reader;
-    this.#places = places;
+    this.#locations = locations;
     this.#known = known;
     if (known !== undefined) this.#begin(known, known.form);
   }
@@ -71,7 +71,7 @@ export class KeyVersions {
   /** The write record at a commit timestamp, or at the start timestamp of a rollback. */
   recordAt(at: bigint): Uint8Array | undefined {
     if (at !== this.newest.commit) return readVersion(this.#reader, this.clusterKey, this.#form, at);
-    this.#newestRecord ??= this.#known && this.#places.knownWrite?.(this.#known);
+    this.#newestRecord ??= this.#known && this.#locations.knownWrite?.(this.#known);
     if (this.#newestRecord !== undefined) return this.#newestRecord;
     this.loadedRecord =
       this.#form === 'full'
@@ -96,7 +96,7 @@ export class KeyVersions {
     this.putHead(changes);
   }
 
-  /** Writes a record outside the head, in the place of the one at its timestamp if there is one. */
+  /** Writes a record outside the head, replacing the one at its timestamp if there is one. */
   put(changes: RecordChanges, at: bigint, record: Uint8Array): void {
     if (at === this.newest.commit) {
       this.#newestRecord = record;
@@ -148,7 +148,7 @@ export class KeyVersions {
   }
 
   get #mayBeFull(): boolean {
-    return this.#form !== 'pointer' || this.#places.hasHistoryFamily;
+    return this.#form !== 'pointer' || this.#locations.hasHistoryFamily;
   }
 
   #readHead(): Newest {
@@ -162,7 +162,7 @@ export class KeyVersions {
   #begin(newest: Newest, form: HeadForm): void {
     const isEmpty = form === 'pointer' && newest.commit === 0n && newest.rollback === 0n;
     this.#newest = newest;
-    this.#form = isEmpty && this.#places.hasHistoryFamily ? 'bare' : form;
+    this.#form = isEmpty && this.#locations.hasHistoryFamily ? 'bare' : form;
   }
 
   /** Moves the head's version to the history, and returns its record. */

@@ -27,7 +27,7 @@ export interface Lock {
 const kinds: readonly LockKind[] = ['put', 'delete', 'lock', 'pessimistic'];
 const hasValueFlag = 1;
 const isAsyncFlag = 2;
-const headBytes = 2 + 4 * 8;
+const headerBytes = 2 + 4 * 8;
 
 /**
  * The bytes of a lock: kind, flags, start, ttl, forUpdate, min (8 bytes each, big-endian), then primary, value if any, and
@@ -36,7 +36,7 @@ const headBytes = 2 + 4 * 8;
 export function encodeLock(lock: Lock): Uint8Array {
   const { kind, primary, secondaries, value } = lock;
   const parts = [primary, ...(value === undefined ? [] : [value]), ...(secondaries ?? [])];
-  let length = headBytes;
+  let length = headerBytes;
   for (const part of parts) length += 4 + part.length;
   const bytes = Buffer.allocUnsafe(length);
   bytes[0] = kinds.indexOf(kind);
@@ -45,7 +45,7 @@ export function encodeLock(lock: Lock): Uint8Array {
   writeTimestamp(bytes, 10, BigInt(lock.ttl));
   writeTimestamp(bytes, 18, lock.forUpdate);
   writeTimestamp(bytes, 26, lock.min);
-  let at = headBytes;
+  let at = headerBytes;
   for (const part of parts) {
     bytes.writeUInt32BE(part.length, at);
     bytes.set(part, at + 4);
@@ -58,9 +58,9 @@ export function encodeLock(lock: Lock): Uint8Array {
 export function decodeLock(record: Uint8Array): Lock {
   const bytes = Buffer.isBuffer(record) ? record : Buffer.from(record.buffer, record.byteOffset, record.length);
   const kind = kinds[bytes[0] ?? kinds.length];
-  assert(kind !== undefined && bytes.length >= headBytes, 'a lock record can be read');
+  assert(kind !== undefined && bytes.length >= headerBytes, 'a lock record can be read');
   const flags = bytes[1] as number;
-  let at = headBytes;
+  let at = headerBytes;
   const next = (): Uint8Array => {
     const from = at + 4;
     at = from + bytes.readUInt32BE(at);

@@ -1,6 +1,6 @@
 import type { StoredFamily } from '@flotilla/engine';
-import type { KeyState } from './key-state.ts';
 import type { RecordChange } from '../region-storage.ts';
+import type { KeyState } from './key-state.ts';
 
 /** A step in the life of an entry of a collection. `name` is the `keyText`. */
 export type EntryEvent =

@@ -58,7 +58,11 @@ export class RegionRecord {
     if (key === undefined) return undefined;
     const version = Buffer.allocUnsafe(versionBytes);
     version.writeBigUInt64BE(BigInt(region.version));
-    return { family, key, value: Buffer.concat([content.subarray(0, versionAt), version, content.subarray(versionAt)]) };
+    return {
+      family,
+      key,
+      value: Buffer.concat([content.subarray(0, versionAt), version, content.subarray(versionAt)]),
+    };
   }
 
   #keyOf(region: RegionRange): Uint8Array | undefined {

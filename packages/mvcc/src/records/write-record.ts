@@ -42,7 +42,7 @@ const hidesRollbackFlag = 1;
 const hasValueFlag = 2;
 const hasLastDataFlag = 4;
 const isExpiryFlag = 8;
-const headBytes = 18;
+const headerBytes = 18;
 
 /** Whether a record changes the key's value. */
 export function isData(kind: WriteKind): boolean {
@@ -56,29 +56,29 @@ export function kindOf(bytes: Uint8Array): WriteKind | undefined {
 
 /** The bytes of a write: kind, flags, start and previous (8 bytes each, big-endian), then the value or `lastData`, if any. */
 export function encodeWrite({ kind, start, hidesRollback, previous, value, lastData, isExpiry }: Write): Uint8Array {
-  const bytes = Buffer.allocUnsafe(headBytes + (lastData === undefined ? (value?.length ?? 0) : 8));
+  const bytes = Buffer.allocUnsafe(headerBytes + (lastData === undefined ? (value?.length ?? 0) : 8));
   bytes[0] = kinds.indexOf(kind);
   const tailFlag = lastData !== undefined ? hasLastDataFlag : value !== undefined ? hasValueFlag : 0;
   bytes[1] = (hidesRollback ? hidesRollbackFlag : 0) | (isExpiry === true ? isExpiryFlag : 0) | tailFlag;
   writeTimestamp(bytes, 2, start);
   writeTimestamp(bytes, 10, previous);
-  if (lastData !== undefined) writeTimestamp(bytes, headBytes, lastData);
-  else if (value !== undefined) bytes.set(value, headBytes);
+  if (lastData !== undefined) writeTimestamp(bytes, headerBytes, lastData);
+  else if (value !== undefined) bytes.set(value, headerBytes);
   return bytes;
 }
 
 /** The inverse of `encodeWrite`. */
 export function decodeWrite(bytes: Uint8Array): Write {
   const kind = kindOf(bytes);
-  assert(kind !== undefined && bytes.length >= headBytes, 'a write record can be read');
+  assert(kind !== undefined && bytes.length >= headerBytes, 'a write record can be read');
   const flags = bytes[1] as number;
   return {
     kind,
     start: readTimestamp(bytes, 2),
     hidesRollback: (flags & hidesRollbackFlag) !== 0,
     previous: readTimestamp(bytes, 10),
-    value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headBytes),
-    lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, headBytes),
+    value: (flags & hasValueFlag) === 0 ? undefined : bytes.subarray(headerBytes),
+    lastData: (flags & hasLastDataFlag) === 0 ? undefined : readTimestamp(bytes, headerBytes),
     isExpiry: (flags & isExpiryFlag) === 0 ? undefined : true,
   };
 }

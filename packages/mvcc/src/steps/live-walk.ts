@@ -1,18 +1,18 @@
 import type { kvrpcpb } from '@flotilla/protocol';
 import { isReservedKey, isReservedRange, keyText, reservedEnd, reservedStart } from '@flotilla/region';
 import { clusterKeyOf, laterOf } from '@flotilla/txn-format';
-import type { DeadRange, DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
-import type { RecordSnapshot } from '../region-storage.ts';
+import type { RunRecorder, TombstoneRun, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { KeyWalk, rangeWithin, type WalkedKey, type WalkOptions } from '../records/key-walk.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
 
 /** A range of users' keys, and how it is walked. */
 export interface LiveWalkOptions
   extends kvrpcpb.ReadRange,
     Pick<WalkOptions, 'version' | 'isReverse' | 'pagePairs' | 'pageBytes' | 'mayBeLocked' | 'walkedVersions'> {
-  readonly dead: DeadRanges | undefined;
-  /** The dead ranges that are skipped are dead from this timestamp on. */
-  readonly deadAt: bigint;
-  readonly survey?: DeadRangeSurvey | undefined;
+  readonly tombstones: TombstoneRuns | undefined;
+  /** The tombstone runs that are skipped are deleted from this timestamp on. */
+  readonly deletedAt: bigint;
+  readonly recorder?: RunRecorder | undefined;
 }
 
 /**
@@ -22,15 +22,16 @@ export interface LiveWalkOptions
 export class LiveWalk {
   readonly #options: LiveWalkOptions;
   readonly #hidesReserved: boolean;
-  readonly #run: DeadRun;
+  readonly #run: OpenRun;
   readonly #keys: KeyWalk;
   #last: Uint8Array | undefined;
 
   constructor(snapshot: RecordSnapshot, options: LiveWalkOptions) {
-    const { endKey, isReverse, mayBeLocked, pageBytes, pagePairs, startKey, survey, version, walkedVersions } = options;
+    const { endKey, isReverse, mayBeLocked, pageBytes, pagePairs, startKey, recorder, version, walkedVersions } =
+      options;
     this.#options = options;
     this.#hidesReserved = !isReservedRange(startKey, endKey);
-    this.#run = new DeadRun(keyText(isReverse ? endKey : startKey), isReverse, survey);
+    this.#run = new OpenRun(keyText(isReverse ? endKey : startKey), isReverse, recorder);
     const { end, start } = isReverse
       ? rangeWithin(snapshot, startKey, (endKey.length > 0 ? this.#skip(keyText(endKey)) : undefined) ?? endKey)
       : rangeWithin(snapshot, this.#skip(keyText(startKey)) ?? startKey, endKey);
@@ -72,20 +73,20 @@ export class LiveWalk {
   }
 
   #jump(key: Uint8Array): Uint8Array | undefined {
-    const { dead, isReverse } = this.#options;
+    const { tombstones, isReverse } = this.#options;
     if (this.#hidesReserved && isReservedKey(key)) {
       const far = isReverse ? reservedStart : reservedEnd;
       this.#run.forget(keyText(far));
       return clusterKeyOf(far);
     }
-    const far = dead === undefined || dead.isEmpty ? undefined : this.#skip(edgeBefore(key, isReverse));
+    const far = tombstones === undefined || tombstones.isEmpty ? undefined : this.#skip(edgeBefore(key, isReverse));
     return far && clusterKeyOf(far);
   }
 
   /** The far end of the known run of deleted keys that begins at `edge`, if there is one. */
   #skip(edge: string): Uint8Array | undefined {
-    const { dead, deadAt, isReverse } = this.#options;
-    const far = dead?.skip(edge, deadAt, isReverse) ?? edge;
+    const { tombstones, deletedAt, isReverse } = this.#options;
+    const far = tombstones?.skip(edge, deletedAt, isReverse) ?? edge;
     if (far === edge) return undefined;
     this.#run.end(edge, far, true);
     return Buffer.from(far, 'latin1');
@@ -98,20 +99,20 @@ function edgeBefore(key: Uint8Array, isReverse: boolean): string {
 }
 
 /** The deleted keys that a walk has passed since the last key that it could not skip. */
-class DeadRun {
+class OpenRun {
   readonly #isReverse: boolean;
-  readonly #survey: DeadRangeSurvey | undefined;
+  readonly #recorder: RunRecorder | undefined;
   readonly #minKeys: number;
   /** Where the run begins: a bound, or the last live key. */
   #edge: string | Uint8Array;
   #keys = 0;
   #since = 0n;
 
-  constructor(edge: string, isReverse: boolean, survey: DeadRangeSurvey | undefined) {
+  constructor(edge: string, isReverse: boolean, recorder: RunRecorder | undefined) {
     this.#edge = edge;
     this.#isReverse = isReverse;
-    this.#survey = survey;
-    this.#minKeys = survey?.minKeys ?? Number.POSITIVE_INFINITY;
+    this.#recorder = recorder;
+    this.#minKeys = recorder?.minKeys ?? Number.POSITIVE_INFINITY;
   }
 
   add(key: Uint8Array, commit: bigint): void {
@@ -131,7 +132,7 @@ class DeadRun {
     if (this.#keys >= (leadsOn ? 0 : this.#minKeys) && !(this.#isReverse && this.#edge === '')) {
       const near = typeof this.#edge === 'string' ? this.#edge : edgeBefore(this.#edge, !this.#isReverse);
       const [from, to] = this.#isReverse ? [edge, near] : [near, edge];
-      for (const range of withoutReserved({ from, to, since: this.#since, keys: this.#keys })) this.#survey?.add(range);
+      for (const run of withoutReserved({ from, to, since: this.#since, keys: this.#keys })) this.#recorder?.add(run);
     }
     this.forget(next);
   }
@@ -146,11 +147,11 @@ class DeadRun {
 const [reservedFrom, reservedTo] = [keyText(reservedStart), keyText(reservedEnd)];
 
 /** A run of other keys says nothing about the keys of collections between its bounds. */
-function withoutReserved(range: DeadRange): DeadRange[] {
-  const { from, to } = range;
-  if (to <= reservedFrom || from >= reservedTo || (from >= reservedFrom && to <= reservedTo)) return [range];
+function withoutReserved(run: TombstoneRun): TombstoneRun[] {
+  const { from, to } = run;
+  if (to <= reservedFrom || from >= reservedTo || (from >= reservedFrom && to <= reservedTo)) return [run];
   return [
-    { ...range, to: reservedFrom },
-    { ...range, from: reservedTo },
+    { ...run, to: reservedFrom },
+    { ...run, from: reservedTo },
   ];
 }

@@ -2,11 +2,11 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
 import { clusterKeyOf, userKeyOf } from '@flotilla/txn-format';
 import { lockInfoOf } from '../key-error.ts';
-import type { RecordSnapshot } from '../region-storage.ts';
 import { isMarkKey } from '../records/expiry-mark.ts';
 import { transactionalRange } from '../records/key-walk.ts';
 import { decodeLock } from '../records/lock-record.ts';
 import { RecordCursor } from '../records/record-cursor.ts';
+import type { RecordSnapshot } from '../region-storage.ts';
 
 /** Which locks are wanted: those of one transaction, or of all that began up to `maxVersion`. */
 export interface LockQuery {

@@ -2,21 +2,21 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { isEntryKey } from '@flotilla/region';
 import { bytesOfPair, conflictError, lockedError } from '../key-error.ts';
 import type { TransactionLimits } from '../limits.ts';
-import type { DeadRangeSurvey, DeadRanges } from '../memory/dead-ranges.ts';
+import type { RunRecorder, TombstoneRuns } from '../memory/tombstone-runs.ts';
 import { markKeyOf } from '../records/expiry-mark.ts';
 import type { WalkedKey } from '../records/key-walk.ts';
-import { LiveWalk } from './live-walk.ts';
 import { valueIn } from '../records/version-search.ts';
 import type { Version } from '../records/write-record.ts';
 import type { RecordSnapshot } from '../region-storage.ts';
 import { distinctKeys, type RequestScope } from '../request-scope.ts';
+import { LiveWalk } from './live-walk.ts';
 import { isBlocking, type ReaderView, snapshotRefusal } from './read.ts';
 
 /** What a scan needs of its leader. */
 export interface ScanHelp {
   readonly limits: TransactionLimits;
-  readonly dead: DeadRanges;
-  readonly survey: DeadRangeSurvey | undefined;
+  readonly tombstones: TombstoneRuns;
+  readonly recorder: RunRecorder | undefined;
   readonly mayBeLocked: ((key: Uint8Array) => boolean) | undefined;
   /** Whether most keys are expected to have one record in the write family. */
   readonly hasHistoryFamily: boolean;
@@ -32,10 +32,10 @@ export async function scanRegion(
 ): Promise<kvrpcpb.WholeScanResponse> {
   const { endKey, limit, reverse: isReverse, startKey, version } = request;
   if (limit === 0) return kvrpcpb.ScanResponse.create();
-  const { dead, limits, hasHistoryFamily, mayBeLocked, survey } = help;
+  const { tombstones, limits, hasHistoryFamily, mayBeLocked, recorder } = help;
   const { firstPageRecords, pageBytes, walkedVersions } = limits;
   const pagePairs = Math.min(firstPageRecords, hasHistoryFamily ? limit + 1 : limit * 3 + 2);
-  const deadAt = version;
+  const deletedAt = version;
   const walk = new LiveWalk(snapshot, {
     startKey,
     endKey,
@@ -43,9 +43,9 @@ export async function scanRegion(
     pagePairs,
     pageBytes,
     version,
-    deadAt,
-    dead,
-    survey,
+    deletedAt,
+    tombstones,
+    recorder,
     walkedVersions,
     mayBeLocked,
   });
@@ -93,7 +93,7 @@ export async function findChange(
   snapshot: RecordSnapshot,
   range: kvrpcpb.ReadRange,
   request: Pick<kvrpcpb.ValidateReadsRequest, 'startVersion' | 'version' | 'passLocks'>,
-  dead?: DeadRanges,
+  tombstones?: TombstoneRuns,
 ): Promise<kvrpcpb.KeyError | undefined> {
   const { passLocks, startVersion, version } = request;
   const reader = { version, passLocks: [...passLocks, startVersion] };
@@ -102,8 +102,8 @@ export async function findChange(
     isReverse: false,
     pagePairs: 256,
     version,
-    dead,
-    deadAt: startVersion,
+    tombstones,
+    deletedAt: startVersion,
   });
   while (await walk.load()) {
     for (let found = walk.take(); found !== undefined; found = walk.take()) {
@@ -141,7 +141,7 @@ function changeOf(
   return lock !== undefined && isBlocking(lock, key, reader) ? lockedError(key, lock) : undefined;
 }
 
-/** Waits only for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry at its head. */
+/** Waits only for a value that has a record of its own. A scan of keys alone needs such a value only for the expiry in its first bytes. */
 function readWalked(
   snapshot: RecordSnapshot,
   { clusterKey, key, lock, newestCommit, picked }: WalkedKey,

@@ -3,12 +3,12 @@ import type { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { firstWhere } from '@flotilla/runtime';
 import { userKeyOf } from '@flotilla/txn-format';
+import type { NameRange } from '../commits/earliest-changes.ts';
 import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionView } from '../region-storage.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { changeOf } from './change-page.ts';
-import type { NameRange } from '../commits/earliest-changes.ts';
 import { remembers } from './watched-region.ts';
 
 /** Where a subscription begins. */
@@ -16,7 +16,7 @@ export interface Beginning {
   readonly range: NameRange;
   readonly after: bigint;
   /** The commits after `after` lie behind this entry of a region's log; the region's id is 0 if no entry is known. */
-  readonly place: { readonly regionId: number; readonly index: number };
+  readonly logPosition: { readonly regionId: number; readonly index: number };
 }
 
 /** A turn reads the logs this often at most. */
@@ -30,7 +30,8 @@ export class Backlogs {
   readonly #steps: RegionSteps;
   readonly #view: RegionView;
   readonly #scope: RequestScope;
-  readonly #logs: { readonly place: Beginning['place']; readonly names: readonly string[] | undefined }[] = [];
+  readonly #logs: { readonly logPosition: Beginning['logPosition']; readonly names: readonly string[] | undefined }[] =
+    [];
   #spent = 0;
 
   constructor(steps: RegionSteps, view: RegionView, scope: RequestScope) {
@@ -71,7 +72,7 @@ export class Backlogs {
   }
 
   /** At least the keys that have changed; `undefined` if they are not known. */
-  #namesOf({ after, place, range }: Beginning, limit: number): Iterable<string> | undefined {
+  #namesOf({ after, logPosition, range }: Beginning, limit: number): Iterable<string> | undefined {
     const steps = this.#steps;
     if (remembers(steps, this.#view, after)) {
       const names = new Set<string>();
@@ -82,22 +83,26 @@ export class Backlogs {
       return names;
     }
     if (range.to === `${range.from}\0`) return [range.from];
-    const names = place.regionId === 0 || steps.limits.backlogLogBytes === 0 ? undefined : this.#namesInLog(place);
+    const names =
+      logPosition.regionId === 0 || steps.limits.backlogLogBytes === 0 ? undefined : this.#namesInLog(logPosition);
     if (names === undefined) return undefined;
     steps.hits.logBacklogs += 1;
     const positionOf = (name: string): number => firstWhere(0, names.length, (at) => (names[at] as string) >= name);
     return names.slice(positionOf(range.from), positionOf(range.to));
   }
 
-  /** The sorted names of the keys that were written behind a place. A read from an earlier place serves too. */
-  #namesInLog(place: Beginning['place']): readonly string[] | undefined {
-    const known = this.#logs.find(({ names, place: { index, regionId } }) => {
-      return regionId === place.regionId && (names === undefined ? index >= place.index : index <= place.index);
+  /** The sorted names of the keys that were written behind a position of the log. A read from an earlier position serves too. */
+  #namesInLog(logPosition: Beginning['logPosition']): readonly string[] | undefined {
+    const known = this.#logs.find(({ names, logPosition: { index, regionId } }) => {
+      return (
+        regionId === logPosition.regionId &&
+        (names === undefined ? index >= logPosition.index : index <= logPosition.index)
+      );
     });
     if (known !== undefined) return known.names;
-    const keys = this.#view.keysWrittenSince?.(this.#view.regionId, place, this.#steps.limits.backlogLogBytes);
+    const keys = this.#view.keysWrittenSince?.(this.#view.regionId, logPosition, this.#steps.limits.backlogLogBytes);
     const names = keys && [...new Set(keys.flatMap((key) => userKeyOf(key) ?? []).map(keyText))].sort();
-    this.#logs.push({ place, names });
+    this.#logs.push({ logPosition, names });
     return names;
   }
 }

@@ -1,14 +1,14 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { maxTimestamp } from '@flotilla/txn-format';
+import { EarliestChanges, type RecentChange } from '../commits/earliest-changes.ts';
+import { HistoryBudget } from '../commits/history-budget.ts';
+import { HistoryIndex } from '../commits/history-index.ts';
+import type { RecentChanges } from '../commits/recent-changes.ts';
 import { lockedError } from '../key-error.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
 import type { RequestScope } from '../request-scope.ts';
 import { isBlocking, snapshotRefusal } from '../steps/read.ts';
 import { ChangePage, changeOf } from './change-page.ts';
-import { EarliestChanges, type RecentChange } from '../commits/earliest-changes.ts';
-import { HistoryBudget } from '../commits/history-budget.ts';
-import { HistoryIndex } from '../commits/history-index.ts';
-import type { RecentChanges } from '../commits/recent-changes.ts';
 import { beginWatching, rangeOf, remembers, watchedView } from './watched-region.ts';
 
 /** While a lock is open a watcher looks this often, since the lock's client may have died after the commit. */
@@ -35,8 +35,8 @@ export class ChangeReads {
     const context = contextOf(request);
     const entered = steps.enter(request, { ranges: [request] });
     if (entered.type === 'refused') return create({ regionError: entered.error });
-    steps.horizon.raise(upTo);
-    await steps.horizon.beforeRange(startKey, endKey, upTo);
+    steps.maxReadTs.raise(upTo);
+    await steps.maxReadTs.beforeRange(startKey, endKey, upTo);
     const regionError = await steps.storage.confirm(context);
     if (regionError !== undefined) return create({ regionError });
     await beginWatching(steps, context);
@@ -105,7 +105,7 @@ export class ChangeReads {
     }
   }
 
-  /** Takes a step of the index's pass. Until that has ended, the answer has no changes, and lets the watcher ask again from the same place. */
+  /** Takes a step of the index's pass. Until that has ended, the answer has no changes, and lets the watcher ask again from the same key. */
   async #readIndex(request: kvrpcpb.ReadChangesRequest, index: HistoryIndex): Promise<kvrpcpb.ReadChangesResponse> {
     const steps = this.#steps;
     const { create } = kvrpcpb.ReadChangesResponse;

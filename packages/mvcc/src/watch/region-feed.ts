@@ -1,6 +1,6 @@
 // A leader pushes a region's changes in rounds. A round establishes a watermark in the way in which a snapshot is read:
 //
-//   1. It takes a timestamp from the scheduler, and raises the read horizon to it. Later writes commit beyond that timestamp.
+//   1. It takes a timestamp from the scheduler, and raises the max read timestamp to it. Later writes commit beyond that timestamp.
 //   2. It waits for the writes under way that may commit up to there, and for a quorum to confirm that the store still leads.
 //   3. It sends the commits since the last round, and the timestamp. An open lock holds the subscriptions of its key back at the lock's start.
 //
@@ -13,6 +13,9 @@ import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { entriesEnd, entriesPrefix } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { laterOf, userKeyOf } from '@flotilla/txn-format';
+import type { RecentChange } from '../commits/earliest-changes.ts';
+import { IntervalTree } from '../commits/interval-tree.ts';
+import type { RecentChanges } from '../commits/recent-changes.ts';
 import type { ClusterTime } from '../memory/region-knowledge.ts';
 import type { EntryEvent } from '../records/record-changes.ts';
 import type { RegionSteps } from '../region-steps.ts';
@@ -21,9 +24,6 @@ import type { RequestScope } from '../request-scope.ts';
 import { Backlogs, type Beginning } from './backlogs.ts';
 import { changeOf } from './change-page.ts';
 import type { ClientFeed } from './client-feed.ts';
-import type { RecentChange } from '../commits/earliest-changes.ts';
-import { IntervalTree } from '../commits/interval-tree.ts';
-import type { RecentChanges } from '../commits/recent-changes.ts';
 import { beginWatching, watchedView } from './watched-region.ts';
 
 /** A client's interest in a range of one region. */
@@ -43,7 +43,7 @@ interface Member {
   latest: bigint;
   /** The client gets the watermarks of the rounds up to this one. */
   awaitedRound: number;
-  /** When the client got its last watermark, and that watermark's place in the log. */
+  /** When the client got its last watermark, and that watermark's position in the log. */
   markedAtMs: number;
   logIndex: number;
   /** Whether the client has ever asked for a watermark, which shows that it watches other regions together with this one. */
@@ -52,7 +52,7 @@ interface Member {
 
 /** The least pause between rounds. The commits of that time share a timestamp, a quorum's answer and a message. */
 const gapMs = 4;
-/** A round follows this long after a write that concerns no subscription, which keeps their places in the log fresh, and after a lock. */
+/** A round follows this long after a write that concerns no subscription, which keeps their positions in the log fresh, and after a lock. */
 const quietGapMs = 200;
 /** A client whose subscriptions have no changes gets a watermark at most this often. */
 const quietWatermarkMs = 500;
@@ -82,7 +82,7 @@ export class RegionFeed {
   #commits: RecentChange[] = [];
   /** The number of the latest round that has begun. */
   #round = 0;
-  /** The latest watermark's place in the log. */
+  /** The latest watermark's position in the log. */
   #logIndex = 0;
   #isRunning = false;
   /** Whether commits were sent ahead since the last round. Once is enough to make clients ask. */
@@ -243,8 +243,8 @@ export class RegionFeed {
     const { appliedIndex: logIndex = 0, endKey, startKey } = before.value;
     const upTo = await (steps.time as ClusterTime).timestamp().catch(() => undefined);
     if (upTo === undefined) return noTimestamp;
-    steps.horizon.raise(upTo);
-    await steps.horizon.beforeRange(userKeyOf(startKey) ?? entriesPrefix, userKeyOf(endKey) ?? entriesEnd, upTo);
+    steps.maxReadTs.raise(upTo);
+    await steps.maxReadTs.beforeRange(userKeyOf(startKey) ?? entriesPrefix, userKeyOf(endKey) ?? entriesEnd, upTo);
     const refusal = await steps.storage.confirm(context);
     if (refusal !== undefined) return refusal;
     const view = this.#own(watchedView(steps, context));
@@ -280,7 +280,9 @@ export class RegionFeed {
   }
 
   #begin(backlogs: Backlogs, upTo: bigint): void {
-    for (const subscription of [...this.#joining].sort((one, other) => one.place.index - other.place.index)) {
+    for (const subscription of [...this.#joining].sort(
+      (one, other) => one.logPosition.index - other.logPosition.index,
+    )) {
       const { client, id, range } = subscription;
       const member = this.#members.get(client) ?? {
         subscriptions: 0,

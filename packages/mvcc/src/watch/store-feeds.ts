@@ -58,8 +58,9 @@ export class StoreFeeds {
         resolve(create({ regionError }));
       };
       const begin = (): void => resolve(create({ isSubscribed: true }));
-      const [range, place] = [rangeOf(request), { regionId, index }];
-      const subscription: Subscription = { id, client, range, after, place, begin, end };
+      const range = rangeOf(request);
+      const logPosition = { regionId, index };
+      const subscription: Subscription = { id, client, range, after, logPosition, begin, end };
       const stopChecking = user?.whileAllowed(() => end());
       this.#budget.subscriptions += bytes;
       client.subscriptions.set(id, end);

@@ -2,11 +2,11 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isEntryKey, keyText } from '@flotilla/region';
 import { maxTimestamp } from '@flotilla/txn-format';
-import { scanLocks } from '../steps/scan-locks.ts';
+import type { NameRange } from '../commits/earliest-changes.ts';
 import { holdsKey } from '../region-door.ts';
 import type { RegionSteps } from '../region-steps.ts';
 import type { RegionOutcome, RegionView } from '../region-storage.ts';
-import type { NameRange } from '../commits/earliest-changes.ts';
+import { scanLocks } from '../steps/scan-locks.ts';
 
 const notReady = errorpb.Error.create({
   message: 'the leader has not read its open locks yet',

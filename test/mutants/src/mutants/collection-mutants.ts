@@ -49,9 +49,9 @@ export const collectionMutants: readonly Mutant[] = [
   },
   {
     id: 'pushed-watermark-not-protected',
-    description: 'a leader pushes a watermark without raising its read horizon, and commits below it afterwards',
+    description: 'a leader pushes a watermark without raising its max read timestamp, and commits below it afterwards',
     profile,
-    edits: [{ module: 'mvcc/watch/region-feed', find: 'steps.horizon.raise(upTo);', replace: ';' }],
+    edits: [{ module: 'mvcc/watch/region-feed', find: 'steps.maxReadTs.raise(upTo);', replace: ';' }],
   },
   {
     id: 'pushed-watermark-passes-write',
@@ -60,8 +60,8 @@ export const collectionMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'mvcc/watch/region-feed',
-        find: 'await steps.horizon.beforeRange(',
-        replace: 'void steps.horizon.beforeRange(',
+        find: 'await steps.maxReadTs.beforeRange(',
+        replace: 'void steps.maxReadTs.beforeRange(',
       },
     ],
   },

@@ -16,9 +16,9 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/indexes/index-gates',
-        find: 'generation === gate.generation',
-        replace: 'generation > 0n',
+        module: 'mvcc/indexes/schema-versions',
+        find: 'schemaVersion === schema.version',
+        replace: 'schemaVersion > 0n',
       },
     ],
   },
@@ -28,9 +28,9 @@ export const indexMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/indexes/index-gates',
-        find: 'readGate(view, this.source.clusterId, stem)',
-        replace: 'readGate(view, this.source.clusterId, stem) ?? gateOf(undefined)',
+        module: 'mvcc/indexes/schema-versions',
+        find: 'readSchema(view, this.source.clusterId, prefix)',
+        replace: 'readSchema(view, this.source.clusterId, prefix) ?? schemaOf(undefined)',
       },
     ],
   },

@@ -46,19 +46,19 @@ export const shortcutMutants: readonly Mutant[] = [
   },
   {
     id: 'saved-dead-range-not-cut',
-    description: 'a key that gets a value stays in the dead ranges that the next leader takes over',
+    description: 'a key that gets a value stays in the tombstone runs that the next leader takes over',
     profile: 'collections',
-    edits: [{ module: 'mvcc/memory/leader-caches', find: 'memory.savedDead.cut(names, changes);', replace: ';' }],
+    edits: [{ module: 'mvcc/memory/leader-caches', find: 'memory.savedTombstones.cut(names, changes);', replace: ';' }],
   },
   {
     id: 'written-key-stays-dead',
     description: 'scans go on jumping over a deleted key after it has got a value again',
     profile: 'collections',
-    edits: [{ module: 'mvcc/memory/dead-ranges', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
+    edits: [{ module: 'mvcc/memory/tombstone-runs', find: 'if (!this.isEmpty)', replace: 'if (false)' }],
   },
   {
     id: 'survey-takes-live-keys-for-dead',
-    description: 'a survey of deletions takes the live keys that it meets for deleted',
+    description: 'a background scan of deletions takes the live keys that it meets for deleted',
     profile: 'collections',
     edits: [
       {

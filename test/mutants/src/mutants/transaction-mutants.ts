@@ -34,7 +34,7 @@ export const transactionMutants: readonly Mutant[] = [
     profile,
     edits: [
       {
-        module: 'mvcc/memory/read-horizon',
+        module: 'mvcc/memory/max-read-timestamp',
         find: 'if (timestamp !== maxTimestamp)',
         replace: 'if (false)',
       },

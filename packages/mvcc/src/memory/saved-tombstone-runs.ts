@@ -1,6 +1,6 @@
 // The `RegionRecord` in which a region keeps its longest tombstone runs:
 //
-//   version of the region (8), and for each range: since (8), keys (8), length (2) and bytes of `from`, length (2) and bytes of `to`
+//   version of the region (8), and for each run: since (8), keys (8), length (2) and bytes of `from`, length (2) and bytes of `to`
 import { dataRange, type Engine, userKey } from '@flotilla/engine';
 import { isVersionKey, transactionKeyEnd, transactionKeyStart } from '@flotilla/txn-format';
 import type { Latches } from '../latches.ts';
@@ -8,23 +8,23 @@ import type { TransactionLimits } from '../limits.ts';
 import type { RecordChanges } from '../records/record-changes.ts';
 import { type RegionRange, RegionRecord } from '../records/region-record.ts';
 import type { RecordChange, RegionView } from '../region-storage.ts';
-import type { DeadRange } from './dead-ranges.ts';
+import type { TombstoneRun } from './tombstone-runs.ts';
 
-/** A range with a longer bound is not saved, so that the record stays small. */
+/** A run with a longer bound is not saved, so that the record stays small. */
 const maxBoundBytes = 512;
 
 const record = new RegionRecord({ family: 'history', isSecond: false, versionAt: 0 });
 
 /**
- * The dead ranges that outlast a leader. A write that gives a key within one of them a value carries the corrected record in the same command,
+ * The tombstone runs that outlast a leader. A write that gives a key within one of them a value carries the corrected record in the same command,
  * and so does each further one until such a write is known to be applied. A record holds for one version of the region: after a split
- * others write to its ranges.
+ * others write to its keys.
  */
-export class SavedDeadRanges {
+export class SavedTombstoneRuns {
   /** In key order, without overlaps. */
-  ranges: readonly DeadRange[] = [];
+  runs: readonly TombstoneRun[] = [];
   /** Where the region had deleted keys before its last split or merge; `undefined` if its record is for its present range. */
-  readonly formerRanges: readonly DeadRange[] | undefined = [];
+  readonly formerRuns: readonly TombstoneRun[] | undefined = [];
   readonly #region: RegionRange;
   readonly #latches: Latches;
   readonly #gate: { readonly isOpen: boolean };
@@ -41,22 +41,22 @@ export class SavedDeadRanges {
     this.#limits = limits;
     const { content, state } = record.read(view);
     this.#isDamaged = state === 'damaged';
-    if (state === 'outdated') this.formerRanges = decodeRanges(content);
+    if (state === 'outdated') this.formerRuns = decodeRuns(content);
     if (state !== 'current') return;
-    this.formerRanges = undefined;
-    this.ranges = decodeRanges(content);
+    this.formerRuns = undefined;
+    this.runs = decodeRuns(content);
     this.#remove(latches.names());
   }
 
-  /** Adds the change that saves the longest of `ranges`, unless those are saved already. */
-  replace(ranges: readonly DeadRange[], changes: RecordChanges): void {
+  /** Adds the change that saves the longest of `runs`, unless those are saved already. */
+  replace(runs: readonly TombstoneRun[], changes: RecordChanges): void {
     const { minKeysPerSavedRange, savedDeadRanges } = this.#limits;
-    const longest = ranges
+    const longest = runs
       .filter(({ from, keys, to }) => keys >= minKeysPerSavedRange && Math.max(from.length, to.length) <= maxBoundBytes)
       .sort((left, right) => right.keys - left.keys)
       .slice(0, savedDeadRanges)
       .sort((left, right) => (left.from < right.from ? -1 : 1));
-    if (encodeRanges(longest).equals(encodeRanges(this.ranges))) return;
+    if (encodeRuns(longest).equals(encodeRuns(this.runs))) return;
     this.#set(longest);
     // The leader's memory hears of a write only when that has ended.
     this.cut(this.#latches.names(), changes);
@@ -65,13 +65,13 @@ export class SavedDeadRanges {
   /** Notes keys that may get a value or a lock by `changes`, and adds the record to those where that is needed. */
   cut(names: readonly string[], changes: RecordChanges): void {
     if (this.#isDamaged && this.#gate.isOpen) this.#set([]);
-    if (this.ranges.length > 0) this.#remove(names);
+    if (this.runs.length > 0) this.#remove(names);
     if (this.#unconfirmed !== undefined) changes.list.push(this.#unconfirmed);
   }
 
   /** Adds the change that empties the record, unless the record is known to be empty. */
   clear(changes: RecordChanges): void {
-    if (this.ranges.length > 0) this.#set([]);
+    if (this.runs.length > 0) this.#set([]);
     this.cut([], changes);
   }
 
@@ -80,25 +80,25 @@ export class SavedDeadRanges {
   }
 
   #remove(names: readonly string[]): void {
-    let { ranges } = this;
+    let { runs } = this;
     for (const name of names) {
-      const at = ranges.findIndex(({ from, to }) => from <= name && name < to);
-      const range = ranges[at];
-      if (range === undefined) continue;
+      const at = runs.findIndex(({ from, to }) => from <= name && name < to);
+      const run = runs[at];
+      if (run === undefined) continue;
       const parts = [
-        { ...range, to: name },
-        { ...range, from: `${name}\0` },
+        { ...run, to: name },
+        { ...run, from: `${name}\0` },
       ];
       const kept = name.length < maxBoundBytes ? parts.filter(({ from, to }) => from < to) : [];
-      ranges = ranges.toSpliced(at, 1, ...kept.slice(0, ranges.length < this.#limits.savedDeadRanges ? 2 : 1));
+      runs = runs.toSpliced(at, 1, ...kept.slice(0, runs.length < this.#limits.savedDeadRanges ? 2 : 1));
     }
-    if (ranges !== this.ranges) this.#set(ranges);
+    if (runs !== this.runs) this.#set(runs);
   }
 
-  #set(ranges: readonly DeadRange[]): void {
-    this.ranges = ranges;
+  #set(runs: readonly TombstoneRun[]): void {
+    this.runs = runs;
     this.#isDamaged = false;
-    this.#unconfirmed = record.changeTo(this.#region, encodeRanges(ranges));
+    this.#unconfirmed = record.changeTo(this.#region, encodeRuns(runs));
   }
 }
 
@@ -114,10 +114,10 @@ export async function dropSavedDeadRanges(kvEngine: Engine): Promise<void> {
   await kvEngine.write(batch, { sync: true });
 }
 
-function encodeRanges(ranges: readonly DeadRange[]): Buffer {
-  const bytes = Buffer.allocUnsafe(ranges.reduce((sum, { from, to }) => sum + 20 + from.length + to.length, 0));
+function encodeRuns(runs: readonly TombstoneRun[]): Buffer {
+  const bytes = Buffer.allocUnsafe(runs.reduce((sum, { from, to }) => sum + 20 + from.length + to.length, 0));
   let at = 0;
-  for (const { from, keys, since, to } of ranges) {
+  for (const { from, keys, since, to } of runs) {
     at = bytes.writeDoubleBE(keys, bytes.writeBigUInt64BE(since, at));
     for (const bound of [from, to]) {
       at = bytes.writeUInt16BE(bound.length, at);
@@ -127,8 +127,8 @@ function encodeRanges(ranges: readonly DeadRange[]): Buffer {
   return bytes;
 }
 
-function decodeRanges(bytes: Buffer): DeadRange[] {
-  const ranges: DeadRange[] = [];
+function decodeRuns(bytes: Buffer): TombstoneRun[] {
+  const runs: TombstoneRun[] = [];
   let at = 0;
   const nextBound = (): string => {
     const from = at + 2;
@@ -139,7 +139,7 @@ function decodeRanges(bytes: Buffer): DeadRange[] {
     const since = bytes.readBigUInt64BE(at);
     const keys = bytes.readDoubleBE(at + 8);
     at += 16;
-    ranges.push({ since, keys, from: nextBound(), to: nextBound() });
+    runs.push({ since, keys, from: nextBound(), to: nextBound() });
   }
-  return ranges;
+  return runs;
 }

@@ -7,8 +7,8 @@ import type { HeldKeys, Latches } from '../latches.ts';
  * here, and the latches of writes under way whose commit was computed from it. A reader whose snapshot reaches such a commit waits
  * until the write is in the store, or has failed.
  */
-export class ReadHorizon {
-  #maxReadTs = 0n;
+export class MaxReadTimestamp {
+  #value = 0n;
   /** The largest timestamp that was read since a renewal began; `undefined` outside a renewal. */
   #sinceRenewal: bigint | undefined;
   readonly #latches: Latches;
@@ -17,14 +17,14 @@ export class ReadHorizon {
     this.#latches = latches;
   }
 
-  get maxReadTs(): bigint {
-    return this.#maxReadTs;
+  get value(): bigint {
+    return this.#value;
   }
 
   /** Records a read, here or elsewhere, at a timestamp. Reads of the latest state (`maxTimestamp`) do not count. */
   raise(timestamp: bigint): void {
     if (timestamp !== maxTimestamp) {
-      this.#maxReadTs = laterOf(this.#maxReadTs, timestamp);
+      this.#value = laterOf(this.#value, timestamp);
       if (this.#sinceRenewal !== undefined) this.#sinceRenewal = laterOf(this.#sinceRenewal, timestamp);
     }
   }
@@ -38,7 +38,7 @@ export class ReadHorizon {
     this.#sinceRenewal = 0n;
     try {
       const now = await freshTimestamp();
-      this.#maxReadTs = laterOf(now, this.#sinceRenewal);
+      this.#value = laterOf(now, this.#sinceRenewal);
     } finally {
       this.#sinceRenewal = undefined;
     }

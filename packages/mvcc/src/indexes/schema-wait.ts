@@ -1,30 +1,30 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { collectionPrefix, compareKeys, keyText, prefixEnd } from '@flotilla/region';
 import { maxKeyErrors } from '../key-error.ts';
-import { scanLocks } from '../steps/scan-locks.ts';
 import { contextOf, type RegionSteps } from '../region-steps.ts';
-import type { IndexGates } from './index-gates.ts';
+import { scanLocks } from '../steps/scan-locks.ts';
+import type { SchemaVersions } from './schema-versions.ts';
 
 const { create } = kvrpcpb.FenceEntriesResponse;
 
 /**
- * Raises a collection's gate in one region, and waits for the writes that have passed the former gate. After the answer, only the
- * transactions whose locks it names can still commit without keeping the new generation of indexes.
+ * Makes one region demand a collection's new schema version, and waits for the writes that were let in under the former one. After the
+ * answer, only the transactions whose locks it names can still commit without keeping the new version.
  */
-export async function fenceEntries(
+export async function awaitSchemaVersion(
   request: kvrpcpb.FenceEntriesRequest,
   steps: RegionSteps,
-  gates: IndexGates,
+  schemas: SchemaVersions,
 ): Promise<kvrpcpb.FenceEntriesResponse> {
-  const { collection, generation, version } = request;
+  const { collection, generation: schemaVersion, version } = request;
   const context = contextOf(request);
   const startKey = collectionPrefix(collection);
   const endKey = prefixEnd(startKey);
   const view = steps.enter(request, { ranges: [{ startKey, endKey }] });
   if (view.type === 'refused') return create({ regionError: view.error });
-  const regionError = await gates.raise(context, keyText(startKey).slice(0, -1), generation);
+  const regionError = await schemas.raise(context, keyText(startKey), schemaVersion);
   if (regionError !== undefined) return create({ regionError });
-  steps.horizon.raise(version);
+  steps.maxReadTs.raise(version);
   await steps.latches.allReleased();
   return steps.withSnapshot(request, create, async (snapshot) => {
     const { locks } = await scanLocks(snapshot, { startKey, maxVersion: version, limit: Number.POSITIVE_INFINITY });
@@ -34,7 +34,7 @@ export async function fenceEntries(
     const errors: kvrpcpb.KeyError[] = [];
     for (const locked of locks) {
       if (compareKeys(locked.key, endKey) >= 0 || errors.length === maxKeyErrors) break;
-      // A key that is only locked for update meets the gate when it is prewritten.
+      // A key that is only locked for update has its schema version checked when it is prewritten.
       if (scope.records(locked.key).lock?.kind !== 'pessimistic') errors.push(kvrpcpb.KeyError.create({ locked }));
     }
     return create({ errors });

@@ -2,12 +2,12 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { entriesPrefix, isReservedKey, keyText, prefixEnd, successorOf } from '@flotilla/region';
 import type { TimerHandle } from '@flotilla/runtime';
 import { maxTimestamp, userKeyOf } from '@flotilla/txn-format';
+import type { TombstoneRun } from './memory/tombstone-runs.ts';
 import { decodeHead } from './records/head-record.ts';
 import { kindOf } from './records/write-record.ts';
 import type { RegionSteps } from './region-steps.ts';
 import type { RegionView } from './region-storage.ts';
 import type { SnapshotReads } from './snapshot-reads.ts';
-import type { DeadRange } from './memory/dead-ranges.ts';
 
 interface Deletions {
   context: kvrpcpb.Context;
@@ -17,22 +17,22 @@ interface Deletions {
   timer: TimerHandle | undefined;
 }
 
-type SurveyedRange = Pick<DeadRange, 'from' | 'to'>;
+type ScannedRange = Pick<TombstoneRun, 'from' | 'to'>;
 
-/** A survey waits until deletions have paused for this long, since a scan beside writes slows both. */
+/** A background scan waits until deletions have paused for this long, since one beside writes slows both. */
 const quietMs = 250;
-/** Deletions that do not pause are surveyed all the same, once they are this many times as many as a survey needs. */
+/** Deletions that do not pause are scanned all the same, once they are this many times as many as a background scan needs. */
 const overdueFactor = 8;
 
 /**
  * After many deletions in a region, scans from the lowest deleted key to the first live one. The leader so learns the run of deleted keys
  * before a caller has to pass it.
  */
-export class DeletionSurveys {
+export class BackgroundScans {
   readonly #reads: SnapshotReads;
   readonly #steps: RegionSteps;
   readonly #regions = new Map<number, Deletions>();
-  /** By region, where the latest survey of its deletions was to end. */
+  /** By region, where the latest background scan of its deletions was to end. */
   readonly #ends = new Map<number, string>();
   #isClosed = false;
 
@@ -61,10 +61,11 @@ export class DeletionSurveys {
     seen.timer?.cancel();
     const begin = (): void => {
       this.#regions.delete(context.regionId);
-      const [from, to] = [seen.lowest, `${seen.highest}\0`];
+      const from = seen.lowest;
+      const to = `${seen.highest}\0`;
       const end = this.#ends.get(context.regionId) ?? from;
       this.#ends.set(context.regionId, to);
-      // Deletions in key order become one run only if a survey passes the gap behind the one before. Few runs are saved.
+      // Deletions in key order become one run only if a background scan passes the gap behind the one before. Few runs are saved.
       this.#begin(context, [...(end < from ? [{ from: end, to }] : []), { from, to }]);
     };
     if (seen.count >= overdueFactor * this.#steps.limits.deletionsPerSurvey) begin();
@@ -77,13 +78,13 @@ export class DeletionSurveys {
     const view = this.#steps.storage.view(context);
     if (view.type === 'refused' || !this.#steps.knowledge.historyFamily.isOpen) return;
     try {
-      const { formerRanges } = this.#steps.knowledge.memory(view.value).savedDead;
-      if (formerRanges === undefined) return;
+      const { formerRuns } = this.#steps.knowledge.memory(view.value).savedTombstones;
+      if (formerRuns === undefined) return;
       const first = userKeyOf(view.value.startKey);
-      const isDead = first !== undefined && isReservedKey(first) && !hasValue(view.value);
+      const isDeleted = first !== undefined && isReservedKey(first) && !hasValue(view.value);
       this.#begin(context, [
-        ...(isDead ? [{ from: keyText(first), to: keyText(prefixEnd(entriesPrefix)) }] : []),
-        ...formerRanges,
+        ...(isDeleted ? [{ from: keyText(first), to: keyText(prefixEnd(entriesPrefix)) }] : []),
+        ...formerRuns,
       ]);
     } catch (error) {
       this.#noteFailure(error);
@@ -101,18 +102,18 @@ export class DeletionSurveys {
     for (const { timer } of this.#regions.values()) timer?.cancel();
   }
 
-  #begin(context: kvrpcpb.Context, ranges: readonly SurveyedRange[]): void {
-    const inTurn = async (): Promise<void> => {
-      for (const range of ranges) await this.#survey(context, range);
+  #begin(context: kvrpcpb.Context, ranges: readonly ScannedRange[]): void {
+    const scanAll = async (): Promise<void> => {
+      for (const range of ranges) await this.#scan(context, range);
     };
-    inTurn().catch((error: unknown) => this.#noteFailure(error));
+    scanAll().catch((error: unknown) => this.#noteFailure(error));
   }
 
   #noteFailure(error: unknown): void {
-    this.#steps.runtime.logger.debug('deleted keys were not surveyed', { error });
+    this.#steps.runtime.logger.debug('deleted keys were not scanned', { error });
   }
 
-  async #survey(context: kvrpcpb.Context, { from, to }: SurveyedRange): Promise<void> {
+  async #scan(context: kvrpcpb.Context, { from, to }: ScannedRange): Promise<void> {
     let startKey: Uint8Array = Buffer.from(from, 'latin1');
     const endKey = Buffer.from(to, 'latin1');
     if (isReservedKey(startKey) !== isReservedKey(endKey)) return;

@@ -11,8 +11,8 @@ import { RegionRecord } from '../records/region-record.ts';
 import type { RegionView } from '../region-storage.ts';
 
 /** What a collection demands of its writers. */
-export interface Gate {
-  readonly generation: bigint;
+export interface Schema {
+  readonly version: bigint;
   /** Without indexes, a writer that keeps none passes too. */
   readonly hasIndexes: boolean;
 }
@@ -22,22 +22,28 @@ const schemaVersionAt = 8;
 const hasIndexesAt = 16;
 const prefixAt = 17;
 
-/** The recorded gate, if the record is for this collection and the region as it is. */
-export function readGate(view: RegionView, clusterId: number, stem: string): Gate | undefined {
+/** The recorded schema, if the record is for this collection and the region as it is. */
+export function readSchema(view: RegionView, clusterId: number, prefix: string): Schema | undefined {
   const { content, state } = record.read(view);
-  if (state !== 'current' || content.toString('latin1', prefixAt) !== stem) return undefined;
+  if (state !== 'current' || content.toString('latin1', prefixAt) !== prefix) return undefined;
   if (content.readDoubleBE() !== clusterId) return undefined;
-  return { generation: content.readBigUInt64BE(schemaVersionAt), hasIndexes: content[hasIndexesAt] === 1 };
+  return { version: content.readBigUInt64BE(schemaVersionAt), hasIndexes: content[hasIndexesAt] === 1 };
 }
 
-/** Adds the change that records a gate, unless the record says so already or the region has no room for one. */
-export function recordGate(changes: RecordChanges, view: RegionView, clusterId: number, stem: string, gate: Gate): void {
-  if (readGate(view, clusterId, stem)?.generation === gate.generation) return;
-  const content = Buffer.allocUnsafe(prefixAt + stem.length);
+/** Adds the change that records a schema, unless the record says so already or the region has no room for one. */
+export function recordSchema(
+  changes: RecordChanges,
+  view: RegionView,
+  clusterId: number,
+  prefix: string,
+  schema: Schema,
+): void {
+  if (readSchema(view, clusterId, prefix)?.version === schema.version) return;
+  const content = Buffer.allocUnsafe(prefixAt + prefix.length);
   content.writeDoubleBE(clusterId);
-  content.writeBigUInt64BE(gate.generation, schemaVersionAt);
-  content[hasIndexesAt] = gate.hasIndexes ? 1 : 0;
-  content.write(stem, prefixAt, 'latin1');
+  content.writeBigUInt64BE(schema.version, schemaVersionAt);
+  content[hasIndexesAt] = schema.hasIndexes ? 1 : 0;
+  content.write(prefix, prefixAt, 'latin1');
   const change = record.changeTo(view, content);
   if (change !== undefined) changes.list.push(change);
 }

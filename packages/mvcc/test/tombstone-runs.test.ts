@@ -4,7 +4,7 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { expect, test } from 'vitest';
 import { createEngineRegionStorage } from '../src/engine-region-storage.ts';
 import { defaultTransactionLimits as limits } from '../src/limits.ts';
-import { DeadRanges } from '../src/memory/dead-ranges.ts';
+import { TombstoneRuns } from '../src/memory/tombstone-runs.ts';
 import { createShortcutHits } from '../src/transaction-figures.ts';
 import { TransactionStore } from '../src/transaction-store.ts';
 
@@ -62,9 +62,9 @@ test.each([false, true])(
 );
 
 test('a key that is written while a scan is under way is not taken for deleted', () => {
-  const dead = new DeadRanges(limits, createShortcutHits());
-  const survey = dead.survey();
-  dead.cut(['m']);
-  survey.add({ from: 'a', to: 'z', since: 1n, keys: 9 });
-  expect([dead.skip('a', 2n, false), dead.skip('z', 2n, true)]).toEqual(['m', 'm\0']);
+  const tombstones = new TombstoneRuns(limits, createShortcutHits());
+  const recorder = tombstones.record();
+  tombstones.cut(['m']);
+  recorder.add({ from: 'a', to: 'z', since: 1n, keys: 9 });
+  expect([tombstones.skip('a', 2n, false), tombstones.skip('z', 2n, true)]).toEqual(['m', 'm\0']);
 });
