@@ -1,6 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
-import { type TimerHandle, TransientMap } from '@flotilla/runtime';
+import { assert, type TimerHandle, TransientMap } from '@flotilla/runtime';
 import { clusterKeyOf, physicalOf } from '@flotilla/txn-format';
 import type { KeyRecords } from './records/key-records.ts';
 import type { RegionSteps } from './region-steps.ts';
@@ -30,6 +30,7 @@ export class KeyReservations {
   readonly #steps: RegionSteps;
   /** By the `keyText` of each key. */
   readonly #reserved = new TransientMap<string, Reservation>();
+  /** Invariant: the sum of the reservations that have not ended, and at most `reservedBytes`. */
   #bytes = 0;
   #isClosed = false;
 
@@ -120,6 +121,7 @@ export class KeyReservations {
   #end({ bytes, keys, timer }: Reservation): void {
     timer.cancel();
     this.#bytes -= bytes;
+    assert(this.#bytes >= 0, 'a reservation ends once');
     for (const { key, name } of keys) {
       this.#reserved.delete(name);
       this.#steps.waiters.wake(clusterKeyOf(key));

@@ -1,5 +1,5 @@
 import { keyText } from '@flotilla/region';
-import { TransientMap } from '@flotilla/runtime';
+import { assert, TransientMap } from '@flotilla/runtime';
 
 /** Keys that a request holds until it is done. */
 export interface HeldKeys {
@@ -7,11 +7,14 @@ export interface HeldKeys {
   readonly names: readonly string[];
   /** The computed timestamp from which on readers have to see the holder's write; 0 for none. */
   visibleFrom: bigint;
+  /** Whether the key with this `keyText` is one of them, and is held now. */
+  holds(name: string): boolean;
   /** Resolves when the keys, which are held now, are released. */
   released(): Promise<void>;
   release(): void;
 }
 
+/** Invariant: no queue is empty, its first claim holds the key, and any two claims have the same order in all queues. */
 type Queues = TransientMap<string, Claim[]>;
 
 /** A request's position in the wait queue of each of its keys. */
@@ -29,6 +32,10 @@ class Claim implements HeldKeys {
     this.#queues = queues;
   }
 
+  holds(name: string): boolean {
+    return this.#queues.get(name)?.[0] === this;
+  }
+
   released(): Promise<void> {
     this.#released ??= new Promise((resolve) => {
       this.#onRelease = resolve;
@@ -39,7 +46,8 @@ class Claim implements HeldKeys {
   release(): void {
     this.#onRelease?.();
     for (const name of this.names) {
-      const queue = this.#queues.get(name) as Claim[];
+      const queue = this.#queues.get(name);
+      assert(queue?.[0] === this, 'latches are released once, by their holder');
       if (queue.length === 1) {
         this.#queues.delete(name);
         continue;

@@ -1,5 +1,5 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import { assert, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
 import { HistoryFamilyGate, type HistoryFamilySource } from './history-family-gate.ts';
 import { type HeldKeys, Latches } from './latches.ts';
@@ -10,7 +10,7 @@ import { LeaderCaches } from './memory/leader-caches.ts';
 import type { LockedKeys } from './memory/locked-keys.ts';
 import { MaxReadTimestamp } from './memory/max-read-timestamp.ts';
 import { type ClusterTime, type LeaderMemory, RegionKnowledge } from './memory/region-knowledge.ts';
-import type { EntryEvent } from './records/record-changes.ts';
+import type { EntryEvent, RecordChanges } from './records/record-changes.ts';
 import { enterRegion, type NamedKeys } from './region-door.ts';
 import type { RecordSnapshot, RegionOutcome, RegionStorage, RegionView } from './region-storage.ts';
 import { RequestScope, type SharedState } from './request-scope.ts';
@@ -202,6 +202,7 @@ export class RegionSteps {
         // Not awaited here, so that the latches are free meanwhile: refusals on a busy key would each hold it for a round trip.
         return this.storage.confirm(context).then((error) => (error === undefined ? response : refuse(error)));
       }
+      assertSound(scope.changes, held, response);
       // Set in the turn in which the timestamp was computed, so that no read comes between.
       held.visibleFrom = computed?.() ?? 0n;
       const { addsData = false } = change;
@@ -278,6 +279,14 @@ export class RegionSteps {
         this.hooks.onExpiry(view.regionId, event.name, event.expiresAtMs);
     }
   }
+}
+
+function assertSound({ locked, states, unlocked }: RecordChanges, held: HeldKeys, response: Answer): void {
+  assert(response.regionError === undefined, 'a refused request changes no record');
+  assert(locked.length === 0 || unlocked.length === 0, 'a step either takes locks or ends them');
+  const isHeld = (name: string): boolean => held.holds(name);
+  const areHeld = locked.every(isHeld) && unlocked.every(isHeld) && states.every(({ name }) => isHeld(name));
+  assert(areHeld, 'a step locks, unlocks and commits only keys whose latches it holds');
 }
 
 /** Keys of a write whose outcome is unknown stay held until it is known. */

@@ -31,7 +31,11 @@ export interface SharedState {
 
 type ScopeMemory = Pick<LeaderMemory, 'isConverted' | 'locked'>;
 
-/** The records that one request reads and changes. Its keys are latched, so that nobody else changes them meanwhile. */
+/**
+ * The records that one request reads and changes. The keys that it changes are latched, so that nobody else changes them meanwhile.
+ *
+ * Invariant: every key lies in the view's region.
+ */
 export class RequestScope implements Histories {
   readonly changes = new RecordChanges();
   /** Versions up to here may have been collected; 0 when none ever were. */

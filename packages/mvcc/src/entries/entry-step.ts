@@ -1,4 +1,5 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
+import { assert } from '@flotilla/runtime';
 import {
   expiryOf,
   expiryRule,
@@ -88,6 +89,7 @@ export class EntryStep {
         : laterOf(laterOf(stamp, write.start), newest)) + 1n;
     if (commit <= newest) return undefined;
     const start = write.start === 0n ? (stamp as bigint) : write.start;
+    assert(commit > start, 'a computed commit lies after its start');
     records.commitEntry(changes, start, commit, effect);
     this.#written.set(write.name, {
       records,

@@ -16,7 +16,7 @@ const maxLockBytes = 2_048;
  * The state of the keys that this store has locked, committed or read lately, by their `keyText`. Reading that state
  * from the database is a quarter of a leader's work for a transaction.
  *
- * An entry counts only for the region, term and version in which it was made. The holder of a key's latch forgets the key before it writes to it.
+ * Invariant: an entry equals the key's applied records. It counts only for the region, term and version in which it was made. The holder of a key's latch forgets the key before it writes to it.
  * Only a restore writes these records without latches, and all keys are forgotten then.
  */
 export class KnownKeys {

@@ -22,6 +22,7 @@ export interface LockReading {
 export class LockedKeys {
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
+  /** Invariant: in the state `complete`, at least the keys that have a lock or may get one by a write under way. */
   readonly #names = new TransientMap<string, true>();
   /** For each reading, the keys that were unlocked since it began. Its snapshot may still have their locks. */
   readonly #readings = new Set<Set<string>>();

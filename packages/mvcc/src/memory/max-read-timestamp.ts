@@ -8,6 +8,7 @@ import type { HeldKeys, Latches } from '../latches.ts';
  * until the write is in the store, or has failed.
  */
 export class MaxReadTimestamp {
+  /** Invariant: at least every timestamp of the scheduler at which this store has served a read. */
   #value = 0n;
   /** The largest timestamp that was read since a renewal began; `undefined` outside a renewal. */
   #sinceRenewal: bigint | undefined;

@@ -37,6 +37,7 @@ export interface LeaderMemory {
 interface Knowledge extends LeaderMemory {
   readonly term: number;
   readonly version: number;
+  /** Invariant: it only grows, and once `isRecorded` or `isComplete` holds, no version that a later snapshot sees was collected. */
   safePoint: bigint;
   /** Whether the leader found the safe point of its whole range in the region's data. */
   readonly isRecorded: boolean;

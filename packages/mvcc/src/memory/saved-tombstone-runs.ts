@@ -21,7 +21,7 @@ const record = new RegionRecord({ family: 'history', isSecond: false, versionAt:
  * others write to its keys.
  */
 export class SavedTombstoneRuns {
-  /** In key order, without overlaps. */
+  /** Invariant: in key order, without overlaps; the region's record has these runs unless there is an unconfirmed one. */
   runs: readonly TombstoneRun[] = [];
   /** Where the region had deleted keys before its last split or merge; `undefined` if its record is for its present range. */
   readonly formerRuns: readonly TombstoneRun[] | undefined = [];

@@ -1,4 +1,4 @@
-import { firstWhere } from '@flotilla/runtime';
+import { assert, firstWhere } from '@flotilla/runtime';
 import { laterOf, physicalOf } from '@flotilla/txn-format';
 import type { TransactionLimits } from '../limits.ts';
 import type { ShortcutHits } from '../transaction-figures.ts';
@@ -30,7 +30,7 @@ const joinAfterMs = 5_000;
 export class TombstoneRuns {
   readonly #limits: TransactionLimits;
   readonly #hits: ShortcutHits;
-  /** In key order, without overlaps. */
+  /** Invariant: in key order, without overlaps; no key in a run has got a value or a lock since the run was found, except by a write under way. */
   #runs: TombstoneRun[];
   /** The deleted keys that scans have reported since `takeLearned` last returned true. */
   #learnedKeys = 0;
@@ -87,6 +87,9 @@ export class TombstoneRuns {
         if (!this.#recorders.has(written) || run.from >= run.to) return;
         this.#learnedKeys += run.keys;
         const position = this.#remove(run.from, run.to);
+        const isAfterFormer = (this.#runs[position - 1]?.to ?? '') <= run.from;
+        const isBeforeNext = run.to <= (this.#runs[position]?.from ?? run.to);
+        assert(isAfterFormer && isBeforeNext, 'tombstone runs do not overlap');
         this.#runs.splice(position, 0, run);
         for (const name of written) if (run.from <= name && name < run.to) this.#remove(name, `${name}\0`);
         this.#join(physicalOf(run.since) - joinAfterMs);

@@ -1,4 +1,5 @@
 import { isEntryKey } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { expiryOf, laterOf, versionKeyOf } from '@flotilla/txn-format';
 import type { RecordReader } from '../region-storage.ts';
 import { decodeMark, encodeMark, markKeyOf } from './expiry-mark.ts';
@@ -38,7 +39,11 @@ const committedKinds: Readonly<Record<LockKind, Write['kind']>> = {
   pessimistic: 'lock',
 };
 
-/** All records of one key, read when they are needed and changed together with those of other keys. Used for one request. */
+/**
+ * All records of one key, read when they are needed and changed together with those of other keys. Used for one request.
+ *
+ * Invariant: a key has one lock at most, and while it has one, no other transaction locks or commits the key.
+ */
 export class KeyRecords {
   /** As the user has it. */
   readonly key: Uint8Array;
@@ -144,6 +149,7 @@ export class KeyRecords {
 
   /** Locks the key; the value of a put comes with it. */
   putLock(changes: RecordChanges, lock: Lock): void {
+    this.#assertFreeFor(lock.start);
     if (this.lock === undefined && this.newest.commit === 0n && this.newest.rollback === 0n) {
       // Scans find a key by this record, also before its first commit.
       this.#versions.putHead(changes);
@@ -229,6 +235,7 @@ export class KeyRecords {
   }
 
   deleteLock(changes: RecordChanges): void {
+    assert(this.lock !== undefined, 'only a lock that is there is ended');
     changes.delete('lock', this.clusterKey);
     changes.unlocked.push(this.name);
     if (this.isEntry) changes.entries.push({ type: 'unlocked', name: this.name });
@@ -255,6 +262,11 @@ export class KeyRecords {
     this.#versions.setNewest(changes, { commit: this.newest.commit, rollback: laterOf(this.newest.rollback, start) });
   }
 
+  #assertFreeFor(start: bigint): void {
+    const { lock } = this;
+    assert(lock === undefined || lock.start === start, "a transaction does not write past another's lock");
+  }
+
   #commit(
     changes: RecordChanges,
     kind: Write['kind'],
@@ -263,6 +275,7 @@ export class KeyRecords {
     value: Uint8Array | undefined,
     isExpiry = false,
   ): void {
+    this.#assertFreeFor(start);
     const { newest } = this;
     // A computed commit timestamp may be the start of another transaction that was rolled back here.
     const hidesRollback = newest.rollback >= commit && this.writeAt(commit)?.kind === 'rollback';

@@ -83,6 +83,7 @@ export class KeyVersions {
 
   /** Adds a commit that is later than all others. `replacesRollback` tells that a record lies at its timestamp already. */
   append(changes: RecordChanges, commit: bigint, record: Uint8Array, replacesRollback: boolean): void {
+    assert(commit > this.newest.commit, "a head's commit only grows");
     const { rollback } = this.newest;
     const kind = kindOf(record);
     // The engine gives back the space of deleted records, and would not notice that a head has shrunk.

@@ -1,5 +1,6 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { compareKeys } from '@flotilla/region';
+import { assert } from '@flotilla/runtime';
 import { isShortlyBefore, laterOf } from '@flotilla/txn-format';
 import { collectedError, conflictError, lockedError, maxKeyErrors, retryableError } from '../key-error.ts';
 import type { KeyRecords } from '../records/key-records.ts';
@@ -124,6 +125,7 @@ function latest({ computed, unchanged }: Found): bigint {
 /** Commits the whole transaction with this one request. */
 function commitAtOnce(request: kvrpcpb.WholePrewriteRequest, scope: RequestScope, found: Found): PrewriteOutcome {
   const { computed, steps } = found;
+  assert(steps.length === 0 || computed > request.startVersion, 'a computed commit lies after its start');
   for (const { held, mutation, records } of steps) {
     if (held !== undefined) records.deleteLock(scope.changes);
     const { kind, value } = contentOf(mutation);

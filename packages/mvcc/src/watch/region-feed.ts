@@ -11,7 +11,7 @@
 import { DamageError } from '@flotilla/engine';
 import { errorpb, type kvrpcpb } from '@flotilla/protocol';
 import { entriesEnd, entriesPrefix } from '@flotilla/region';
-import type { TimerHandle } from '@flotilla/runtime';
+import { assert, type TimerHandle } from '@flotilla/runtime';
 import { laterOf, userKeyOf } from '@flotilla/txn-format';
 import type { RecentChange } from '../commits/earliest-changes.ts';
 import { IntervalTree } from '../commits/interval-tree.ts';
@@ -77,6 +77,7 @@ export class RegionFeed {
   /** The subscriptions that have begun, each with the function that removes its range. */
   readonly #begun = new Map<Subscription, () => void>();
   readonly #joining = new Set<Subscription>();
+  /** Invariant: exactly the clients of the subscriptions that have begun. */
   readonly #members = new Map<ClientFeed, Member>();
   /** The commits for the next round. */
   #commits: RecentChange[] = [];
@@ -118,7 +119,7 @@ export class RegionFeed {
     this.#joining.delete(subscription);
     this.#begun.get(subscription)?.();
     if (this.#begun.delete(subscription)) {
-      const member = this.#members.get(client) as Member;
+      const member = this.#memberOf(client);
       member.subscriptions -= 1;
       if (member.subscriptions === 0) this.#members.delete(client);
       client.addEnd(subscription.id);
@@ -173,6 +174,12 @@ export class RegionFeed {
 
   get #nowMs(): number {
     return this.#steps.runtime.clock.monotonicMs();
+  }
+
+  #memberOf(client: ClientFeed): Member {
+    const member = this.#members.get(client);
+    assert(member !== undefined, 'the client of a subscription that has begun is a member');
+    return member;
   }
 
   #end(error: errorpb.Error): void {
@@ -310,7 +317,7 @@ export class RegionFeed {
 
   /** Has the rounds up to `round` send their watermarks to a client, and further rounds until one reaches the commit. */
   #concern(client: ClientFeed, commit: bigint, round = this.#round): void {
-    const member = this.#members.get(client) as Member;
+    const member = this.#memberOf(client);
     member.latest = laterOf(member.latest, commit);
     member.awaitedRound = Math.max(member.awaitedRound, round);
   }
@@ -338,7 +345,8 @@ export class RegionFeed {
   /** The subscriptions that open locks keep below a timestamp, each with the timestamp up to which it is complete. */
   #heldBack(upTo: bigint, scope: RequestScope): Map<Subscription, bigint> {
     const held = new Map<Subscription, bigint>();
-    const locks = this.#recent.locks as Map<string, bigint>;
+    const { hasAllLocks, locks } = this.#recent;
+    assert(hasAllLocks && locks !== undefined, 'a watermark is sent only while the leader knows all open locks');
     for (const [name, start] of locks) {
       const subscriptions = this.#ranges.at(name).filter((one) => start < (held.get(one) ?? upTo));
       if (subscriptions.length === 0) continue;
