@@ -117,7 +117,7 @@ export class RegionSteps {
     this.waiters = new LockWaiters(runtime.timers);
   }
 
-  /** The time by which entries expire: the leader's wall clock, since timestamps run ahead of it after a restart. */
+  /** The time by which entries expire: the leader's wall clock, since timestamps run ahead of it after a restore. */
   nowMs(): number {
     return this.runtime.clock.wallMs();
   }

@@ -26,7 +26,7 @@ export function joinAncestries(left: Ancestry, right: Ancestry): Ancestry {
 
 /** The clocks of two machines may differ by this much without anybody having noticed. */
 const clockMarginMs = 60_000;
-/** Each change of the leader lets timestamps leap a few seconds. */
+/** Up to release 0.4, each change of the leader lets timestamps leap a few seconds. */
 const leapMarginMs = 10_000;
 
 /**

@@ -5,7 +5,7 @@ import { mostReplicas } from '@flotilla/scheduler-client';
 export interface SchedulerConfig {
   /** Ids reserved by one synced write, 1 to 1,000,000. A crash wastes at most this many. */
   readonly idBatchSize: number;
-  /** How far ahead of the last timestamp the durable mark is set, 10 to 60,000; at most one synced write in this time. */
+  /** The time for which one synced write reserves timestamps, 10 to 60,000. After a crash the first timestamp waits for up to this long. */
   readonly timestampWindowMs: number;
   /** Peers of a region in a new cluster, 1 to 15. */
   readonly maxPeerCount: number;
@@ -30,7 +30,7 @@ export interface SchedulerConfig {
 /** Defaults for a cluster in use, as PD has them. */
 export const defaultSchedulerConfig: SchedulerConfig = {
   idBatchSize: 1000,
-  timestampWindowMs: 3000,
+  timestampWindowMs: 500,
   maxPeerCount: 3,
   storeDisconnectedAfterMs: 20_000,
   storeUnhealthyAfterMs: 600_000,

@@ -26,8 +26,9 @@ import type { StateStorage } from './state-storage.ts';
  * | `w` + region id | what a person ordered for the region and has not ended, as a JSON object |
  * | `p` | the clusters that this one was restored or recovered from, as a JSON object |
  * | `j` | the members of the roster that have not started or are learners, as a JSON array |
+ * | `u` | physical part, in ms, at which `t` was written; too low if a build that does not know it wrote `t` last |
  *
- * Builds that do not know the last eight go on without them. What a member keeps for itself alone stands before all of these, in keys
+ * Builds that do not know the last nine go on without them. What a member keeps for itself alone stands before all of these, in keys
  * that begin with the byte 1.
  */
 export const layoutKeys = {
@@ -35,6 +36,7 @@ export const layoutKeys = {
   clusterId: letter('i'),
   nextId: letter('n'),
   timestampMark: letter('t'),
+  reservationStart: letter('u'),
   gcSafePoint: letter('g'),
   cluster: letter('c'),
   store: (storeId: number): Uint8Array => Buffer.concat([letter('s'), encodeNumber(storeId)]),

@@ -599,7 +599,11 @@ export class SchedulerCore {
     this.placement.coordinator.stop();
     this.#burial?.cancel();
     this.#orders.complete();
-    await Promise.all([this.#changes.run(() => this.#regions.flush()), this.#keptOrders.flush()]);
+    await Promise.all([
+      this.#changes.run(() => this.#regions.flush()),
+      this.#keptOrders.flush(),
+      this.timestamps.release(),
+    ]);
   }
 
   async #load(engine: StateReader): Promise<void> {

@@ -22,18 +22,33 @@ const maxUserWaitMs = 1_000;
 /** A full millisecond is left before the wall clock does only after this long, so that the clock catches up under any load. */
 const fullWaitMs = 2;
 
+/** The next reservation is written when this share of the window is left, so that steady requests do not wait for the disk. */
+const renewalShare = 0.25;
+
 interface World {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timers: Timers;
 }
 
+/** The stretch of the oracle's time that was last made durable. Every timestamp is below `mark`. */
+interface Reservation {
+  readonly startMs: number;
+  readonly mark: number;
+}
+
 /**
- * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. The physical part follows the wall clock
- * while that runs forward. It stands still while the clock is behind by at most the window, as it is after each start. Further ahead it goes
- * on by the monotonic clock, because locks expire and versions are collected by it. For the same reason requests wait when a millisecond is used up.
+ * Gives out timestamps that only rise, also across restarts and whatever the wall clock does. Their physical part is the database's time, by
+ * which delays, leases, locks and old versions end. That time follows the wall clock while the clock runs forward, and stands still while the
+ * clock is behind by at most the window. Further ahead it goes on by the monotonic clock. Requests wait when a millisecond is used up.
  *
- * Invariant: the physical part of every timestamp given out is below the durable mark, from which the next start goes on.
+ * The oracle reserves a window of time on disk before it gives out timestamps from it. The next oracle goes on from the end of that
+ * reservation, the mark, and first waits until the reservation has run out. The window is therefore short, and `release` gives it back.
+ *
+ * Invariants:
+ * - The physical part of every timestamp given out is below the durable mark. The order of timestamps relies on no clock.
+ * - A timestamp has the time of some moment between its request and its answer.
+ * - The time runs no faster than true time, also from one oracle to the next. Only `raise` and a wall clock that is ahead of it move it further.
  */
 export class TimestampOracle {
   readonly #writer: DurableWriter;
@@ -43,26 +58,35 @@ export class TimestampOracle {
   /** By user, the monotonic time at which the next large request may be served. */
   readonly #userTurnsMs = new Map<string, number>();
   readonly #windowMs: number;
-  #physical: number;
-  #logical = 0;
+  #timeMs: number;
+  /** The physical part of the last timestamp, and how many timestamps with it were given out. */
+  #last = { physical: -1, count: 0 };
   #mark: number;
-  #advance: Promise<void> | undefined;
+  /** The latest write of a reservation, while it is under way. */
+  #saving: Promise<void> | undefined;
+  #hasReserved = false;
   #isBehind = false;
-  /** The monotonic time up to which passing time has been added to the physical part. */
+  /** The monotonic time at which the reservation of the former oracle has run out. */
+  #beginMs: number;
+  /** The monotonic time up to which passing time has been added to `#timeMs`. */
   #countedMs: number;
-  /** The monotonic time at which the physical part last moved. */
+  /** The monotonic time at which `#timeMs` last moved. */
   #movedMs: number;
 
-  private constructor(writer: DurableWriter, { clock, logger, timers }: World, windowMs: number, mark: number) {
+  private constructor(writer: DurableWriter, { clock, logger, timers }: World, windowMs: number, former: Reservation) {
     this.#writer = writer;
     this.#clock = clock;
     this.#logger = logger;
     this.#timers = timers;
     this.#windowMs = windowMs;
-    this.#physical = mark;
-    this.#mark = mark;
-    this.#countedMs = clock.monotonicMs();
-    this.#movedMs = this.#countedMs;
+    this.#timeMs = former.mark;
+    this.#mark = former.mark;
+    // The former oracle's time had reached both. The window bounds the wait behind release 0.4, which does not record the start.
+    const reachedMs = Math.max(former.startMs, clock.wallMs());
+    const unusedMs = Math.max(0, Math.min(former.mark - reachedMs, windowMs));
+    this.#beginMs = clock.monotonicMs() + unusedMs;
+    this.#countedMs = this.#beginMs;
+    this.#movedMs = this.#beginMs;
   }
 
   /** @throws {SchedulerDataError} with code `schedulerDataCorrupted`. */
@@ -72,9 +96,13 @@ export class TimestampOracle {
     world: World,
     windowMs: number,
   ): Promise<TimestampOracle> {
-    const stored = await reader.get(layoutKeys.timestampMark);
-    const mark = stored === undefined ? 0 : decodeNumber(stored, 'the timestamp mark');
-    return new TimestampOracle(writer, world, windowMs, mark);
+    const read = async (key: Uint8Array, what: string): Promise<number> => {
+      const stored = await reader.get(key);
+      return stored === undefined ? 0 : decodeNumber(stored, what);
+    };
+    const mark = await read(layoutKeys.timestampMark, 'the timestamp mark');
+    const startMs = await read(layoutKeys.reservationStart, 'the start of the reserved timestamps');
+    return new TimestampOracle(writer, world, windowMs, { startMs, mark });
   }
 
   /**
@@ -90,34 +118,50 @@ export class TimestampOracle {
     }
     const waitMs = user === undefined || count <= maxUnpacedCount ? 0 : this.#takeTurn(user, count);
     if (waitMs > 0) await this.#timers.sleep(waitMs);
+    while (this.#msUntilBegin() > 0) await this.#timers.sleep(Math.ceil(this.#msUntilBegin()));
+    this.#followClock(count);
+    const askedMs = this.#timeMs;
     for (;;) {
+      this.#writer.requireLeadership();
+      // A write may take longer than the window. Its reservation still serves the requests that came in time.
+      const physical = Math.min(this.#timeMs, this.#mark - 1);
+      const given = count + (physical === this.#last.physical ? this.#last.count : 0);
+      if (physical >= askedMs && given <= timestampsPerMs) {
+        this.#last = { physical, count: given };
+        this.#renewInTime();
+        return { physical, logical: given - 1 };
+      }
+      await (this.#timeMs < this.#mark ? this.#timers.sleep(1) : (this.#saving ?? this.#reserve()));
       this.#followClock(count);
-      if (this.#logical + count > timestampsPerMs) {
-        await this.#timers.sleep(1);
-        continue;
-      }
-      if (this.#physical < this.#mark) {
-        this.#writer.requireLeadership();
-        this.#logical += count;
-        return { physical: this.#physical, logical: this.#logical - 1 };
-      }
-      this.#advance ??= this.#advanceMark().finally(() => {
-        this.#advance = undefined;
-      });
-      await this.#advance;
     }
   }
 
   /** Makes all further timestamps later than `physicalMs`, durably. @throws as `allocate` does. */
   async raise(physicalMs: number): Promise<void> {
-    if (physicalMs >= this.#physical) {
-      this.#physical = physicalMs + 1;
-      this.#logical = 0;
-      this.#countedMs = this.#clock.monotonicMs();
+    if (physicalMs >= this.#timeMs) {
+      this.#timeMs = physicalMs + 1;
+      this.#beginMs = this.#clock.monotonicMs();
+      this.#countedMs = this.#beginMs;
       // The lead is meant, and no reason for a warning.
       this.#isBehind = true;
     }
     await this.allocate();
+  }
+
+  /**
+   * Gives back what is left of the reservation, so that the next oracle need not wait. The write begins before this returns, and a later
+   * request reserves anew. Never rejects: if the write fails, the next oracle waits as it does after a crash.
+   */
+  async release(): Promise<void> {
+    if (!this.#hasReserved) return;
+    this.#hasReserved = false;
+    if (this.#saving === undefined && this.#mark <= this.#clock.wallMs()) return;
+    this.#followClock(0);
+    await this.#save(this.#timeMs + 1).catch(() => {});
+  }
+
+  #msUntilBegin(): number {
+    return this.#hasReserved ? 0 : this.#beginMs - this.#clock.monotonicMs();
   }
 
   /** How long a user's large request has to wait. */
@@ -139,30 +183,53 @@ export class TimestampOracle {
     const wallMs = this.#clock.wallMs();
     const nowMs = this.#clock.monotonicMs();
     this.#tellOnceWhenBehind(wallMs);
-    const isStuck = this.#logical + count > timestampsPerMs && nowMs - this.#movedMs >= fullWaitMs;
-    const physical = Math.max(wallMs, this.#ownTime(wallMs, nowMs), isStuck ? this.#physical + 1 : 0);
-    if (physical <= this.#physical) return;
-    this.#physical = physical;
-    this.#logical = 0;
+    const isFull = this.#last.physical === this.#timeMs && this.#last.count + count > timestampsPerMs;
+    const isStuck = isFull && nowMs - this.#movedMs >= fullWaitMs;
+    const timeMs = Math.max(wallMs, this.#ownTime(wallMs, nowMs), isStuck ? this.#timeMs + 1 : 0);
+    if (timeMs <= this.#timeMs) return;
+    this.#timeMs = timeMs;
     this.#movedMs = nowMs;
   }
 
-  /** The physical part that the time since the last call leads to; 0 where the wall clock is near enough to be waited for. */
+  /** Where the monotonic time since the last call leads; 0 where the wall clock is near enough to be waited for. */
   #ownTime(wallMs: number, nowMs: number): number {
     const passedMs = Math.floor((nowMs - this.#countedMs) * speedWhileAhead);
-    const isFarAhead = this.#physical - (wallMs - (nowMs - this.#countedMs)) > this.#windowMs;
+    const isFarAhead = this.#timeMs - (wallMs - (nowMs - this.#countedMs)) > this.#windowMs;
     this.#countedMs = isFarAhead ? this.#countedMs + passedMs / speedWhileAhead : nowMs;
-    return isFarAhead ? this.#physical + passedMs : 0;
+    return isFarAhead ? this.#timeMs + passedMs : 0;
   }
 
-  async #advanceMark(): Promise<void> {
-    const mark = this.#physical + this.#windowMs;
-    await this.#writer.write((batch) => batch.put(layoutKeys.timestampMark, encodeNumber(mark)));
-    this.#mark = mark;
+  #renewInTime(): void {
+    if (this.#saving !== undefined || this.#mark - this.#timeMs > this.#windowMs * renewalShare) return;
+    // The writer remembers a failure, and tells the first request that needs the reservation.
+    this.#reserve().catch(() => {});
+  }
+
+  #reserve(): Promise<void> {
+    this.#hasReserved = true;
+    return this.#save(this.#timeMs + this.#windowMs);
+  }
+
+  /** A lower mark holds at once, and a higher one once it is durable. Writes reach the disk in order, so only the latest counts. */
+  #save(mark: number): Promise<void> {
+    this.#mark = Math.min(this.#mark, mark);
+    const saving = this.#writer
+      .write((batch) => {
+        batch.put(layoutKeys.timestampMark, encodeNumber(mark));
+        batch.put(layoutKeys.reservationStart, encodeNumber(this.#timeMs));
+      })
+      .then(() => {
+        if (this.#saving === saving) this.#mark = mark;
+      })
+      .finally(() => {
+        if (this.#saving === saving) this.#saving = undefined;
+      });
+    this.#saving = saving;
+    return saving;
   }
 
   #tellOnceWhenBehind(now: number): void {
-    const behindMs = this.#physical - now;
+    const behindMs = this.#timeMs - now;
     if (behindMs <= worthTellingMs) {
       this.#isBehind = false;
     } else if (!this.#isBehind) {

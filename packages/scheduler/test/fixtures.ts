@@ -1,6 +1,6 @@
 import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
+import type { Runtime, SimulatedWorld } from '@flotilla/runtime';
 import { testSchedulerConfig } from '../src/config.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
 
@@ -50,4 +50,16 @@ export interface OpenCore {
 export async function openCore(runtime: Runtime, disk: MemoryDisk = new MemoryDisk()): Promise<OpenCore> {
   const engine = new MemoryEngine(disk);
   return { core: await SchedulerCore.open({ engine, runtime, config: testSchedulerConfig }), engine };
+}
+
+/** Lets simulated time pass until a call has ended. */
+export async function answer<Answer>(world: SimulatedWorld, call: Promise<Answer>): Promise<Answer> {
+  let hasEnded = false;
+  const end = (): void => {
+    hasEnded = true;
+  };
+  call.then(end, end);
+  await world.advance(0);
+  if (!(await world.runUntil(() => hasEnded, 60_000))) throw new Error('the call has not ended within a minute');
+  return call;
 }

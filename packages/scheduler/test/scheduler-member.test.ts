@@ -4,7 +4,7 @@ import { SimulatedWorld } from '@flotilla/runtime';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type Invitation, type MemberNetwork, SchedulerMember } from '../src/member/scheduler-member.ts';
 import { SchedulerCore } from '../src/scheduler-core.ts';
-import { key, noKey, openCore, region, store } from './fixtures.ts';
+import { answer, key, noKey, openCore, region, store } from './fixtures.ts';
 
 const nobody: MemberNetwork = { send: async () => false };
 
@@ -46,7 +46,7 @@ describe('the database of a scheduler without members', () => {
       expect(core.getRegion(key('k'))?.region).toEqual(region());
       expect(core.getGcSafePoint()).toBe(17);
       expect(await core.ids.allocate()).toBeGreaterThan(id);
-      expect((await core.timestamps.allocate()).physical).toBeGreaterThanOrEqual(timestamp.physical);
+      expect((await answer(world, core.timestamps.allocate())).physical).toBeGreaterThan(timestamp.physical);
     }
   });
 

@@ -1,10 +1,9 @@
-import { setImmediate as turn } from 'node:timers/promises';
 import { MemoryDisk } from '@flotilla/engine';
 import type { schedulerpb } from '@flotilla/protocol';
 import { createMemoryLogger, SimulatedWorld } from '@flotilla/runtime';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { openCore } from './fixtures.ts';
+import { answer, openCore } from './fixtures.ts';
 
 /** Timestamps as one number each, in their order. */
 function order({ physical, logical }: schedulerpb.Timestamp): bigint {
@@ -47,9 +46,7 @@ test('timestamps only rise, across crashes and whatever the wall clock does', as
         }
         if (happening.type !== 'ask') continue;
         const asked = core.timestamps.allocate(happening.count);
-        // Only a request that does not fit into the millisecond needs time to pass.
-        if ((await Promise.race([asked, turn()])) === undefined) await world.advance(2);
-        const given = await asked;
+        const given = await answer(world, asked);
         expect(given.logical).toBeLessThan(2 ** 18);
         const first = order(given) - BigInt(happening.count - 1);
         expect(first > last).toBe(true);
@@ -100,20 +97,21 @@ test('durations pass while the wall clock is a day behind, also after a restart,
   runtime.clock.jumpWall(-86_400_000);
   disk.crash();
   const { timestamps } = (await openCore(runtime, disk)).core;
-  const before = await timestamps.allocate();
+  const before = await answer(world, timestamps.allocate());
   await world.advance(10_000);
   expect((await timestamps.allocate()).physical - before.physical).toBe(9_000);
 });
 
 test('what a cluster inherits outlasts a crash', async () => {
-  const runtime = new SimulatedWorld(1).createRuntime('scheduler');
+  const world = new SimulatedWorld(1);
+  const runtime = world.createRuntime('scheduler');
   const disk = new MemoryDisk();
   const leapMs = runtime.clock.wallMs() + 3_600_000;
   const ancestry = { formerClusterIds: [7, 8], givenUpClusterIds: [8] };
   await (await openCore(runtime, disk)).core.inherit(leapMs, ancestry);
   disk.crash();
   const { core } = await openCore(runtime, disk);
-  expect((await core.timestamps.allocate()).physical).toBeGreaterThan(leapMs);
+  expect((await answer(world, core.timestamps.allocate())).physical).toBeGreaterThan(leapMs);
   expect(core.ancestry).toEqual(ancestry);
 });
 

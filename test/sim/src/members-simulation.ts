@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { metapb, type schedulerpb } from '@flotilla/protocol';
-import { SimulatedWorld, type Timers } from '@flotilla/runtime';
+import { type Clock, SimulatedWorld, type Timers } from '@flotilla/runtime';
 import type { SchedulerCore, SchedulerMember } from '@flotilla/scheduler';
-import { type SimulatedMachine, SimulatedMembers } from './simulated-members.ts';
+import { longWindowMs, type SimulatedMachine, SimulatedMembers } from './simulated-members.ts';
 import type { SimulationOutcome } from './simulation.ts';
 import { ViolationError } from './violation-error.ts';
 
@@ -13,14 +13,14 @@ const clients = 4;
 
 /**
  * Plays the members that replicate a scheduler: they crash, stand still, lose their power and each other, their clocks jump, one is
- * lost for good and replaced. Checked is that ids, timestamps and what was acknowledged never repeat or go back, whoever leads, and that
- * the members find a leader once they can.
+ * lost for good and replaced. Checked is that ids, timestamps and what was acknowledged never repeat or go back, whoever leads, that
+ * timestamps are never ahead of every clock, and that the members find a leader once they can.
  */
 export async function simulateMembers(seed: number): Promise<SimulationOutcome> {
   const world = new SimulatedWorld(seed);
   const members = new SimulatedMembers(world);
-  const { timers } = world.createRuntime('clients');
-  const marks = new GivenMarks();
+  const { clock, timers } = world.createRuntime('clients');
+  const marks = new GivenMarks(clock);
   let message: string | undefined;
   try {
     await gather(members, marks);
@@ -29,7 +29,7 @@ export async function simulateMembers(seed: number): Promise<SimulationOutcome> 
     const end = world.nowMs + busyMs;
     while (world.nowMs < end && marks.violation === undefined) {
       await world.advance(world.random.integer(50, 1500));
-      await disturb(members);
+      await disturb(members, marks);
     }
     await heal(members, marks);
   } catch (error) {
@@ -90,7 +90,7 @@ function hasVoters(members: SimulatedMembers, count: number): boolean {
   return leader?.describeMembers().filter(({ isVoter }) => isVoter).length === count;
 }
 
-async function disturb(members: SimulatedMembers): Promise<void> {
+async function disturb(members: SimulatedMembers, marks: GivenMarks): Promise<void> {
   const { machines, world } = members;
   const { random } = world;
   const machine = machines[random.integer(0, machines.length)]!;
@@ -115,14 +115,27 @@ async function disturb(members: SimulatedMembers): Promise<void> {
       return;
     case 7:
       life?.runtime.clock.jumpWall(random.integer(-600_000, 600_000));
+      if (life !== undefined) marks.noteClock(life.runtime.clock.wallMs());
       return;
     default: {
       // A process that stands still, and goes on as if nothing had been.
       const paused = (leaderOf(members) ?? machine).life;
       paused?.runtime.pause();
+      if (random.integer(0, 2) === 0) outrunReservation(members, paused, marks);
       await world.advance(random.integer(200, 4000));
       if (paused?.isOver === false) paused.runtime.resume();
     }
+  }
+}
+
+/** Sets the clocks of the others beyond what a leader has reserved. Its heir then gives out timestamps while the leader still has some left. */
+function outrunReservation(members: SimulatedMembers, leader: SimulatedMachine['life'], marks: GivenMarks): void {
+  const beyondMs = Number(marks.latest.timestamp >> 18n) + 2 * longWindowMs;
+  for (const { life } of members.running()) {
+    if (life === undefined || life === leader) continue;
+    const { clock } = life.runtime;
+    clock.jumpWall(Math.max(0, beyondMs - clock.wallMs()));
+    marks.noteClock(clock.wallMs());
   }
 }
 
@@ -220,6 +233,17 @@ class GivenMarks {
   isBusy = false;
   readonly #ids = new Set<number>();
   readonly #timestamps = new Set<bigint>();
+  readonly #trueClock: Clock;
+  /** The furthest that a member's clock has been ahead. Nothing else may move the timestamps ahead of the true time. */
+  #clockLeadMs = 0;
+
+  constructor(trueClock: Clock) {
+    this.#trueClock = trueClock;
+  }
+
+  noteClock(wallMs: number): void {
+    this.#clockLeadMs = Math.max(this.#clockLeadMs, wallMs - this.#trueClock.wallMs());
+  }
 
   note(line: string): void {
     this.trace.push(line);
@@ -240,6 +264,8 @@ class GivenMarks {
     this.note(`timestamp ${given.physical}.${given.logical}`);
     if (this.#timestamps.has(timestamp)) this.violation ??= `timestamps: ${timestamp} was given out twice`;
     if (timestamp <= before) this.violation ??= `timestamps: ${timestamp} was given out after ${before}`;
+    const leadMs = given.physical - this.#trueClock.wallMs() - this.#clockLeadMs;
+    if (leadMs > 1) this.violation ??= `time: ${timestamp} is ${leadMs} ms ahead of every clock`;
     this.#timestamps.add(timestamp);
     if (timestamp > this.latest.timestamp) this.latest.timestamp = timestamp;
   }

@@ -2,6 +2,9 @@ import { MemoryDisk, MemoryEngine } from '@flotilla/engine';
 import type { SimulatedRuntime, SimulatedWorld } from '@flotilla/runtime';
 import { type Invitation, type MemberNetwork, SchedulerMember } from '@flotilla/scheduler';
 
+/** A window of timestamps that outlasts an election. */
+export const longWindowMs = 10_000;
+
 /** How the disk of a member that is killed ends: the process alone, or the power too. */
 export type Death = 'process' | 'power';
 
@@ -52,7 +55,7 @@ export class SimulatedMembers {
     };
     const name = machine.address;
     // A member that no longer leads has ids left to give out. A short window of time is renewed often, and only a long one outlasts an election.
-    const config = { idBatchSize: 50, timestampWindowMs: this.world.seed % 2 === 0 ? 10_000 : 500 };
+    const config = { idBatchSize: 50, timestampWindowMs: this.world.seed % 2 === 0 ? longWindowMs : 500 };
     const options = { engine, runtime, config, name, address: name, network, invitation, looksAfterRegions: false };
     SchedulerMember.open(options).then(
       (member) => {

@@ -313,6 +313,8 @@ export class SchedulerMember {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    // Not awaited, as the core's close would: the other members may have gone already.
+    void this.#core?.timestamps.release();
     await this.#endSession();
     await this.handOver();
     await this.#raft.stop();
@@ -325,10 +327,16 @@ export class SchedulerMember {
     const { progress, role } = this.#raft.status();
     const heir = progress.find((each) => each.id !== this.#memberId && !each.isLearner && isAlive(each));
     if (role !== 'leader' || heir === undefined) return;
-    this.#raft.transferLeadership(heir.id);
+    this.#transferLead(heir.id);
     const { clock, timers } = this.#options.runtime;
     const untilMs = clock.monotonicMs() + memberTiming.tickIntervalMs * memberTiming.electionTicks;
     while (this.#raft.status().role === 'leader' && clock.monotonicMs() < untilMs) await timers.sleep(5);
+  }
+
+  /** The heir gets the release of the timestamps with the log, and so gives out its own without a wait. */
+  #transferLead(heirId: number): void {
+    void this.#core?.timestamps.release();
+    this.#raft.transferLeadership(heirId);
   }
 
   /** Opens a scheduler when this member has begun to lead, and closes the one of a term that is over. */
@@ -445,7 +453,7 @@ export class SchedulerMember {
     }
     if (memberId === this.#memberId) {
       const heir = alive.reduce((best, each) => (each.match > best.match ? each : best));
-      this.#raft.transferLeadership(heir.id);
+      this.#transferLead(heir.id);
       throw new SchedulerError('unavailable', `member ${memberId} leads, and hands over before it is removed`);
     }
     await this.#change([{ kind: 'remove', nodeId: memberId }], term);

@@ -7,7 +7,8 @@ import { partOfCluster } from './node-refusals.ts';
 /** The address of a store or a member that nobody can call. */
 export const noAddress = '127.0.0.1:1';
 
-const config = { maxPeerCount: 1 };
+/** The window is about as short as the start of a process, so that an opening after a crash seldom waits for it. */
+const config = { maxPeerCount: 1, timestampWindowMs: 250 };
 const lookEveryMs = 5;
 
 /**

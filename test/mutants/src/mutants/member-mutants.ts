@@ -17,6 +17,14 @@ export const memberMutants: readonly Mutant[] = [
     edits: [{ module: 'scheduler/timestamp-oracle', find: 'this.#writer.requireLeadership();', replace: '' }],
   },
   {
+    id: 'time-leaps-at-a-start',
+    description: 'a start or a new leader goes on from the mark at once, so that delays and leases end early',
+    profile,
+    edits: [
+      { module: 'scheduler/timestamp-oracle', find: 'clock.monotonicMs() + unusedMs', replace: 'clock.monotonicMs()' },
+    ],
+  },
+  {
     id: 'ids-of-a-former-leader',
     description: 'a member that stood still goes on giving out ids while another leads',
     profile,

@@ -47,8 +47,8 @@ export const schedulingMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'scheduler/timestamp-oracle',
-        find: 'if (physical <= this.#physical)',
-        replace: 'if (physical === this.#physical)',
+        find: 'this.#timeMs = former.mark;',
+        replace: 'this.#timeMs = 0;',
       },
     ],
   },
@@ -59,8 +59,8 @@ export const schedulingMutants: readonly Mutant[] = [
     edits: [
       {
         module: 'scheduler/timestamp-oracle',
-        find: 'this.#physical < this.#mark',
-        replace: 'this.#physical >= 0',
+        find: 'this.#mark = Math.min(this.#mark, mark);',
+        replace: 'this.#mark = Number.POSITIVE_INFINITY; return Promise.resolve();',
       },
     ],
   },
