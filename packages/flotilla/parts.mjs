@@ -21,6 +21,7 @@ const pinned = { '@types/node': '~20.19.0' };
  */
 const notInstalled = [
   'cborg',
+  'croner',
   'fastify',
   'light-my-request',
   'pino-pretty',

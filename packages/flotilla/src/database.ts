@@ -14,8 +14,6 @@ import type {
   CollectionCallOptions,
   DataOf,
   IndexingClient,
-  QueueCalls,
-  QueueFactory,
   Snapshot,
   SnapshotOptions,
   Transaction,
@@ -25,6 +23,8 @@ import type {
   WholeCollectionCalls,
   WholeCollectionFactory,
   WholeCollectionOptions,
+  WholeQueueCalls,
+  WholeQueueFactory,
 } from '@flotilla/transaction';
 import { type BackupOptions, backUp } from './backup.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -93,7 +93,7 @@ export interface DatabaseParts {
   /** Makes a client of transactions over the same cluster; called when one with this encoding is first asked for. */
   readonly transact: <Encoding extends TransactionEncoding>(
     encoding: Encoding,
-  ) => IndexingClient<DataOf<Encoding>> & QueueCalls;
+  ) => IndexingClient<DataOf<Encoding>> & WholeQueueCalls;
   readonly cluster: ClusterAccess;
   /** The metrics of the store in Prometheus's text format, where no node serves them. */
   readonly storeMetrics?: ((signal: AbortSignal) => Promise<string>) | undefined;
@@ -130,11 +130,11 @@ export class Database implements AsyncDisposable {
    *
    * @throws {TransactionError} with code `invalidArgument` for a name that has not 1 to 122 characters, or an unknown option.
    */
-  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as QueueFactory;
+  readonly queue = ((name: string, options?: undefined) => this.#transact().queue(name, options)) as WholeQueueFactory;
   readonly #parts: DatabaseParts;
   readonly #closing = new AbortController();
   #coordinator: Coordinator | undefined;
-  #textTransactions: (IndexingClient<string> & QueueCalls) | undefined;
+  #textTransactions: (IndexingClient<string> & WholeQueueCalls) | undefined;
   #byteTransactions: IndexingClient<Uint8Array> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -296,7 +296,7 @@ export class Database implements AsyncDisposable {
     return this.close();
   }
 
-  #transact(): IndexingClient<string> & QueueCalls {
+  #transact(): IndexingClient<string> & WholeQueueCalls {
     this.#textTransactions ??= this.#closedIfLate(this.#parts.transact('text'));
     return this.#textTransactions;
   }

@@ -1,4 +1,5 @@
 import type { CheckedJob } from './checked-job.ts';
+import { limits } from './queue-limits.ts';
 
 interface Waiting {
   readonly job: CheckedJob;
@@ -6,9 +7,6 @@ interface Waiting {
   readonly resolve: (id: string) => void;
   readonly reject: (error: unknown) => void;
 }
-
-const maxBatchJobs = 1_024;
-const maxBatchBytes = 1024 * 1024;
 
 /** Lets the jobs that are added at once, or while a transaction is under way, share the next transaction. They keep their order. */
 export class AddBatcher {
@@ -35,7 +33,7 @@ export class AddBatcher {
       let bytes = 0;
       const end = this.#waiting.findIndex((one, at) => {
         bytes += one.bytes;
-        return at === maxBatchJobs || (at > 0 && bytes > maxBatchBytes);
+        return at === limits.maxBatchJobs || (at > 0 && bytes > limits.maxBatchBytes);
       });
       const batch = this.#waiting.splice(0, end < 0 ? this.#waiting.length : end);
       try {

@@ -1,16 +1,32 @@
+export { PermanentError } from './job-errors.ts';
 export { QueueActivity } from './queue-activity.ts';
 export type {
   FailedJob,
   FailedRange,
   Job,
+  JobError,
+  JobInfo,
+  JobList,
   JobOptions,
+  JobRange,
+  JobStateName,
+  ListedJob,
   NewJob,
   Queue,
   QueueCalls,
   QueueCounts,
   QueueFactory,
+  QueueSurvey,
   QueueWorker,
+  Rate,
+  RunningJob,
+  Schedule,
+  ScheduleTimes,
   TransactionQueue,
+  WholeFailedJob,
+  WholeQueue,
+  WholeQueueCalls,
+  WholeQueueFactory,
   WorkOptions,
 } from './queue-calls.ts';
 export { queueCollectionPrefix } from './queue-records.ts';

@@ -1,42 +1,44 @@
-/** Jobs are taken ahead only while they are quicker than this, and then as many as the slots get through in `stockMs`. */
-const quickJobMs = 50;
-const stockMs = 100;
-const maxStock = 256;
-/** The stock grows by this many jobs with each quick one. */
-const stockPerQuickJob = 16;
+import { limits } from './queue-limits.ts';
+
 /** The weight of the latest job in the mean. */
 const weight = 1 / 8;
 
 /**
- * Judges by a worker's latest jobs how many to keep in stock beyond its slots. A round costs about the same for one job as for thirty, and
+ * Judges by a worker's latest jobs how many to prefetch beyond its slots. A round costs about the same for one job as for thirty, and
  * each round may conflict with those of other workers.
  */
 export class JobPace {
   readonly #concurrency: number;
   #meanMs = 0;
-  /** The jobs that have ended since the mean became quick. The stock grows with them. */
+  /** The jobs that have ended since the mean became quick. The prefetch grows with them. */
   #quickJobs = 0;
 
   constructor(concurrency: number) {
     this.#concurrency = concurrency;
   }
 
-  get stock(): number {
-    return Math.floor(Math.min(maxStock, stockPerQuickJob * this.#quickJobs, this.#jobsWithin(stockMs)));
+  get prefetch(): number {
+    return Math.floor(
+      Math.min(
+        limits.maxPrefetchJobs,
+        limits.prefetchPerQuickJob * this.#quickJobs,
+        this.#jobsWithin(limits.prefetchMs),
+      ),
+    );
   }
 
   noteJob(ms: number): void {
     this.#meanMs = this.#quickJobs === 0 ? ms : this.#meanMs + weight * (ms - this.#meanMs);
-    this.#quickJobs = this.#meanMs < quickJobMs ? this.#quickJobs + 1 : 0;
+    this.#quickJobs = this.#meanMs < limits.quickJobMs ? this.#quickJobs + 1 : 0;
   }
 
-  /** Takes in that the stock was not used in time. */
+  /** Takes in that the prefetch was not used in time. */
   reset(): void {
     this.#quickJobs = 0;
   }
 
   /** Whether so many waiting jobs keep the slots busy for longer than the next round would take. */
-  isStocked(waiting: number, roundMs: number): boolean {
+  outlastsRound(waiting: number, roundMs: number): boolean {
     return waiting > 2 * this.#jobsWithin(roundMs);
   }
 

@@ -1,39 +1,53 @@
-import { shown } from '@flotilla/collection';
-import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { HandlerCalls } from './handler-calls.ts';
+import type { AsyncResource } from 'node:async_hooks';
+import { assert, type TimerHandle } from '@flotilla/runtime';
+import { TransactionError } from '@flotilla/txn-client';
+import { HandlerContext } from './handler-context.ts';
+import { JobAttempt } from './job-attempt.ts';
+import { isPermanent, jobErrorOf } from './job-errors.ts';
 import { JobPace } from './job-pace.ts';
-import type { Job } from './queue-calls.ts';
-import { idAt } from './queue-records.ts';
-import { defaultBackoffMs, type WorkSettings } from './work-settings.ts';
+import type { RunningJob } from './queue-calls.ts';
+import type { QueueClock } from './queue-clock.ts';
+import { limits } from './queue-limits.ts';
+import { type HeldJob, idAt } from './queue-records.ts';
+import type { WorkSettings } from './work-settings.ts';
+import type { WorkerReports } from './worker-reports.ts';
 import type { Outcome, TakenJob } from './worker-round.ts';
 
 /** What runs jobs, and who hears of their ends. */
 export interface RunnerDependencies<Value> {
-  readonly handler: (job: Job<Value>) => unknown;
+  readonly handler: (job: RunningJob<Value>) => unknown;
   readonly decode: (id: string, content: Uint8Array | undefined) => Value;
   readonly settings: WorkSettings<Value>;
-  readonly runtime: Runtime;
-  readonly onError: (error: unknown, job?: Job<Value>) => void;
+  readonly clock: QueueClock;
+  readonly reports: WorkerReports<Value>;
+  /** Whether the worker is sure that no other worker can have its jobs. */
+  readonly trustsLease: () => boolean;
   /** A slot is free, or there is an outcome to record. */
   readonly onChange: () => void;
 }
 
-/** A job that has waited for a slot this long goes back, so that another worker can run it. */
-const maxWaitMs = 250;
-const maxErrorLength = 1_000;
 const done: Outcome = { type: 'done' };
 const givenBack: Outcome = { type: 'givenBack' };
 
-/** The jobs that a worker holds: waiting for a slot, running, or ended and not yet recorded. All are known by their claims. */
+/**
+ * The jobs that a worker holds, by their claims.
+ *
+ * Invariants: each held claim is in exactly one of `#waiting`, `#running` and `outcomes`. Claims begin in ascending order, and only while
+ * the lease is trusted. No job waits while a slot is free. At most one claim without an outcome is of a poison job.
+ */
 export class JobRunner<Value> {
-  readonly outcomes = new Map<number, Outcome>();
-  readonly calls = new HandlerCalls();
-  readonly #deps: RunnerDependencies<Value>;
+  readonly #held = new Map<number, HeldJob>();
+  readonly #outcomes = new Map<number, Outcome>();
   #waiting: { readonly job: TakenJob; readonly untilMs: number }[] = [];
-  /** The running jobs that are still this worker's. */
-  readonly #running = new Map<number, AbortController>();
-  /** Handlers that have not ended, also those of jobs that were lost. */
-  #busySlots = 0;
+  readonly #running = new Map<number, JobAttempt<Value>>();
+  /** The attempts that take up slots, also those whose claims were lost. */
+  readonly #slots = new Set<JobAttempt<Value>>();
+  /** The held claims of jobs that an earlier worker has lost. */
+  readonly #onceLost = new Set<number>();
+  #poisonClaim = -1;
+  #lastBegun = -1;
+  readonly #deps: RunnerDependencies<Value>;
+  readonly #context = new HandlerContext();
   readonly #pace: JobPace;
   #staleTimer: TimerHandle | undefined;
 
@@ -42,152 +56,213 @@ export class JobRunner<Value> {
     this.#pace = new JobPace(deps.settings.concurrency);
   }
 
-  /** The claims that go on. */
-  get kept(): Set<number> {
-    return new Set([...this.#running.keys(), ...this.#waiting.map(({ job }) => job.held.claim)]);
+  get held(): ReadonlyMap<number, HeldJob> {
+    return this.#held;
+  }
+
+  /** The claims that have ended and are not yet recorded. */
+  get outcomes(): ReadonlyMap<number, Outcome> {
+    return this.#outcomes;
+  }
+
+  get firstWaitingClaim(): number | undefined {
+    return this.#waiting[0]?.job.held.claim;
   }
 
   get holdsJobs(): boolean {
     return this.#running.size + this.#waiting.length > 0;
   }
 
+  get runsPoisonJob(): boolean {
+    return this.#running.has(this.#poisonClaim);
+  }
+
   /** Whether the next round has jobs to put back that have not run. */
   get givesBack(): boolean {
-    return [...this.outcomes.values()].includes(givenBack);
+    return [...this.#outcomes.values()].includes(givenBack);
   }
 
   get hasHandlers(): boolean {
-    return this.#busySlots > 0;
+    return this.#slots.size > 0;
   }
 
   get freeSlots(): number {
-    return this.#deps.settings.concurrency - this.#busySlots;
+    return this.#deps.settings.concurrency - this.#slots.size;
   }
 
-  /** How many jobs the worker keeps beyond its slots. */
-  get stock(): number {
-    return this.#pace.stock;
+  /** How many jobs the worker keeps beyond its slots. Under a rate, jobs have to begin when they are taken. */
+  get prefetch(): number {
+    return this.#deps.settings.rate !== undefined || this.#onceLost.size > 0 ? 0 : this.#pace.prefetch;
   }
 
   /** How many jobs to take beyond the free slots. */
-  get wantedAhead(): number {
-    return Math.max(0, this.#pace.stock - this.#waiting.length);
+  get wantedPrefetch(): number {
+    return Math.max(0, this.prefetch - this.#waiting.length);
   }
 
-  /** Whether the next round can wait. The jobs in stock begin or go back soon, and either calls `onChange`. */
-  isStocked(roundMs: number): boolean {
-    return this.#pace.isStocked(this.#waiting.length, roundMs);
+  /** Whether the next round can wait. The prefetched jobs begin or go back soon, and either calls `onChange`. */
+  outlastsRound(roundMs: number): boolean {
+    return this.#pace.outlastsRound(this.#waiting.length, roundMs);
   }
 
+  /** Whether this is an attempt of this runner, and its handler still runs. */
+  isRunning(attempt: object | undefined): boolean {
+    return this.#slots.has(attempt as JobAttempt<Value>);
+  }
+
+  /** Takes over the jobs that a round has taken, and begins them as slots become free. */
   run(jobs: readonly TakenJob[]): void {
-    const { clock, timers } = this.#deps.runtime;
-    const untilMs = clock.monotonicMs() + maxWaitMs;
-    for (const job of jobs) this.#waiting.push({ job, untilMs });
+    const { clock } = this.#deps;
+    const untilMs = clock.localMs() + limits.maxSlotWaitMs;
+    this.#hold(jobs, untilMs);
     this.#fillSlots();
     if (jobs.length === 0 || this.#waiting.length === 0) return;
     this.#staleTimer?.cancel();
-    this.#staleTimer = timers.after(maxWaitMs, () => this.giveBack());
+    this.#staleTimer = clock.at(untilMs, () => this.giveBack());
   }
 
-  /** Gives back the jobs that wait for a slot, and `others`, which have not been passed to `run`. */
-  giveBack(others: readonly TakenJob[] = []): void {
+  /** Gives back the jobs that wait for a slot, and those that a round has just taken. */
+  giveBack(taken: readonly TakenJob[] = []): void {
     if (this.#waiting.length > 0) this.#pace.reset();
-    for (const { held } of [...this.#waiting.map(({ job }) => job), ...others])
-      this.outcomes.set(held.claim, givenBack);
+    this.#hold(taken, 0);
+    for (const { job } of this.#waiting) this.#outcomes.set(job.held.claim, givenBack);
     this.#waiting = [];
     this.#staleTimer?.cancel();
     this.#deps.onChange();
   }
 
   /** Aborts the signals of the running jobs. Their outcomes still count if the lease turns out to have held. */
-  abort(reason: Error): void {
+  distrustLease(): void {
     this.giveBack();
-    for (const controller of this.#running.values()) controller.abort(reason);
+    for (const attempt of this.#running.values()) attempt.abort(leaseError());
   }
 
-  /** Gives all jobs back, without waiting for their handlers. */
+  /** Gives all jobs back, and no longer waits for their handlers. */
   abandon(reason: Error): void {
-    this.abort(reason);
-    for (const claim of this.#running.keys()) this.outcomes.set(claim, givenBack);
-    this.#running.clear();
+    this.giveBack();
+    for (const attempt of [...this.#slots]) {
+      attempt.abort(reason);
+      this.#end(attempt, givenBack);
+    }
+  }
+
+  /** Forgets claims whose outcomes are recorded. */
+  forget(claims: Iterable<number>): void {
+    for (const claim of claims) {
+      this.#outcomes.delete(claim);
+      this.#held.delete(claim);
+      this.#onceLost.delete(claim);
+    }
   }
 
   /** Forgets claims that the stored lease no longer has. */
   lose(claims: ReadonlySet<number>, reason: Error): void {
+    const attempts = [...claims].flatMap((claim) => this.#running.get(claim) ?? []);
     this.#waiting = this.#waiting.filter(({ job }) => !claims.has(job.held.claim));
-    for (const claim of claims) {
-      this.#running.get(claim)?.abort(reason);
-      this.#running.delete(claim);
-      this.outcomes.delete(claim);
+    for (const claim of claims) this.#running.delete(claim);
+    this.forget(claims);
+    for (const attempt of attempts) attempt.abort(reason);
+  }
+
+  #hold(jobs: readonly TakenJob[], untilMs: number): void {
+    for (const job of jobs) {
+      const { claim, isSuspect, state } = job.held;
+      assert(!(isSuspect && this.runsPoisonJob), 'a worker runs one poison job at a time', { claim });
+      if (isSuspect) this.#poisonClaim = claim;
+      if (state.isLost) this.#onceLost.add(claim);
+      this.#held.set(claim, job.held);
+      this.#waiting.push({ job, untilMs });
     }
+    const known = this.#waiting.length + this.#running.size + this.#outcomes.size;
+    assert(known === this.#held.size, 'each held job waits, runs or has an outcome', { known, held: this.#held.size });
   }
 
   #fillSlots(): void {
-    while (this.freeSlots > 0) {
-      const next = this.#waiting.shift();
-      if (next === undefined) return;
+    const { clock, trustsLease } = this.#deps;
+    for (let next = this.#waiting[0]; next !== undefined && this.freeSlots > 0; next = this.#waiting[0]) {
       // Handlers that never wait keep timers from firing.
-      if (this.#deps.runtime.clock.monotonicMs() > next.untilMs) this.giveBack([next.job]);
-      else void this.#attempt(next.job);
+      if (clock.localMs() > next.untilMs || !trustsLease()) this.giveBack();
+      else {
+        this.#waiting.shift();
+        this.#begin(next.job);
+      }
     }
   }
 
-  async #attempt({ content, held: { claim, place, state } }: TakenJob): Promise<void> {
-    const { decode, handler, onChange, runtime } = this.#deps;
-    const startMs = runtime.clock.monotonicMs();
-    const controller = new AbortController();
-    const attempt = (state.attempts ?? 0) + 1;
-    this.#running.set(claim, controller);
-    this.#busySlots += 1;
-    let outcome = done;
-    let job: Job<Value> | undefined;
-    const call = (): unknown => {
-      const id = idAt(place);
-      job = new RunningJob(id, decode(id, content), attempt, controller);
-      return handler(job);
+  #begin({ content, held }: TakenJob): void {
+    const { clock, decode, handler, settings } = this.#deps;
+    const { claim, place } = held;
+    assert(claim > this.#lastBegun, 'claims begin once, and in ascending order', { claim, last: this.#lastBegun });
+    this.#lastBegun = claim;
+    const attempt = new JobAttempt(held, clock.localMs(), this.#refresh);
+    const scope = this.#context.newScope();
+    this.#running.set(claim, attempt);
+    this.#slots.add(attempt);
+    if (settings.timeoutMs !== undefined) {
+      attempt.timer = clock.at(attempt.startMs + settings.timeoutMs, () =>
+        this.#fail(attempt, scope, this.#timeOut(attempt)),
+      );
+    }
+    const onResolved = (): void => {
+      const { postponeMs, timeout } = attempt;
+      if (timeout !== undefined) this.#fail(attempt, scope, timeout);
+      else this.#end(attempt, postponeMs === undefined ? done : { type: 'postponed', delayMs: postponeMs });
     };
-    try {
-      await this.calls.run(call);
-    } catch (error) {
-      outcome = this.#outcomeOf(error, attempt);
-      this.#deps.onError(error, job);
-    }
-    this.#busySlots -= 1;
-    if (this.#running.delete(claim)) this.outcomes.set(claim, outcome);
-    this.#pace.noteJob(runtime.clock.monotonicMs() - startMs);
-    this.#fillSlots();
-    onChange();
+    this.#context
+      .enter(scope, attempt, () => handler(attempt.begin(decode(idAt(place), content))))
+      .then(onResolved, (error: unknown) => this.#fail(attempt, scope, attempt.timeout ?? error));
   }
 
-  #outcomeOf(thrown: unknown, attempt: number): Outcome {
-    const { onError, settings } = this.#deps;
-    const message = (thrown as Partial<Error> | null | undefined)?.message ?? thrown;
-    const error = (typeof message === 'string' ? message : shown(thrown)).slice(0, maxErrorLength);
-    if (attempt >= settings.attempts) return { type: 'threw', error, retryInMs: undefined };
+  readonly #refresh = (attempt: JobAttempt<Value>): void => {
+    const { clock, settings, trustsLease } = this.#deps;
+    const { timeoutMs = Number.POSITIVE_INFINITY } = settings;
+    if (clock.localMs() > attempt.startMs + timeoutMs) this.#timeOut(attempt);
+    else if (!trustsLease()) attempt.abort(leaseError());
+  };
+
+  /** Aborts the signal with the error that `AbortSignal.timeout` has. */
+  #timeOut(attempt: JobAttempt<Value>): Error {
+    const text = `the job has taken more than ${this.#deps.settings.timeoutMs} ms (timeoutMs)`;
+    attempt.timeout ??= new DOMException(text, 'TimeoutError');
+    attempt.abort(attempt.timeout);
+    return attempt.timeout;
+  }
+
+  #fail(attempt: JobAttempt<Value>, scope: AsyncResource, thrown: unknown): void {
+    const { reports, settings } = this.#deps;
+    // The timeout has been reported, and what the handler throws after it is only its echo.
+    if (attempt.hasEnded && attempt.timeout !== undefined) return;
+    const error = jobErrorOf(thrown);
+    const isLast = attempt.number >= settings.attempts || isPermanent(thrown);
+    const final = isLast && this.#running.has(attempt.held.claim) ? error : undefined;
+    const retryInMs = isLast ? undefined : this.#pauseMs(attempt, thrown);
+    scope.runInAsyncScope(() => reports.attemptFailed(thrown, idAt(attempt.held.place), attempt.job, final));
+    this.#end(attempt, { type: 'threw', error, retryInMs });
+  }
+
+  #pauseMs(attempt: JobAttempt<Value>, thrown: unknown): number {
     try {
-      return { type: 'threw', error, retryInMs: settings.pauseMs(attempt, thrown) };
+      return this.#deps.settings.pauseMs(attempt.number, thrown);
     } catch (mistake) {
-      onError(mistake);
-      return { type: 'threw', error, retryInMs: defaultBackoffMs };
+      this.#deps.reports.trouble(mistake);
+      return limits.defaultBackoffMs;
     }
+  }
+
+  /** Frees the attempt's slot. Only the first end of an attempt counts. */
+  #end(attempt: JobAttempt<Value>, outcome: Outcome): void {
+    if (!this.#slots.delete(attempt)) return;
+    const { claim } = attempt.held;
+    attempt.hasEnded = true;
+    attempt.timer?.cancel();
+    this.#context.leave();
+    if (this.#running.delete(claim)) this.#outcomes.set(claim, outcome);
+    this.#pace.noteJob(this.#deps.clock.localMs() - attempt.startMs);
+    this.#fillSlots();
+    this.#deps.onChange();
   }
 }
 
-/** Node makes a controller's signal when it is first asked for, and most handlers never ask. */
-class RunningJob<Value> implements Job<Value> {
-  readonly id: string;
-  readonly value: Value;
-  readonly attempt: number;
-  readonly #controller: AbortController;
-
-  constructor(id: string, value: Value, attempt: number, controller: AbortController) {
-    this.id = id;
-    this.value = value;
-    this.attempt = attempt;
-    this.#controller = controller;
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
+function leaseError(): Error {
+  return new TransactionError('unavailable', 'the lease was not renewed in time');
 }

@@ -1,86 +1,109 @@
-import { type CollectionCallOptions, callOptions, checkOptions, shown } from '@flotilla/collection';
-import { keepProcessAlive, nextTurn, retryPauseMs, type TimerHandle, whenAborted } from '@flotilla/runtime';
+import { type CollectionCallOptions, callOptions, checkOptions } from '@flotilla/collection';
+import {
+  assert,
+  InvariantError,
+  keepProcessAlive,
+  nextTurn,
+  retryPauseMs,
+  type TimerHandle,
+  whenAborted,
+} from '@flotilla/runtime';
 import { TransactionError } from '@flotilla/txn-client';
-import { JobLookout } from './job-lookout.ts';
+import { HandlerContext } from './handler-context.ts';
+import { JobPoller } from './job-poller.ts';
 import { JobRunner } from './job-runner.ts';
-import type { Job, QueueWorker } from './queue-calls.ts';
-import { hexOf, prefixOf } from './queue-records.ts';
+import { OwnLease } from './own-lease.ts';
+import type { QueueWorker, RunningJob } from './queue-calls.ts';
+import type { QueueClock } from './queue-clock.ts';
+import { limits } from './queue-limits.ts';
 import type { QueueStore } from './queue-store.ts';
+import { ScheduleTimer } from './schedule-timer.ts';
 import type { WorkSettings } from './work-settings.ts';
-import { blocksFor, lanesForMs, soleLane } from './worker-lanes.ts';
-import { playRound, type RoundResult } from './worker-round.ts';
+import { WorkerReports } from './worker-reports.ts';
+import { playRound, type RoundPlan, type RoundResult } from './worker-round.ts';
+import { blocksFor, soleShard } from './worker-shards.ts';
 
-/** Shares of the lease: after the first it is renewed, and after the second the worker no longer trusts it. */
-const renewalShare = 0.2;
-/** The rest allows for the database's time, which jumps ahead by up to three seconds when the scheduler gets a new leader. */
-const trustedShare = 0.7;
-const conflictsWithoutPause = 2;
-/** A round that takes more than this share of the lease halves the jobs that the next one reads, so that a slow database costs no lease. */
-const slowRoundShare = 0.1;
-const [minReach, maxReach] = [8, 1_024];
-const maxTimerMs = 2 ** 31 - 1;
-
-/** A worker. It plays a round whenever it has outcomes to record, a lease to renew, or free slots while there may be jobs. */
+/**
+ * A worker. It plays a round whenever it has outcomes to record, a lease to renew, or free slots while there may be jobs.
+ *
+ * Invariants: one round is under way at a time. After a round that is known to have committed, the runner holds exactly the claims of the
+ * stored lease. The worker stops trusting its lease before any other worker may end it. Every outcome is recorded, or its loss is reported.
+ */
 export class LeasingWorker<Value> implements QueueWorker {
   /** Resolves when the worker has stopped. */
   readonly ended: Promise<void>;
   readonly #store: QueueStore<Value>;
+  readonly #clock: QueueClock;
   readonly #settings: WorkSettings<Value>;
+  readonly #reports: WorkerReports<Value>;
   readonly #runner: JobRunner<Value>;
-  readonly #lookout: JobLookout;
+  readonly #poller: JobPoller;
+  readonly #schedules: ScheduleTimer;
+  readonly #lease: OwnLease;
   readonly #closing = new AbortController();
-  #waitsForHandlers = true;
-  #leaseKey: string | undefined;
   #leaseTimers: TimerHandle[] = [];
   #trustedUntilMs = Number.NEGATIVE_INFINITY;
   #mustRenew = false;
-  /** Whether a round may have committed without the worker's knowledge, or may yet. Writing the lease settles that. */
-  #isUncertain = false;
+  /**
+   * Set while a round may have committed without the worker's knowledge, or may yet, and has the claims whose outcomes it would have
+   * recorded. Writing the lease settles that.
+   */
+  #inDoubt: Set<number> | undefined;
   #mayFindJobs = true;
   #claims = 0;
-  #lanes = soleLane;
-  #lanesUntilMs = Number.NEGATIVE_INFINITY;
-  #reach = maxReach;
+  #shards = soleShard;
+  #shardsUntilMs = Number.NEGATIVE_INFINITY;
+  #scanLimit = limits.maxScanLimit;
   #jobsPerRecord = 1;
   #roundMs = 1;
-  #hasWarned = false;
   #wake = (): void => {};
 
-  constructor(store: QueueStore<Value>, handler: (job: Job<Value>) => unknown, settings: WorkSettings<Value>) {
-    const { runtime } = store;
-    const onError = (error: unknown, job?: Job<Value>): void => this.#report(error, job);
+  constructor(store: QueueStore<Value>, handler: (job: RunningJob<Value>) => unknown, settings: WorkSettings<Value>) {
+    const { clock } = store;
+    const reports = new WorkerReports(store.name, settings.onError);
+    const onError = (error: unknown): void => reports.trouble(error);
     const onJobs = (): void => {
       this.#mayFindJobs = true;
       this.#wake();
     };
-    const decode = (id: string, content: Uint8Array | undefined): Value => store.decode(id, content);
     this.#store = store;
+    this.#clock = clock;
     this.#settings = settings;
-    this.#runner = new JobRunner({ handler, decode, settings, runtime, onError, onChange: () => this.#wake() });
-    this.#lookout = new JobLookout(store.records, runtime, { onJobs, onError });
+    this.#reports = reports;
+    this.#lease = new OwnLease(settings.leaseMs);
+    this.#runner = new JobRunner({
+      handler,
+      decode: (id, content) => store.decode(id, content),
+      settings,
+      clock,
+      reports,
+      trustsLease: () => clock.localMs() <= this.#trustedUntilMs,
+      onChange: () => this.#wake(),
+    });
+    this.#schedules = new ScheduleTimer(store, onError);
+    this.#poller = new JobPoller(store.records, clock, { onJobs, onSchedule: () => this.#schedules.look(), onError });
     this.ended = this.#work();
   }
 
   async close(options?: CollectionCallOptions): Promise<void> {
     checkOptions('close', options, callOptions);
+    const caller = HandlerContext.current;
     this.#closing.abort();
-    this.#lookout.close();
+    this.#poller.close();
+    void this.#schedules.close();
     this.#runner.giveBack();
-    const abandon = (): void => {
-      this.#waitsForHandlers = false;
-      this.#runner.abandon(new TransactionError('closed', 'the worker is closed'));
-    };
+    const abandon = (): void => this.#runner.abandon(new TransactionError('closed', 'the worker is closed'));
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options ?? {};
     const { timers } = this.#store.runtime;
-    const timer = timeoutMs > maxTimerMs ? undefined : timers.after(timeoutMs, abandon);
+    const timer = timeoutMs > limits.maxTimerMs ? undefined : timers.after(timeoutMs, abandon);
     const unlisten = whenAborted(signal, abandon);
     const closed = this.ended.then(() => {
       timer?.cancel();
       unlisten();
     });
     await nextTurn(timers);
-    // A handler that waited here would wait for itself.
-    if (!this.#runner.calls.isAwaitedByHandler()) await closed;
+    // A handler that has made this call and has not ended by now may be waiting for it, and so for itself.
+    if (!this.#runner.isRunning(caller)) await closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -92,19 +115,23 @@ export class LeasingWorker<Value> implements QueueWorker {
   }
 
   get #mustWrite(): boolean {
-    const hasOutcomes = this.#runner.outcomes.size > 0 && !this.#runner.isStocked(this.#roundMs);
-    return hasOutcomes || this.#isUncertain || (this.#mustRenew && this.#runner.holdsJobs);
+    return this.#renews || (this.#runner.outcomes.size > 0 && !this.#runner.outlastsRound(this.#roundMs));
+  }
+
+  get #renews(): boolean {
+    return this.#inDoubt !== undefined || (this.#mustRenew && this.#runner.holdsJobs);
   }
 
   async #work(): Promise<void> {
-    const { clock, timers } = this.#store.runtime;
+    const { timers } = this.#store.runtime;
     const presence = keepProcessAlive(timers);
+    let giveUpAtMs = Number.POSITIVE_INFINITY;
     for (let failures = 0; ; ) {
       // The jobs that end in this turn share the round.
       await nextTurn(timers);
-      const isOver = this.#isClosing && !(this.#waitsForHandlers && this.#runner.hasHandlers);
-      // If the database cannot be reached, the end of the lease returns the jobs.
-      if (isOver && (!this.#mustWrite || (failures > 0 && clock.monotonicMs() > this.#trustedUntilMs))) break;
+      HandlerContext.rest();
+      const isOver = this.#isClosing && !this.#runner.hasHandlers;
+      if (isOver && !this.#mustWrite) break;
       if (!this.#mustWrite && (this.#isClosing || !this.#mayFindJobs || this.#runner.freeSlots === 0)) {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
@@ -114,130 +141,151 @@ export class LeasingWorker<Value> implements QueueWorker {
       try {
         // The lease must not wait for a worker that keeps losing the race for new jobs.
         const onlyWrites = this.#isClosing || (this.#mustWrite && failures % 3 === 2);
-        // A round reads the head of the queue before it puts jobs back, and would take later jobs ahead of those.
+        // A round reads the first jobs of the queue before it puts jobs back, and would take later jobs ahead of those.
         await this.#round(!onlyWrites && !this.#runner.givesBack);
         failures = 0;
-        this.#hasWarned = false;
+        this.#reports.recovered();
       } catch (error) {
+        if (error instanceof InvariantError) throw error;
         failures += 1;
+        // Also a lease that is no longer trusted may have held, so the last outcomes get some time.
+        if (isOver) giveUpAtMs = Math.min(giveUpAtMs, this.#clock.localMs() + limits.closingGraceMs);
         await this.#recover(error, failures);
+        if (this.#clock.localMs() <= Math.max(giveUpAtMs, this.#trustedUntilMs)) continue;
+        this.#reportUnrecorded(error);
+        break;
       }
     }
     for (const timer of [presence, ...this.#leaseTimers]) timer.cancel();
+    await this.#schedules.close();
   }
 
   async #round(mayTake: boolean): Promise<void> {
-    const [runner, { clock, random }] = [this.#runner, this.#store.runtime];
-    const { attempts, leaseMs } = this.#settings;
-    const turn = mayTake ? await this.#store.acquire() : undefined;
-    const startMs = clock.monotonicMs();
-    const [kept, outcomes] = [runner.kept, new Map(runner.outcomes)];
-    const wanted = mayTake ? { slots: runner.freeSlots, ahead: runner.wantedAhead } : { slots: 0, ahead: 0 };
-    const { from, looksAtLeases } = this.#lookout.beginRound();
-    const renews = this.#isUncertain || (this.#mustRenew && runner.holdsJobs);
-    const plan = {
-      leaseMs,
-      attempts,
-      kept,
-      outcomes,
-      renews,
-      looksAtLeases,
-      from,
-      random,
-      portion: Math.max(wanted.slots + wanted.ahead, runner.stock),
-      blocks: mayTake && startMs < this.#lanesUntilMs ? blocksFor(this.#lanes) : 1,
-      reach: this.#reach,
-      jobsPerRecord: this.#jobsPerRecord,
-      ...wanted,
-    };
-    if (wanted.slots + wanted.ahead > 0) this.#mayFindJobs = false;
+    const permit = mayTake ? await this.#store.acquire() : undefined;
+    const startMs = this.#clock.localMs();
+    const plan = this.#plan(mayTake);
+    if (plan.slots + plan.prefetch > 0) this.#mayFindJobs = false;
     let result: RoundResult;
     try {
-      result = await this.#store.edit((edit) => {
-        this.#leaseKey ??= prefixOf.lease + hexOf(edit.start);
-        const nextClaim = (): number => this.#claims++;
-        return playRound(edit, { ...plan, leaseKey: this.#leaseKey, nextClaim });
-      }, oneAttempt);
+      result = await this.#store.edit((edit) => playRound(edit, plan), { attempts: 1 });
+    } catch (error) {
+      const isUnknown = error instanceof TransactionError && error.code === 'outcomeUnknown';
+      if (isUnknown) this.#inDoubt = new Set([...(this.#inDoubt ?? []), ...plan.outcomes.keys()]);
+      throw error;
     } finally {
-      turn?.release();
-      const isSlow = clock.monotonicMs() - startMs > leaseMs * slowRoundShare;
-      this.#reach = isSlow ? Math.max(minReach, this.#reach >> 1) : Math.min(maxReach, this.#reach + minReach);
+      permit?.release();
+      const isSlow = this.#clock.localMs() - startMs > plan.leaseMs * limits.slowRoundShare;
+      this.#scanLimit = isSlow
+        ? Math.max(limits.minScanLimit, this.#scanLimit >> 1)
+        : Math.min(limits.maxScanLimit, this.#scanLimit + limits.minScanLimit);
     }
-    this.#roundMs = clock.monotonicMs() - startMs;
-    this.#jobsPerRecord = result.head?.jobsPerRecord ?? this.#jobsPerRecord;
-    this.#lanes = result.lanes ?? this.#lanes;
+    this.#roundMs = this.#clock.localMs() - startMs;
+    this.#takeIn(plan, result, startMs);
+  }
+
+  #plan(mayTake: boolean): RoundPlan {
+    const runner = this.#runner;
+    const { attempts, concurrency, leaseMs, rate } = this.#settings;
+    const { from, looksAtLeases, mayFindPoisonJob } = this.#poller.beginRound();
+    const slots = mayTake ? runner.freeSlots : 0;
+    const prefetch = mayTake ? runner.wantedPrefetch : 0;
+    assert(slots === 0 || runner.firstWaitingClaim === undefined, 'no job waits while a slot is free', { slots });
+    return {
+      attempts,
+      concurrency,
+      leaseMs,
+      rate,
+      lease: this.#lease,
+      held: runner.held,
+      outcomes: new Map(runner.outcomes),
+      begun: runner.firstWaitingClaim ?? this.#claims,
+      renews: this.#renews,
+      isUncertain: this.#inDoubt !== undefined,
+      looksAtLeases,
+      from,
+      slots,
+      prefetch,
+      wantsPoisonJob: mayFindPoisonJob && slots > 0 && !runner.runsPoisonJob,
+      portion: Math.max(slots + prefetch, runner.prefetch),
+      blocks: mayTake && this.#clock.localMs() < this.#shardsUntilMs ? blocksFor(this.#shards) : 1,
+      scanLimit: this.#scanLimit,
+      jobsPerRecord: this.#jobsPerRecord,
+      random: this.#store.runtime.random,
+      nextClaim: () => this.#claims++,
+    };
+  }
+
+  /** Takes in a round that has committed. */
+  #takeIn(plan: RoundPlan, result: RoundResult, startMs: number): void {
+    const runner = this.#runner;
+    const { found, isRenewed, records, taken } = result;
+    this.#jobsPerRecord = result.backlog?.jobsPerRecord ?? this.#jobsPerRecord;
+    this.#shards = result.shards ?? this.#shards;
+    const expected = this.#lease.remember(records, isRenewed ? this.#claims : undefined);
     // After a round of unknown outcome, an outcome that is missing from the lease may have been recorded.
-    const lost = [...kept, ...(this.#isUncertain ? [] : outcomes.keys())].filter((claim) => !result.found.has(claim));
-    this.#isUncertain = false;
-    for (const claim of outcomes.keys()) runner.outcomes.delete(claim);
+    const lost = expected.filter((claim) => !found.has(claim) && this.#inDoubt?.has(claim) !== true);
+    this.#inDoubt = undefined;
+    runner.forget(plan.outcomes.keys());
     if (lost.length > 0) this.#lose(lost);
-    if (result.isRenewed) this.#trustLease(startMs);
-    this.#lookout.endRound(result, looksAtLeases);
-    if (this.#isClosing || clock.monotonicMs() > this.#trustedUntilMs) runner.giveBack(result.taken);
-    else runner.run(result.taken);
+    const held = runner.held.size + taken.length;
+    assert(held === this.#lease.size, 'a worker holds the claims of its lease', { held, stored: this.#lease.size });
+    if (isRenewed) this.#trustLease(startMs);
+    this.#poller.endRound(result, plan.looksAtLeases);
+    // The next round records that these jobs have begun.
+    if (taken.some(({ held }) => held.state.isLost || plan.rate !== undefined)) this.#mustRenew = true;
+    if (this.#isClosing) runner.giveBack(taken);
+    else runner.run(taken);
+    for (const job of result.poisoned) this.#reports.poisoned(job);
   }
 
   /** `startMs` is from before the timestamp by which the lease was written. */
   #trustLease(startMs: number): void {
-    const { clock, timers } = this.#store.runtime;
     const { leaseMs } = this.#settings;
-    const at = (share: number, callback: () => void): TimerHandle =>
-      timers.after(Math.max(0, startMs + leaseMs * share - clock.monotonicMs()), callback);
-    this.#trustedUntilMs = startMs + leaseMs * trustedShare;
+    this.#trustedUntilMs = startMs + leaseMs * limits.trustedShare;
     this.#mustRenew = false;
     for (const timer of this.#leaseTimers) timer.cancel();
     this.#leaseTimers = [
-      at(renewalShare, () => {
+      this.#clock.at(startMs + leaseMs * limits.renewalShare, () => {
         this.#mustRenew = true;
         this.#wake();
       }),
-      at(trustedShare, () =>
-        this.#runner.abort(new TransactionError('unavailable', 'the lease was not renewed in time')),
-      ),
+      this.#clock.at(this.#trustedUntilMs, () => this.#runner.distrustLease()),
     ];
   }
 
   #lose(claims: readonly number[]): void {
-    const jobs = claims.length === 1 ? 'a job' : `${claims.length} jobs`;
-    const text = `the worker has lost ${jobs}, because it was silent for over ${this.#settings.leaseMs} ms (leaseMs)`;
+    const text = `the worker has lost ${jobsText(claims.length)}, because it was silent for over ${this.#settings.leaseMs} ms (leaseMs)`;
     const error = new TransactionError('conflict', text);
     this.#runner.lose(new Set(claims), error);
-    this.#report(error);
+    this.#reports.loss(error);
+  }
+
+  /** The end of the lease returns the jobs. */
+  #reportUnrecorded(cause: unknown): void {
+    const jobs = [...this.#runner.outcomes.values()].filter(({ type }) => type !== 'givenBack').length;
+    const text = `the worker has closed without recording the end of ${jobsText(jobs)}, which may run again`;
+    if (jobs > 0) this.#reports.loss(new TransactionError('unavailable', text, { cause }));
   }
 
   async #recover(error: unknown, failures: number): Promise<void> {
-    const { clock, random, timers } = this.#store.runtime;
+    const { random, timers } = this.#store.runtime;
     const isConflict = error instanceof TransactionError && error.isRetryable;
     this.#mayFindJobs = true;
-    if (error instanceof TransactionError && error.code === 'outcomeUnknown') this.#isUncertain = true;
-    if (isConflict) this.#lanesUntilMs = clock.monotonicMs() + lanesForMs;
-    else this.#report(error);
-    // Lanes help more than a pause.
-    if (isConflict && failures <= conflictsWithoutPause) return;
+    if (isConflict) this.#shardsUntilMs = this.#clock.localMs() + limits.shardsForMs;
+    else this.#reports.trouble(error);
+    // Shards help more than a pause.
+    if (isConflict && failures <= limits.conflictsWithoutPause) return;
     const retryMaxMs = Math.min(isConflict ? 100 : 2_000, this.#settings.leaseMs / 10);
     const retryInitialMs = isConflict ? Math.max(1, this.#roundMs) : 50;
     const pauseMs = retryPauseMs(
-      failures - (isConflict ? conflictsWithoutPause : 0),
+      failures - (isConflict ? limits.conflictsWithoutPause : 0),
       { retryInitialMs, retryMaxMs },
       random,
     );
     await timers.sleep(pauseMs, this.#isClosing ? undefined : this.#closing.signal).catch(() => {});
   }
-
-  #report(error: unknown, job?: Job<Value>): void {
-    const { onError } = this.#settings;
-    if (onError !== undefined) (async () => onError(error, job))().catch((mistake: unknown) => this.#warn(mistake));
-    else if (job === undefined) this.#warn(error);
-  }
-
-  /** Warns once, until a round has succeeded. */
-  #warn(error: unknown): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
-    const reason = error instanceof Error ? error.message : shown(error);
-    const text = `A worker of the queue ${shown(this.#store.name)} goes on after an error: ${reason}`;
-    process.emitWarning(text, { type: 'FlotillaWarning', code: 'FLOTILLA_WORKER_ERROR' });
-  }
 }
 
-const oneAttempt = { attempts: 1 } as const;
+function jobsText(jobs: number): string {
+  return jobs === 1 ? 'a job' : `${jobs} jobs`;
+}

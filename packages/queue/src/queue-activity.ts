@@ -1,8 +1,6 @@
 import { TransactionError } from '@flotilla/txn-client';
 import type { QueueWorker } from './queue-calls.ts';
-
-/** A handler may never end, or may itself be waiting for the client to close. */
-const graceMs = 5_000;
+import { limits } from './queue-limits.ts';
 
 /** What the queues of one client do by themselves, and has to end while the client still takes calls. */
 export class QueueActivity {
@@ -29,7 +27,8 @@ export class QueueActivity {
   close(): Promise<void> | undefined {
     this.#isClosed = true;
     if (this.#underWay.size === 0) return undefined;
-    for (const worker of this.#workers) void worker.close({ timeoutMs: graceMs });
+    // A handler may never end, or may itself be waiting for the client to close.
+    for (const worker of this.#workers) void worker.close({ timeoutMs: limits.closingGraceMs });
     return Promise.all(this.#underWay).then(() => {});
   }
 }

@@ -4,8 +4,15 @@ import type { CollectionCallOptions, InputOf, OutputOf, ValueSchema, Values } fr
 export interface JobOptions {
   /** The job runs no earlier than this long after it was added, by the database's time. */
   readonly delayMs?: number | undefined;
-  /** Nothing is added while the queue has a job with this id, or remembers one that is done. An id is made up unless given. */
+  /** The job runs no earlier than this, by the database's time. It excludes `delayMs`. */
+  readonly at?: Date | undefined;
+  /** The job's name, which is made up unless given. */
   readonly id?: string | undefined;
+  /**
+   * What happens if the queue has a job with this `id`, or remembers one that is done. `'ignore'`, the default, adds nothing. `'reject'`
+   * fails the call with the code `duplicate`. `'replace'` puts the new job in the place of the old one, and lets an active one end first.
+   */
+  readonly ifExists?: 'ignore' | 'replace' | 'reject' | undefined;
   /** How long a given `id` is remembered once its job is done: a day unless given. With 0 the id is free again at once. */
   readonly keepIdMs?: number | undefined;
 }
@@ -19,10 +26,25 @@ export interface NewJob<Value> extends JobOptions {
 export interface Job<Value> {
   readonly id: string;
   readonly value: Value;
-  /** 1 the first time. An attempt that was lost with its worker counts. */
+  /** 1 the first time. An attempt that was lost with its worker counts, unless the job was only prefetched. */
   readonly attempt: number;
-  /** Aborts when another worker may get the job: the lease could not be renewed, or `close` has stopped waiting. */
+  /** Aborts when another worker may get the job: the lease was not renewed in time, `timeoutMs` is over, or `close` has stopped waiting. */
   readonly signal: AbortSignal;
+}
+
+/** A job with all that its handler can do. */
+export interface RunningJob<Value> extends Job<Value> {
+  /** Once the handler has resolved, the job is due again after `delayMs`, and has not used an attempt. */
+  postpone(delayMs: number): void;
+}
+
+/** What is kept of an error. Long texts are cut. */
+export interface JobError {
+  readonly name: string;
+  readonly message: string;
+  readonly code?: string | number | undefined;
+  readonly stack?: string | undefined;
+  readonly cause?: JobError | undefined;
 }
 
 /** A job that has used up its attempts. */
@@ -36,6 +58,71 @@ export interface FailedJob<Value> {
   readonly failedAt: Date;
 }
 
+/** A failed job with all that is kept of its error. */
+export interface WholeFailedJob<Value> extends FailedJob<Value> {
+  readonly lastError: JobError;
+}
+
+/** The states of the jobs that a queue holds. */
+export type JobStateName = keyof QueueCounts;
+
+/** A job at one moment. */
+export interface JobInfo<Value> {
+  readonly id: string;
+  /** A job is `done` for as long as its id is remembered. */
+  readonly state: JobStateName | 'done';
+  /** `undefined` for a job that is done, and if the stored value is of another kind than this queue's `values`. */
+  readonly value: Value | undefined;
+  /** The attempts that have ended. */
+  readonly attempts: number;
+  /** When the job came into its state. */
+  readonly since: Date;
+  /** When a delayed job is due. */
+  readonly dueAt: Date | undefined;
+  /** The error of the last attempt that failed. It is not kept for a job that is done. */
+  readonly lastError: JobError | undefined;
+}
+
+/** A job of a list. */
+export interface ListedJob<Value> extends JobInfo<Value> {
+  /** As `after`, this continues the list behind the job. */
+  readonly cursor: string;
+}
+
+/** Which jobs are listed. */
+export interface JobRange extends CollectionCallOptions {
+  /** Unless this is given, the list has the waiting, delayed, active and failed jobs, in that order. */
+  readonly state?: JobStateName | undefined;
+  /** Begins behind the job with this `cursor`. */
+  readonly after?: string | undefined;
+  /** The most jobs. Unless this is given, `await` gives 1,000 and `for await` gives all. */
+  readonly limit?: number | undefined;
+}
+
+/** `await` gives an array of one moment. `for await` reads page by page, each of its own moment. Nothing is read before either. */
+export interface JobList<Value> extends PromiseLike<ListedJob<Value>[]>, AsyncIterable<ListedJob<Value>> {}
+
+/** When a schedule adds its jobs. */
+export interface ScheduleTimes {
+  /** A cron pattern of five fields, or of six with the seconds first. */
+  readonly cron: string;
+  /** A name such as `Europe/Berlin`; `UTC` unless given. */
+  readonly timeZone?: string | undefined;
+}
+
+/** A stored schedule. */
+export interface Schedule<Value> {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  /** `undefined` if the stored value is of another kind than this queue's `values`. */
+  readonly value: Value | undefined;
+  /** The next occurrence. It lies in the past while no worker runs, and is `undefined` if the pattern has no more. */
+  readonly nextAt: Date | undefined;
+  /** When the schedule last added a job. */
+  readonly lastAt: Date | undefined;
+}
+
 /** The jobs of a queue at one moment. */
 export interface QueueCounts {
   /** Jobs that are due, and that no worker holds. */
@@ -45,6 +132,18 @@ export interface QueueCounts {
   /** Jobs under a worker's lease. */
   readonly active: number;
   readonly failed: number;
+}
+
+/** The counts of a queue, and how far its workers are behind. */
+export interface QueueSurvey extends QueueCounts {
+  /** For how long the oldest waiting job has been due; 0 if no job waits. */
+  readonly oldestWaitingMs: number;
+}
+
+/** At most `jobs` jobs begin within any `perMs` milliseconds. */
+export interface Rate {
+  readonly jobs: number;
+  readonly perMs: number;
 }
 
 /** How a worker runs jobs. */
@@ -60,9 +159,13 @@ export interface WorkOptions<Value = unknown> {
   readonly backoffMs?: number | ((attempt: number, error: unknown) => number) | undefined;
   /** The jobs of a worker return once it has been silent for this long; 10,000 ms unless given. */
   readonly leaseMs?: number | undefined;
+  /** An attempt that takes longer has failed: its signal aborts, and its slot is free. There is no limit unless given. */
+  readonly timeoutMs?: number | undefined;
+  /** Holds for all workers of the queue together, so give each of them the same rate. */
+  readonly rate?: Rate | undefined;
   /**
    * Hears what a handler throws, with its job, and the worker's own errors, after which the worker goes on.
-   * Unless this is given, the worker's own errors are warnings of the process.
+   * Unless this is given, the worker's own errors and the jobs that fail for good are warnings of the process.
    */
   readonly onError?: ((error: unknown, job?: Job<Value>) => void) | undefined;
 }
@@ -71,8 +174,8 @@ export interface WorkOptions<Value = unknown> {
 export interface QueueWorker extends AsyncDisposable {
   /**
    * Takes no more jobs, and waits for those that run. Once `timeoutMs` is over or `signal` aborts, the signals of those jobs abort, and the
-   * jobs return to the queue without losing an attempt. A handler of this worker may await the call: it then resolves at once, and
-   * the worker ends after its running jobs.
+   * jobs return to the queue without losing an attempt. A call by a handler of this worker does not wait for that handler: if the
+   * handler goes on or awaits the call, the call resolves at once, and the worker ends after its running jobs.
    */
   close(options?: CollectionCallOptions): Promise<void>;
 }
@@ -103,6 +206,24 @@ export interface Queue<Value = unknown, Input = Value> {
   remove(id: string, options?: CollectionCallOptions): Promise<boolean>;
 }
 
+/** A queue with all its calls, as a database gives it. */
+export interface WholeQueue<Value = unknown, Input = Value> extends Queue<Value, Input> {
+  work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker;
+  failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]>;
+  /** The counts, with the age of the oldest waiting job. */
+  survey(options?: CollectionCallOptions): Promise<QueueSurvey>;
+  /** The job with this id; `undefined` if the queue neither has nor remembers it. */
+  get(id: string, options?: CollectionCallOptions): Promise<JobInfo<Value> | undefined>;
+  /** Failed jobs come in the order of their ids, and the others in the order in which they are due. */
+  list(range?: JobRange): JobList<Value>;
+  /** Stores a schedule, or changes the one of this name. The queue's workers add a job with `value` for each occurrence. */
+  schedule(name: string, times: ScheduleTimes, value: Input, options?: CollectionCallOptions): Promise<void>;
+  /** The schedules, in the order of their names. */
+  schedules(options?: CollectionCallOptions): Promise<Schedule<Value>[]>;
+  /** Deletes a schedule, and resolves with whether there was one. The jobs that it has added stay. */
+  unschedule(name: string, options?: CollectionCallOptions): Promise<boolean>;
+}
+
 /** A queue in one transaction. */
 export interface TransactionQueue<Input> {
   /** Adds a job when the transaction commits, and returns the job's id. `delayMs` counts from the transaction's start. */
@@ -125,6 +246,22 @@ export interface QueueFactory {
   <Value>(name: string, options: { readonly values: ValueSchema<Value> }): Queue<Value>;
 }
 
+/** Makes a queue with all its calls, and with the types that its options say. */
+export interface WholeQueueFactory {
+  <Value = unknown>(name: string, options?: { readonly values?: Values<Value> }): WholeQueue<Value>;
+  (name: string, options: { readonly values: 'text' }): WholeQueue<string>;
+  (name: string, options: { readonly values: 'bytes' }): WholeQueue<Uint8Array>;
+  <Schema extends ValueSchema>(
+    name: string,
+    options: { readonly values?: Values<OutputOf<Schema>>; readonly schema: Schema },
+  ): WholeQueue<OutputOf<Schema>, InputOf<Schema>>;
+  <Schema extends ValueSchema>(
+    name: string,
+    options: { readonly values: Schema },
+  ): WholeQueue<OutputOf<Schema>, InputOf<Schema>>;
+  <Value>(name: string, options: { readonly values: ValueSchema<Value> }): WholeQueue<Value>;
+}
+
 /** What a client does with queues. */
 export interface QueueCalls {
   /** A named queue of jobs. This makes no call. @throws {TransactionError} with code `invalidArgument`. */
@@ -133,4 +270,9 @@ export interface QueueCalls {
   queues(options?: CollectionCallOptions): Promise<string[]>;
   /** Ends the work of queues while the client still takes calls, as `close` does first; `undefined` if nothing is under way. */
   closeQueues(): Promise<void> | undefined;
+}
+
+/** What a client does with queues that have all their calls. */
+export interface WholeQueueCalls extends QueueCalls {
+  readonly queue: WholeQueueFactory;
 }

@@ -1,31 +1,27 @@
 import type { Collection, TransactionCollection, WholeTransaction } from '@flotilla/collection';
-import { invalid } from '@flotilla/collection';
-import { runBounded } from '@flotilla/runtime';
-import { maxReadsUnderWay } from '@flotilla/txn-client';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
-import type { CheckedJob } from './checked-job.ts';
-import { type DueJob, type DueRecord, isBundle, jobsIn, maxBundleJobs, minBundleJobs, runsOf } from './job-bundles.ts';
-import type { QueueCounts } from './queue-calls.ts';
+import { type DueJob, type DueRecord, isBundle, jobsIn, runsOf } from './job-bundles.ts';
+import type { JobError } from './queue-calls.ts';
+import { QueueClock } from './queue-clock.ts';
+import { limits } from './queue-limits.ts';
 import {
   carriedValue,
   carriesValue,
   dueMsAt,
   type Failure,
-  firstPlaceAt,
+  firstOrdinaryPlace,
   type HeldJob,
   hasValueKey,
   hexOf,
   idAt,
-  isPosition,
   type JobState,
-  type Lease,
-  maxTransactionJobs,
   newState,
   parseRecord,
   positionAfter,
   positionOf,
   prefixOf,
+  shownAttempts,
   type Whereabouts,
+  withoutAttempts,
 } from './queue-records.ts';
 import { Tally } from './queue-tally.ts';
 
@@ -37,29 +33,20 @@ export interface QueueCollections {
   readonly onCounted: () => void;
 }
 
-interface Addition {
-  readonly job: CheckedJob;
-  readonly id: string;
-  readonly number: number;
-}
-
-const sumKey = `${prefixOf.count}sum`;
-/** The most records that one transaction folds. */
-const maxFoldedRecords = 1_024;
-
-/** The steps of one transaction in one queue. The jobs that it adds, and its counts, are written just before the commit. */
+/** The steps of one transaction in one queue. The jobs that it puts into `due/`, and its counts, are written just before the commit. */
 export class QueueEdit {
   readonly records: TransactionCollection<string>;
   readonly values: TransactionCollection<Uint8Array>;
   /** The timestamp of the transaction's start, which is "now" for all its steps. */
   readonly start: bigint;
   readonly nowMs: number;
-  /** The lowest place at which the transaction has put a job. */
+  /** The lowest place at which the transaction has put a job, poison jobs aside. */
   lowestPlace: string | undefined;
+  hasPutPoisonJob = false;
   readonly #collections: QueueCollections;
   readonly #tx: WholeTransaction<unknown>;
   readonly #tally = new Tally();
-  #additions: Addition[] = [];
+  #lastStep: (() => Promise<void>) | undefined;
   /** The jobs for `due/`, which are written together so that they can share bundles. */
   readonly #arrivals: DueJob[] = [];
 
@@ -68,19 +55,27 @@ export class QueueEdit {
     this.values = tx.in(collections.values);
     tx.beforeCommit(this.#finish);
     this.start = tx.snapshotVersion as bigint;
-    this.nowMs = physicalOf(this.start);
+    this.nowMs = QueueClock.msOf(this.start);
     this.#collections = collections;
     this.#tx = tx;
   }
 
-  /** Returns the job's id. */
-  add(job: CheckedJob): string {
+  /** Runs a step just before the commit. @throws {TransactionError} if the transaction has ended. */
+  finishWith(step: () => Promise<void>): void {
     this.#tx.beforeCommit(this.#finish);
-    const number = this.#tx.nextNumber();
-    if (number >= maxTransactionJobs) throw invalid(`a transaction adds at most ${maxTransactionJobs} jobs`);
-    const id = job.id ?? positionOf(this.start, number);
-    this.#additions.push({ job, id, number });
-    return id;
+    this.#lastStep = step;
+  }
+
+  /** The number of the transaction's next job. */
+  nextNumber(): number {
+    return this.#tx.nextNumber();
+  }
+
+  /** The state of a new job. A value that the state does not carry is written to `job/`. */
+  storeValue(id: string, content: Buffer, keepIdMs: number | undefined): JobState {
+    const state = newState(content, keepIdMs);
+    if (!carriesValue(state)) this.values.put(prefixOf.job + id, content);
+    return state;
   }
 
   /** The states in bundles, by the places of the bundles. There are none where somebody has deleted a bundle from the queue's collection. */
@@ -113,16 +108,25 @@ export class QueueEdit {
     this.#notePlace((left[0] as DueJob).place);
   }
 
-  /** Puts a job that was taken back where it was. */
-  putBack(place: string, state: JobState): void {
+  /** Takes one job out of `due/` for good. `left` are the other jobs of its record, and `delayMs` is the delay with which it was put. */
+  removeDue(record: DueRecord, place: string, left: readonly DueJob[], delayMs: number): void {
+    this.#replaceDue(record, left, limits.maxBundleJobs);
+    this.#tally.countQueued(-1, dueMsAt(place), delayMs);
+  }
+
+  /** Puts a job that is due now at the place that it had, or that is its made-up id. */
+  putAt(place: string, state: JobState): void {
     this.#putDue(place, state, 0);
   }
 
   /** Puts a job that is in no list at a new place. */
-  schedule(id: string, state: JobState, delayMs: number, number = this.#tx.nextNumber()): void {
-    const place = `${positionOf(this.start + timestampOf(delayMs, 0), number)}/${id}`;
-    this.records.put(prefixOf.id + id, JSON.stringify({ place, delayMs } satisfies Whereabouts));
-    this.#putDue(place, state, delayMs);
+  putAfter(delayMs: number, id: string, state: JobState, error?: JobError, number = this.nextNumber()): void {
+    this.#putNamed(positionOf(QueueClock.timestampAfter(this.start, delayMs), number), id, state, delayMs, error);
+  }
+
+  /** Puts a job that is in no list among the poison jobs. */
+  putAsPoison(id: string, state: JobState, error: JobError): void {
+    this.#putNamed(positionOf(0n, 0), id, { ...state, lostAtMs: this.nowMs }, 0, error);
   }
 
   /** Moves a carried value to `job/`, so that a lease does not write it again and again. */
@@ -141,38 +145,34 @@ export class QueueEdit {
   }
 
   complete(job: HeldJob): void {
-    const [{ place }, { keepIdMs }] = [job, job.state];
+    const { place, state } = job;
+    const { keepIdMs } = state;
     const id = idAt(place);
     if (hasValueKey(job)) this.values.delete(prefixOf.job + id);
-    if (keepIdMs !== undefined) this.records.put(prefixOf.id + id, '{}', { ttlMs: keepIdMs });
-    else if (id !== place) this.records.delete(prefixOf.id + id);
+    if (keepIdMs !== undefined) {
+      const done: Whereabouts = { attempts: state.attempts && shownAttempts(state) + 1 };
+      this.records.put(prefixOf.id + id, JSON.stringify(done), { ttlMs: keepIdMs });
+    } else if (id !== place) this.records.delete(prefixOf.id + id);
   }
 
-  fail(id: string, state: JobState, error: string): void {
-    this.records.put(prefixOf.failed + id, JSON.stringify({ state, error, atMs: this.nowMs } satisfies Failure));
+  fail(id: string, state: JobState, details: JobError): void {
+    const failure: Failure = { state, error: details.message || details.name, details, atMs: this.nowMs };
+    this.records.put(prefixOf.failed + id, JSON.stringify(failure));
     this.#tally.failed += 1;
+  }
+
+  /** Takes a job out of `failed/`. */
+  takeFailed(id: string): void {
+    this.records.delete(prefixOf.failed + id);
+    this.#tally.failed -= 1;
   }
 
   /** Resolves with whether the job had failed. */
   async retry(id: string): Promise<boolean> {
-    const failure = await this.#takeFailure(id);
-    if (failure !== undefined) this.schedule(id, { ...failure.state, attempts: undefined, isLost: undefined }, 0);
-    return failure !== undefined;
-  }
-
-  /** Resolves with whether the job was waiting, delayed or failed. */
-  async remove(id: string): Promise<boolean> {
-    if ((await this.#takeFailure(id)) === undefined) {
-      const { delayMs = 0, place = isPosition(id) ? id : undefined } =
-        (await this.read<Whereabouts>(prefixOf.id + id)) ?? {};
-      const record = place === undefined ? undefined : await this.#recordWith(place);
-      if (place === undefined || record === undefined) return false;
-      const left = (await this.jobsOf([record])).flat().filter((job) => job.place !== place);
-      this.#replaceDue(record, left, maxBundleJobs);
-      this.#tally.countQueued(-1, dueMsAt(place), delayMs);
-    }
-    this.values.delete(prefixOf.job + id);
-    this.records.delete(prefixOf.id + id);
+    const failure = await this.read<Failure>(prefixOf.failed + id);
+    if (failure === undefined) return false;
+    this.takeFailed(id);
+    this.putAfter(0, id, withoutAttempts(failure.state), failure.details);
     return true;
   }
 
@@ -181,64 +181,29 @@ export class QueueEdit {
     return text === undefined ? undefined : parseRecord<Record>(key, text);
   }
 
-  /** The leases of all workers that hold jobs, by their keys. */
-  async leases(): Promise<Map<string, Lease>> {
-    const leases = new Map<string, Lease>();
-    for await (const { key, value } of this.records.scan({ prefix: prefixOf.lease }))
-      leases.set(key, parseRecord(key, value));
-    return leases;
-  }
-
-  async counts(): Promise<QueueCounts> {
-    const [{ sum }, leases] = await Promise.all([this.#readTallies(Number.POSITIVE_INFINITY), this.leases()]);
-    const { fromMs, jobs } = sum.dueLater(this.nowMs);
-    const soon = { start: prefixOf.due + firstPlaceAt(this.nowMs + 1), end: prefixOf.due + firstPlaceAt(fromMs) };
-    let delayed = jobs;
-    for await (const _key of this.records.keys(soon)) delayed += 1;
-    let [waiting, active] = [sum.queued - delayed, 0];
-    for (const lease of leases.values()) {
-      if (lease.untilMs > this.nowMs) active += lease.jobs.length;
-      else waiting += lease.jobs.length;
-    }
-    return { waiting, delayed, active, failed: sum.failed };
-  }
-
-  /** Replaces records of counts by their sum. Resolves with whether there may be more. */
-  async foldCounts(): Promise<boolean> {
-    const { keys, sum } = await this.#readTallies(maxFoldedRecords);
-    if (!keys.includes(sumKey)) sum.addRecord((await this.read(sumKey)) ?? {});
-    for (const key of keys) this.records.delete(key);
-    this.records.put(sumKey, sum.toRecord(this.nowMs));
-    return keys.length === maxFoldedRecords;
-  }
-
-  async #readTallies(limit: number): Promise<{ readonly keys: string[]; readonly sum: Tally }> {
-    const found = { keys: [] as string[], sum: new Tally() };
-    for await (const { key, value } of this.records.scan({ prefix: prefixOf.count, limit })) {
-      found.keys.push(key);
-      found.sum.addRecord(parseRecord(key, value));
+  /** The records that exist, by their keys. */
+  async readMany<Record>(keys: readonly string[]): Promise<Map<string, Record>> {
+    const texts = keys.length === 0 ? [] : await this.records.getMany(keys);
+    const found = new Map<string, Record>();
+    for (const [at, key] of keys.entries()) {
+      const text = texts[at];
+      if (text !== undefined) found.set(key, parseRecord(key, text));
     }
     return found;
   }
 
-  async #takeFailure(id: string): Promise<Failure | undefined> {
-    const failure = await this.read<Failure>(prefixOf.failed + id);
-    if (failure === undefined) return undefined;
-    this.records.delete(prefixOf.failed + id);
-    this.#tally.failed -= 1;
-    return failure;
+  /** The records of `due/` from one place up to another, which is left out. */
+  async *dueRecords(from: string, to: string, limit?: number): AsyncGenerator<DueRecord> {
+    const range = { start: prefixOf.due + from, end: prefixOf.due + to, limit };
+    for await (const { key, value } of this.records.scan(range)) {
+      yield { place: key.slice(prefixOf.due.length), content: parseRecord(key, value) };
+    }
   }
 
-  /** The record of `due/` that has the job at a place. */
-  async #recordWith(place: string): Promise<DueRecord | undefined> {
-    const first = isPosition(place) ? positionAfter(place, 1 - maxBundleJobs) : place;
-    const range = { start: prefixOf.due + first, end: `${prefixOf.due}${place}\0` };
-    for await (const { key, value } of this.records.scan(range)) {
-      const record: DueRecord = { place: key.slice(prefixOf.due.length), content: parseRecord(key, value) };
-      if (isBundle(record) ? place <= positionAfter(record.place, jobsIn(record) - 1) : record.place === place)
-        return record;
-    }
-    return undefined;
+  #putNamed(position: string, id: string, state: JobState, delayMs: number, error: JobError | undefined): void {
+    const place = `${position}/${id}`;
+    this.records.put(prefixOf.id + id, JSON.stringify({ place, delayMs, error } satisfies Whereabouts));
+    this.#putDue(place, state, delayMs);
   }
 
   #putDue(place: string, state: JobState, delayMs: number): void {
@@ -248,19 +213,20 @@ export class QueueEdit {
   }
 
   #notePlace(place: string): void {
-    if (this.lowestPlace === undefined || place < this.lowestPlace) this.lowestPlace = place;
+    if (place < firstOrdinaryPlace) this.hasPutPoisonJob = true;
+    else if (this.lowestPlace === undefined || place < this.lowestPlace) this.lowestPlace = place;
   }
 
   #replaceDue(record: DueRecord, jobs: readonly DueJob[], size: number): void {
     this.records.delete(prefixOf.due + record.place);
     if (isBundle(record)) this.records.delete(prefixOf.bundle + record.place);
-    this.#writeDue(jobs, Math.min(size, maxBundleJobs));
+    this.#writeDue(jobs, Math.min(size, limits.maxBundleJobs));
   }
 
   #writeDue(jobs: readonly DueJob[], size: number): void {
     for (const run of runsOf(jobs, size)) {
       const { place } = run[0] as DueJob;
-      if (run.length < minBundleJobs) {
+      if (run.length < limits.minBundleJobs) {
         for (const job of run) this.records.put(prefixOf.due + job.place, JSON.stringify(job.state));
         continue;
       }
@@ -269,40 +235,11 @@ export class QueueEdit {
     }
   }
 
-  /** Writes nothing before all reads have succeeded, since a commit that has waited too long for a lock may be called again. */
   readonly #finish = async (): Promise<void> => {
-    const additions = [...this.#additions];
-    const contents = await Promise.all(additions.map(({ job }) => job.content));
-    const taken = await this.#takenOf(additions.flatMap(({ job }) => job.id ?? []));
-    this.#additions = this.#additions.slice(additions.length);
-    for (const [at, { id, job, number }] of additions.entries()) {
-      if (taken.has(id)) continue;
-      taken.add(id);
-      const content = contents[at] as Buffer;
-      const state = newState(content, job.keepIdMs);
-      if (!carriesValue(state)) this.values.put(prefixOf.job + id, content);
-      if (job.id === undefined && job.delayMs === 0) this.#putDue(id, state, 0);
-      else this.schedule(id, state, job.delayMs, number);
-    }
-    this.#writeDue(this.#arrivals.splice(0), maxBundleJobs);
+    await this.#lastStep?.();
+    this.#writeDue(this.#arrivals.splice(0), limits.maxBundleJobs);
     if (this.#tally.isEmpty) return;
     this.records.put(prefixOf.count + hexOf(this.start), this.#tally.toRecord(this.nowMs));
     this.#collections.onCounted();
   };
-
-  /** Those of the ids that the queue has or remembers. */
-  async #takenOf(ids: readonly string[]): Promise<Set<string>> {
-    if (ids.length === 0) return new Set();
-    // A job whose id was made up may have no record in `id/`.
-    const madeUp = ids.filter(isPosition);
-    const keys = [...ids.map((id) => prefixOf.id + id), ...madeUp.map((id) => prefixOf.failed + id)];
-    const found = await this.records.getMany(keys);
-    const due: string[] = [];
-    await runBounded(madeUp, maxReadsUnderWay, async (id) => {
-      if ((await this.#recordWith(id)) !== undefined) due.push(id);
-    });
-    const leases = madeUp.length === 0 ? [] : [...(await this.leases()).values()];
-    const held = leases.flatMap(({ jobs }) => jobs.map(({ place }) => place));
-    return new Set([...keys.filter((_key, at) => found[at] !== undefined), ...due, ...held].map(idAt));
-  }
 }

@@ -1,22 +1,29 @@
-// A queue is the collection `queue:NAME`, with text keys. All values but those of the jobs are JSON.
+// A queue is the collection `queue:NAME`, with text keys. All values but those of jobs and schedules are JSON.
 //
-//   due/PLACE      a `JobState`: the job waits or is delayed; or the head of a bundle of jobs
+//   due/PLACE      a `JobState`: the job waits or is delayed; or the header of a bundle of jobs
 //   bundle/PLACE   see `job-bundles.ts` and `held-bundles.ts`
-//   lease/WORKER   a `Lease`, with all the jobs that a worker holds
+//   lease/…        a `Lease`, with jobs that a worker holds; see `lease-records.ts`
 //   failed/ID      a `Failure`
 //   job/ID         the job's value, unless its `JobState` carries that
 //   id/ID          a `Whereabouts`, if the job's place is not its id; for a while also after the job is done
 //   count/…        see `queue-tally.ts`
+//   rate           see `rate-window.ts`
+//   schedule/…, schedule-value/…, due-schedule/…   see `schedule-records.ts`
 //
 // Each job is in exactly one of due/, lease/ and failed/. Every step from one to another is a transaction that deletes or rewrites the
 // record that it leaves, so of two rival steps only one commits.
 //
 // A position is the timestamp at which a job is due and then the job's number in its transaction, as 16 and 5 hexadecimal digits with a hyphen between them.
-// A made-up id is the position that the job has without a delay. A place is that id alone, or else POSITION/ID.
+// A made-up id is the position that the job has without a delay. A place is the key by which a job is sorted: that id alone, or else POSITION/ID.
+// Poison jobs have the position zero, so that they lie in a range of their own and hide no other job.
+//
+// These are queue records 1. Clients of 0.4 share them: they pass over the keys and fields that they do not know, and keep those of a `JobState`.
 
 import { invalid, shown } from '@flotilla/collection';
 import { utf8TextOf } from '@flotilla/runtime';
-import { physicalOf, timestampOf } from '@flotilla/txn-format';
+import type { JobError } from './queue-calls.ts';
+import { QueueClock } from './queue-clock.ts';
+import { limits } from './queue-limits.ts';
 
 /** Begins the name of each queue's collection. */
 export const queueCollectionPrefix = 'queue:';
@@ -27,8 +34,14 @@ export interface JobState {
   readonly bytes: number;
   /** The attempts that have ended. */
   readonly attempts?: number | undefined;
-  /** Whether the last attempt was lost with its worker. */
+  /** Those of the attempts that were lost before their worker had recorded the call of the handler. */
+  readonly unproven?: number | undefined;
+  /** Whether the job's last worker died or fell silent while it held the job. */
   readonly isLost?: true | undefined;
+  /** With `isLost`, the workers in a row that did so; one unless given. */
+  readonly deaths?: number | undefined;
+  /** When a poison job came to its place, which tells no time. */
+  readonly lostAtMs?: number | undefined;
   readonly keepIdMs?: number | undefined;
   /** A small value, as text if it is UTF-8. */
   readonly text?: string | undefined;
@@ -37,35 +50,46 @@ export interface JobState {
 
 /** A job under a lease. */
 export interface HeldJob {
-  /** Tells this claim from the worker's other claims, also from those of the same job. */
+  /** Tells this claim from the worker's other claims, also from those of the same job. Jobs begin in the order of their claims. */
   readonly claim: number;
   readonly place: string;
   readonly state: JobState;
-  /** Whether the job fails if this worker dies too. A worker holds one such job at a time, so that a job that kills workers fails alone. */
+  /** Marks a poison job, which fails if this worker dies too. A worker holds one at a time, so that a job that kills workers fails alone. */
   readonly isSuspect?: true | undefined;
   /** The job's number in its bundle, if that has stayed in `bundle/`. `state` then carries no value. */
   readonly offset?: number | undefined;
   /** How often the lease has been written with the job's value; once unless given. */
   readonly rounds?: number | undefined;
+  /** When the worker took the job. It is stored only where it differs from that of the job before. */
+  readonly sinceMs?: number | undefined;
+  /** The job was replaced under this claim. `state` is the new job's, which is due at this time however the claim ends. */
+  readonly againAtMs?: number | undefined;
 }
 
 /** The jobs of a worker, which others may take from `untilMs` on, by the database's time. */
 export interface Lease {
   readonly untilMs: number;
   readonly jobs: readonly HeldJob[];
+  /** The handler has been called for the claims below this one. Workers of 0.4 do not write it. */
+  readonly begun?: number | undefined;
+  /** The claims below this one have a slot, and the others are prefetched. It is `begun` unless given. */
+  readonly slotted?: number | undefined;
 }
 
 /** Why and when a job has failed. */
 export interface Failure {
   readonly state: JobState;
   readonly error: string;
+  readonly details?: JobError | undefined;
   readonly atMs: number;
 }
 
-/** Where a job was last put, and with which delay. A job that is done has neither. */
+/** Where a job was last put, with which delay, and after which error. A job that is done has only its attempts, and those only if above one. */
 export interface Whereabouts {
   readonly place?: string;
   readonly delayMs?: number;
+  readonly error?: JobError | undefined;
+  readonly attempts?: number | undefined;
 }
 
 /** The prefixes of the kinds of records. */
@@ -77,6 +101,9 @@ export const prefixOf = {
   failed: 'failed/',
   id: 'id/',
   count: 'count/',
+  schedule: 'schedule/',
+  scheduleValue: 'schedule-value/',
+  occurrence: 'due-schedule/',
 } as const;
 
 /** @throws {TransactionError} with code `invalidArgument` for what somebody else has written into the queue's collection. */
@@ -90,14 +117,28 @@ export function parseRecord<Record>(key: string, text: string): Record {
   throw invalid(`the key ${shown(key)} of the queue's collection holds no record of a queue; delete the key`);
 }
 
-const maxCarriedBytes = 512;
-
 /** The state of a new job. */
 export function newState(content: Buffer, keepIdMs: number | undefined): JobState {
   const bytes = content.length;
-  if (bytes > maxCarriedBytes) return { bytes, keepIdMs };
+  if (bytes > limits.maxCarriedBytes) return { bytes, keepIdMs };
   const text = utf8TextOf(content);
   return text === undefined ? { bytes, keepIdMs, base64: content.toString('base64') } : { bytes, keepIdMs, text };
+}
+
+/** The state with which a job starts afresh. */
+export function withoutAttempts({ base64, bytes, keepIdMs, text }: JobState): JobState {
+  return { bytes, keepIdMs, text, base64 };
+}
+
+/** The state of a job whose worker has lived to see an attempt end. */
+export function survived(state: JobState, usedAttempts: 0 | 1): JobState {
+  const attempts = (state.attempts ?? 0) + usedAttempts;
+  return { ...withoutAttempts(state), attempts: attempts || undefined, unproven: state.unproven };
+}
+
+/** The attempts that users are told of. At most one of them may have ended before the handler was called. */
+export function shownAttempts({ attempts = 0, unproven = 0 }: JobState): number {
+  return unproven > 1 && unproven <= attempts ? attempts - unproven + 1 : attempts;
 }
 
 /** Whether a job's value is in its state, and not in `job/`. */
@@ -107,7 +148,7 @@ export function carriesValue({ base64, text }: JobState): boolean {
 
 /** Whether a held job's value is in `job/`. */
 export function hasValueKey({ offset, state }: HeldJob): boolean {
-  return offset === undefined ? !carriesValue(state) : state.bytes > maxCarriedBytes;
+  return offset === undefined ? !carriesValue(state) : state.bytes > limits.maxCarriedBytes;
 }
 
 /** The value that a state carries. */
@@ -120,9 +161,6 @@ export function hexOf(timestamp: bigint): string {
   return timestamp.toString(16).padStart(16, '0');
 }
 
-/** The jobs that the digits of a position can number. */
-export const maxTransactionJobs = 0x100000;
-
 /** The position of a transaction's job. */
 export function positionOf(due: bigint, number: number): string {
   return `${hexOf(due)}-${digitsOf(number)}`;
@@ -130,7 +168,7 @@ export function positionOf(due: bigint, number: number): string {
 
 /** The position so many jobs later in the same transaction, or for a negative number earlier, down to that of its first job. */
 export function positionAfter(position: string, jobs: number): string {
-  return position.slice(0, 17) + digitsOf(Math.max(0, Number.parseInt(position.slice(17), 16) + jobs));
+  return position.slice(0, 17) + digitsOf(Math.max(0, Number.parseInt(position.slice(17, 22), 16) + jobs));
 }
 
 function digitsOf(number: number): string {
@@ -149,10 +187,18 @@ export function idAt(place: string): string {
 
 /** When the job at a place is due, by the database's time. */
 export function dueMsAt(place: string): number {
-  return physicalOf(BigInt(`0x${place.slice(0, 16)}`));
+  return QueueClock.msOf(BigInt(`0x${place.slice(0, 16)}`));
 }
 
-/** The lowest place of the jobs that are due at a time or later. */
+/** The lowest place of the jobs that are due at a time or later, poison jobs aside. */
 export function firstPlaceAt(ms: number): string {
-  return hexOf(timestampOf(Math.max(0, ms), 0));
+  return hexOf(QueueClock.timestampAfter(0n, Math.max(1, ms)));
+}
+
+/** The places of poison jobs lie below this one. */
+export const firstOrdinaryPlace = firstPlaceAt(0);
+
+/** When a job is due, or when a poison job was returned. */
+export function dueMsOf(place: string, state: JobState): number {
+  return place < firstOrdinaryPlace ? (state.lostAtMs ?? 0) : dueMsAt(place);
 }

@@ -15,7 +15,10 @@ import {
 import type { Runtime } from '@flotilla/runtime';
 import type { RetryPermit } from '@flotilla/txn-client';
 import type { QueueActivity } from './queue-activity.ts';
+import { QueueClock } from './queue-clock.ts';
+import { foldCounts } from './queue-counts.ts';
 import { type QueueCollections, QueueEdit } from './queue-edit.ts';
+import { limits } from './queue-limits.ts';
 import { prefixOf, queueCollectionPrefix } from './queue-records.ts';
 
 /** How the values of a queue's jobs are given and returned. The choice is the program's, and is not stored. */
@@ -33,15 +36,11 @@ export interface QueueDependencies extends Pick<CollectionDependencies, 'runtime
   ) => Promise<Result>;
 }
 
-/** With its prefix this is the longest name of a collection. */
-const maxNameLength = 122;
-/** One in this many transactions folds the records of counts. Chance serves also where every process adds a single job. */
-const transactionsPerFold = 64;
-
 /** One client's way to the records of one queue. */
 export class QueueStore<Value> implements QueueCollections {
   readonly name: string;
-  readonly runtime: Runtime;
+  readonly runtime: Omit<Runtime, 'clock'>;
+  readonly clock: QueueClock;
   readonly records: Collection<string>;
   readonly values: Collection<Uint8Array>;
   /** Encodes and decodes the values of jobs. */
@@ -51,13 +50,14 @@ export class QueueStore<Value> implements QueueCollections {
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
-    if (typeof name !== 'string' || name === '' || [...name.slice(0, 1_000)].length > maxNameLength) {
-      throw invalid(`name: a queue's name has 1 to ${maxNameLength} characters, got ${shown(name)}`);
+    if (typeof name !== 'string' || name === '' || [...name.slice(0, 1_000)].length > limits.maxNameLength) {
+      throw invalid(`name: a queue's name has 1 to ${limits.maxNameLength} characters, got ${shown(name)}`);
     }
     checkOptions('queue', options, { values: true, schema: true });
     const collectionName = queueCollectionPrefix + name;
     this.name = name;
     this.runtime = deps.runtime;
+    this.clock = new QueueClock(deps.runtime);
     this.shape = new CollectionShape(collectionName, options);
     this.records = deps.collection(collectionName, { values: 'text' });
     this.values = deps.collection(collectionName, { values: 'bytes' });
@@ -76,6 +76,15 @@ export class QueueStore<Value> implements QueueCollections {
     return this.shape.decodeContent(key, content);
   }
 
+  /** A value that cannot be read is `undefined`, so that it does not hide the others of a list. */
+  decodeIfReadable(id: string, content: Uint8Array | undefined): Value | undefined {
+    try {
+      return this.decode(id, content);
+    } catch {
+      return undefined;
+    }
+  }
+
   /** Lets the workers of one client take their jobs in turns, so that they do not conflict. */
   async acquire(): Promise<RetryPermit> {
     const permit = this.#deps.retryQueue.permit();
@@ -84,14 +93,14 @@ export class QueueStore<Value> implements QueueCollections {
   }
 
   onCounted(): void {
-    if (this.#isFolding || this.runtime.random.integer(0, transactionsPerFold) > 0) return;
+    if (this.#isFolding || this.runtime.random.integer(0, limits.transactionsPerFold) > 0) return;
     this.#isFolding = true;
     this.#deps.activity.follow(this.#fold());
   }
 
   async #fold(): Promise<void> {
     try {
-      while (await this.edit((edit) => edit.foldCounts(), { attempts: 1 }));
+      while (await this.edit(foldCounts, { attempts: 1 }));
     } catch (error) {
       // After a conflict another client has done the work.
       this.runtime.logger.debug('the counts of a queue are left for a later fold', { error });

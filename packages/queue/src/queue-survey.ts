@@ -1,19 +1,27 @@
 import type { CollectionCallOptions } from '@flotilla/collection';
 import { runBounded } from '@flotilla/runtime';
-import type { QueueCalls, QueueCounts } from './queue-calls.ts';
+import type { QueueCalls, QueueCounts, QueueSurvey, WholeQueueCalls } from './queue-calls.ts';
+import { limits } from './queue-limits.ts';
+import { StoredQueue } from './stored-queue.ts';
 
 /** A queue with its counts, or with the reason why they could not be read. */
-export type SurveyedQueue = { readonly name: string } & (QueueCounts | { readonly error: string });
+export type SurveyedQueue<Counts = QueueCounts> = { readonly name: string } & (Counts | { readonly error: string });
 
-const queuesAtOnce = 16;
-
-/** The counts of all queues, in the order of their names. A queue that cannot be read does not hide the others. */
+/** The counts of all queues and the ages of their oldest waiting jobs, in the order of their names. A queue that cannot be read does not hide the others. */
+export function surveyQueues(
+  client: WholeQueueCalls,
+  options?: CollectionCallOptions,
+): Promise<SurveyedQueue<QueueSurvey>[]>;
+/** Queues that a program has made itself tell only their counts. */
+export function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]>;
 export async function surveyQueues(client: QueueCalls, options?: CollectionCallOptions): Promise<SurveyedQueue[]> {
   const names = await client.queues(options);
   const surveyed = new Array<SurveyedQueue>(names.length);
-  await runBounded(names, queuesAtOnce, async (name, at) => {
+  await runBounded(names, limits.surveyedQueuesAtOnce, async (name, at) => {
     try {
-      surveyed[at] = { name, ...(await client.queue(name).counts(options)) };
+      const queue = client.queue(name);
+      const counts = await (queue instanceof StoredQueue ? queue.survey(options) : queue.counts(options));
+      surveyed[at] = { name, ...counts };
     } catch (error) {
       if (options?.signal?.aborted === true) throw error;
       surveyed[at] = { name, error: (error as Error).message };

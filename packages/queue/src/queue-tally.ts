@@ -5,6 +5,8 @@
 // is about a thirty-second of the delay, as long as a power of two, and aligned to its length: of two spans that overlap, one lies
 // within the other. Only the jobs of the longest span that has begun have to be counted one by one.
 
+import { limits } from './queue-limits.ts';
+
 /** A record below `count/`. */
 interface StoredTally {
   readonly queued?: number;
@@ -12,8 +14,6 @@ interface StoredTally {
   /** By `START+LENGTH` in milliseconds. */
   readonly spans?: Readonly<Record<string, number>>;
 }
-
-const shortestSpanMs = 1_024;
 
 /** A change of a queue's counts, or the sum of such changes. */
 export class Tally {
@@ -30,7 +30,7 @@ export class Tally {
   countQueued(by: 1 | -1, dueMs: number, delayMs: number): void {
     this.queued += by;
     if (delayMs === 0) return;
-    const lengthMs = Math.max(shortestSpanMs, 2 ** (Math.floor(Math.log2(delayMs)) - 5));
+    const lengthMs = Math.max(limits.shortestSpanMs, 2 ** (Math.floor(Math.log2(delayMs)) - 5));
     this.#addToSpan(`${dueMs - (dueMs % lengthMs)}+${lengthMs}`, by);
   }
 

@@ -10,44 +10,56 @@ import {
 import { TransactionError } from '@flotilla/txn-client';
 import { AddBatcher } from './add-batcher.ts';
 import { type CheckedJob, checkedId, checkedJob, jobOptions } from './checked-job.ts';
+import { checkedTimes } from './cron-times.ts';
+import { JobAdditions } from './job-additions.ts';
+import { findJobs, removeJob } from './job-finder.ts';
+import { JobReader } from './job-reader.ts';
 import { LeasingWorker } from './leasing-worker.ts';
 import type { QueueActivity } from './queue-activity.ts';
 import type {
-  FailedJob,
   FailedRange,
-  Job,
+  JobInfo,
+  JobList,
   JobOptions,
+  JobRange,
   NewJob,
-  Queue,
   QueueCounts,
+  QueueSurvey,
   QueueWorker,
+  RunningJob,
+  Schedule,
+  ScheduleTimes,
   TransactionQueue,
+  WholeFailedJob,
+  WholeQueue,
   WorkOptions,
 } from './queue-calls.ts';
+import { countJobs, surveyJobs } from './queue-counts.ts';
 import { QueueEdit } from './queue-edit.ts';
-import { type Failure, parseRecord, prefixOf } from './queue-records.ts';
 import { type QueueDependencies, type QueueOptions, QueueStore } from './queue-store.ts';
+import { deleteSchedule, readSchedules, writeSchedule } from './schedule-records.ts';
 import { workSettingsOf } from './work-settings.ts';
 
 const known = {
   add: { ...callOptions, ...jobOptions },
   newJob: { ...jobOptions, value: true },
-  failed: { ...callOptions, after: true, limit: true },
 };
 
-/** Each transaction's edits, by the name of the queue: all of its steps in a queue share a record of counts. */
-const edits = new WeakMap<object, Map<string, QueueEdit>>();
+/** Each transaction's additions, by the name of the queue: all of its steps in a queue share a record of counts. */
+const joined = new WeakMap<object, Map<string, JobAdditions>>();
 
 /** A queue whose calls are transactions over its collection. */
-export class StoredQueue<Value> implements Queue<Value> {
+export class StoredQueue<Value> implements WholeQueue<Value> {
   readonly name: string;
   readonly #store: QueueStore<Value>;
+  readonly #reader: JobReader<Value>;
   readonly #activity: QueueActivity;
   readonly #batcher = new AddBatcher((jobs) => this.#addAll(jobs));
 
   /** @throws {TransactionError} with code `invalidArgument`. */
   constructor(name: string, options: QueueOptions | undefined, deps: QueueDependencies) {
     this.#store = new QueueStore(name, options, deps);
+    this.#reader = new JobReader(this.#store);
     this.#activity = deps.activity;
     this.name = name;
   }
@@ -56,9 +68,10 @@ export class StoredQueue<Value> implements Queue<Value> {
     checkOptions('add', options, known.add);
     const job = checkedJob(this.#store.shape, value, options);
     const { signal, timeoutMs } = options ?? {};
-    // A value that its schema refuses must not fail the jobs that would share its transaction.
+    // A value that its schema refuses, and a job that may be rejected, must not fail the jobs that would share their transaction.
     const { length } = job.content instanceof Promise ? await job.content : job.content;
-    if (signal === undefined && timeoutMs === undefined) return this.#batcher.add(job, length);
+    if (signal === undefined && timeoutMs === undefined && job.ifExists !== 'reject')
+      return this.#batcher.add(job, length);
     return (await this.#addAll([job], { signal, timeoutMs }))[0] as string;
   }
 
@@ -82,7 +95,7 @@ export class StoredQueue<Value> implements Queue<Value> {
     return this.#addAll(await Promise.all(Array.from(jobs, check)), options);
   }
 
-  work(handler: (job: Job<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker {
+  work(handler: (job: RunningJob<Value>) => unknown, options?: WorkOptions<Value>): QueueWorker {
     if (typeof handler !== 'function') throw invalid(`work: expected a function, got ${shown(handler)}`);
     const settings = workSettingsOf(options, this.#store.runtime.random);
     return this.#activity.start(() => new LeasingWorker(this.#store, handler, settings));
@@ -90,25 +103,24 @@ export class StoredQueue<Value> implements Queue<Value> {
 
   async counts(options?: Options): Promise<QueueCounts> {
     checkOptions('counts', options, callOptions);
-    return this.#store.edit((edit) => edit.counts(), options);
+    return this.#store.edit(countJobs, options);
   }
 
-  async failed(range?: FailedRange): Promise<FailedJob<Value>[]> {
-    checkOptions('failed', range, known.failed);
-    const { after, limit = 1_000, signal, timeoutMs } = range ?? {};
-    const bounds = { prefix: prefixOf.failed, after: prefixOf.failed + (after === undefined ? '' : checkedId(after)) };
-    const list = async (edit: QueueEdit): Promise<FailedJob<Value>[]> => {
-      const found: (Failure & { readonly id: string })[] = [];
-      for await (const { key, value } of edit.records.scan({ ...bounds, limit })) {
-        found.push({ id: key.slice(prefixOf.failed.length), ...parseRecord<Failure>(key, value) });
-      }
-      const contents = await edit.valuesOf(found);
-      return found.map(({ atMs, error, id, state }, at) => {
-        const value = this.#valueIfReadable(id, contents[at]) as Value;
-        return { id, value, attempts: state.attempts ?? 0, error, failedAt: new Date(atMs) };
-      });
-    };
-    return this.#store.edit(list, { signal, timeoutMs });
+  async survey(options?: Options): Promise<QueueSurvey> {
+    checkOptions('survey', options, callOptions);
+    return this.#store.edit(surveyJobs, options);
+  }
+
+  get(id: string, options?: Options): Promise<JobInfo<Value> | undefined> {
+    return this.#reader.get(id, options);
+  }
+
+  list(range?: JobRange): JobList<Value> {
+    return this.#reader.list(range);
+  }
+
+  failed(range?: FailedRange): Promise<WholeFailedJob<Value>[]> {
+    return this.#reader.failed(range);
   }
 
   async retry(id: string, options?: Options): Promise<boolean> {
@@ -120,33 +132,54 @@ export class StoredQueue<Value> implements Queue<Value> {
   async remove(id: string, options?: Options): Promise<boolean> {
     checkOptions('remove', options, callOptions);
     checkedId(id);
-    return this.#store.edit((edit) => edit.remove(id), options);
+    return this.#store.edit(async (edit) => {
+      const job = (await findJobs(edit, [id])).get(id);
+      if (job?.kind !== 'due' && job?.kind !== 'failed') return false;
+      removeJob(edit, job);
+      return true;
+    }, options);
+  }
+
+  async schedule(name: string, times: ScheduleTimes, value: Value, options?: Options): Promise<void> {
+    checkOptions('schedule', options, callOptions);
+    checkedId(name, 'name');
+    const checked = checkedTimes(times);
+    const content = await checkedJob(this.#store.shape, value).content;
+    await this.#store.edit((edit) => writeSchedule(edit, name, checked, content), options);
+  }
+
+  async schedules(options?: Options): Promise<Schedule<Value>[]> {
+    checkOptions('schedules', options, callOptions);
+    const stored = await this.#store.edit(readSchedules, options);
+    return stored.map(({ content, ...schedule }) => {
+      return { ...schedule, value: this.#store.decodeIfReadable(schedule.name, content) };
+    });
+  }
+
+  async unschedule(name: string, options?: Options): Promise<boolean> {
+    checkOptions('unschedule', options, callOptions);
+    checkedId(name, 'name');
+    return this.#store.edit((edit) => deleteSchedule(edit, name), options);
   }
 
   [joinTransaction](tx: WholeTransaction<unknown>): TransactionQueue<Value> {
     // This refuses a queue of another database, which may have the same name as one of the transaction's.
     tx.in(this.#store.records);
-    const byName = edits.get(tx) ?? new Map<string, QueueEdit>();
-    const edit = byName.get(this.name) ?? new QueueEdit(this.#store, tx);
-    edits.set(tx, byName.set(this.name, edit));
+    const byName = joined.get(tx) ?? new Map<string, JobAdditions>();
+    const additions = byName.get(this.name) ?? new JobAdditions(new QueueEdit(this.#store, tx));
+    joined.set(tx, byName.set(this.name, additions));
     return {
       add: (value, options) => {
         checkOptions('add', options, jobOptions);
-        return edit.add(checkedJob(this.#store.shape, value, options));
+        return additions.add(checkedJob(this.#store.shape, value, options));
       },
     };
   }
 
   #addAll(jobs: readonly CheckedJob[], options?: Options): Promise<string[]> {
-    return this.#store.edit((edit) => jobs.map((job) => edit.add(job)), options);
-  }
-
-  /** A job that has failed because no worker could read its value must not hide the others. */
-  #valueIfReadable(id: string, content: Uint8Array | undefined): Value | undefined {
-    try {
-      return this.#store.decode(id, content);
-    } catch {
-      return undefined;
-    }
+    return this.#store.edit((edit) => {
+      const additions = new JobAdditions(edit);
+      return jobs.map((job) => additions.add(job));
+    }, options);
   }
 }

@@ -1,26 +1,38 @@
 // A worker does everything in rounds, one at a time. A round is one transaction: it records how jobs have ended, renews the worker's lease,
 // takes further jobs, and returns those of dead workers. It goes by the stored lease and not by what the worker believes. So a round
 // whose outcome is unknown does no harm: the next one ignores what was recorded already, and puts back what the worker has never heard of.
-import { endBundles, listed } from './held-bundles.ts';
+import { endBundles, type Fate } from './held-bundles.ts';
+import { type Backlog, type ChoicePlan, readCandidates, takeJobs } from './job-choice.ts';
+import { scanLeases } from './lease-records.ts';
+import { type LeaseLook, putReplacement, returnLostJobs } from './lost-jobs.ts';
+import type { LeaseRecords, OwnLease } from './own-lease.ts';
+import type { JobError, Rate } from './queue-calls.ts';
 import type { QueueEdit } from './queue-edit.ts';
-import { type Head, type HeadPlan, readHead, takeJobs } from './queue-head.ts';
-import { carriesValue, type HeldJob, idAt, type JobState, type Lease } from './queue-records.ts';
-import { type Lanes, readLanes, soleLane } from './worker-lanes.ts';
+import { type HeldJob, idAt, prefixOf, survived, type Whereabouts } from './queue-records.ts';
+import { RateWindow } from './rate-window.ts';
+import { readShards, type Shards, soleShard } from './worker-shards.ts';
 
 /** How a claim has ended. Without `retryInMs` a job that has thrown has failed for good. */
 export type Outcome =
-  | { readonly type: 'done' | 'givenBack' }
-  | { readonly type: 'threw'; readonly error: string; readonly retryInMs: number | undefined };
+  | { readonly type: 'done' }
+  | { readonly type: 'givenBack' }
+  | { readonly type: 'postponed'; readonly delayMs: number }
+  | { readonly type: 'threw'; readonly error: JobError; readonly retryInMs: number | undefined };
 
 /** What a worker wants of a round. */
-export interface RoundPlan extends HeadPlan {
-  readonly leaseKey: string;
+export interface RoundPlan extends ChoicePlan {
+  readonly lease: OwnLease;
   readonly leaseMs: number;
-  /** The claims that go on. */
-  readonly kept: ReadonlySet<number>;
+  readonly rate: Rate | undefined;
+  /** The claims that the worker knows of. Those without an outcome go on. */
+  readonly held: ReadonlyMap<number, unknown>;
   readonly outcomes: ReadonlyMap<number, Outcome>;
+  /** The first claim whose handler has not been called. */
+  readonly begun: number;
   /** Whether the lease is written even if its jobs stay the same. */
   readonly renews: boolean;
+  /** Whether an earlier round may have committed without the worker's knowledge. */
+  readonly isUncertain: boolean;
   /** Whether the round returns the jobs of dead workers. */
   readonly looksAtLeases: boolean;
 }
@@ -32,103 +44,105 @@ export interface TakenJob {
 }
 
 /** What a round has done. */
-export interface RoundResult {
+export interface RoundResult extends LeaseLook {
   readonly start: bigint;
-  /** The claims that the stored lease had before the round. */
+  readonly records: LeaseRecords;
+  /** The claims that those records had before the round. */
   readonly found: ReadonlySet<number>;
   readonly taken: readonly TakenJob[];
   readonly isRenewed: boolean;
   /** `undefined` if the round was to take nothing. */
-  readonly head: Head | undefined;
+  readonly backlog: Backlog | undefined;
   /** `undefined` if the round has read a single block. */
-  readonly lanes: Lanes | undefined;
-  /** When the first lease of another worker ends. */
-  readonly leaseEndMs: number | undefined;
+  readonly shards: Shards | undefined;
+  /** When to try again, if the rate has kept the round from taking any job. */
+  readonly rateEndMs: number | undefined;
   readonly lowestPlace: string | undefined;
+  readonly hasPutPoisonJob: boolean;
 }
 
-/**
- * To write a small value with its lease costs far less than a key of its own. So values move to `job/` only after so many rounds, or
- * when the lease goes on with so many jobs.
- */
-const maxCarriedRounds = 4;
-const maxCarriedJobs = 512;
-
 /** Plays a round in the transaction of `edit`. */
-export async function playRound(edit: QueueEdit, plan: RoundPlan): Promise<RoundResult> {
-  const [leases, seen, lanes] = await Promise.all([
-    plan.looksAtLeases ? edit.leases() : ownLease(edit, plan.leaseKey),
-    plan.slots + plan.ahead > 0 ? readHead(edit, plan) : undefined,
-    plan.blocks > 1 ? readLanes(edit, plan.leaseKey) : undefined,
+export async function playRound(edit: QueueEdit, wish: RoundPlan): Promise<RoundResult> {
+  const mainKey = wish.lease.mainKey(edit);
+  const window = wish.rate && (await RateWindow.read(edit, wish.rate, mainKey));
+  const plan = window === undefined ? wish : { ...wish, slots: Math.min(wish.slots, window.room) };
+  const [{ others, own }, candidates, shards] = await Promise.all([
+    readRoundLeases(edit, plan),
+    plan.slots + plan.prefetch > 0 ? readCandidates(edit, plan) : undefined,
+    plan.blocks > 1 ? readShards(edit, mainKey) : undefined,
   ]);
-  const before = await endBundles(edit, leases.get(plan.leaseKey)?.jobs ?? [], ({ claim }) => {
-    if (plan.kept.has(claim)) return 'goesOn';
-    return plan.outcomes.get(claim)?.type === 'done' ? 'done' : 'returns';
-  });
-  const kept = before.filter(({ claim }) => plan.kept.has(claim));
-  for (const job of before) if (!plan.kept.has(job.claim)) settle(edit, job, plan.outcomes.get(job.claim));
-  leases.delete(plan.leaseKey);
-  const leaseEndMs = await returnLostJobs(edit, leases);
-  const { chosen, head } =
-    seen === undefined ? { chosen: [], head: seen } : await takeJobs(edit, seen, kept, lanes ?? soleLane, plan);
+  const { found, hasChanged, kept } = await settleClaims(edit, own, plan);
+  const look = await returnLostJobs(edit, others, plan.attempts);
+  const choice = candidates && (await takeJobs(edit, candidates, shards ?? soleShard, plan));
+  const chosen = choice?.chosen ?? [];
   const contents = await edit.valuesOf(chosen.map(({ place, state }) => ({ id: idAt(place), state })));
-  const isRenewed = plan.renews || kept.length < before.length || chosen.length > 0;
-  if (isRenewed && kept.length + chosen.length === 0) edit.records.delete(plan.leaseKey);
-  else if (isRenewed) {
-    const lease: Lease = {
-      untilMs: edit.nowMs + plan.leaseMs,
-      jobs: [...kept.map((job) => goingOn(edit, job, kept.length)), ...chosen.map(listed)],
-    };
-    edit.records.put(plan.leaseKey, JSON.stringify(lease));
-  }
+  window?.write(chosen.length, edit.nowMs + plan.leaseMs);
+  const isRenewed = plan.renews || hasChanged || chosen.length > 0;
   return {
     start: edit.start,
-    found: new Set(before.map(({ claim }) => claim)),
+    records: isRenewed ? plan.lease.write(edit, { kept, chosen, begun: plan.begun, slots: plan.slots }) : own,
+    found,
     taken: chosen.map((held, at) => ({ held, content: contents[at] })),
     isRenewed,
-    head,
-    lanes,
-    leaseEndMs,
+    backlog: choice?.backlog,
+    shards,
+    rateEndMs: window?.room === 0 ? window.growsAtMs : undefined,
+    leaseEndMs: look.leaseEndMs,
+    poisoned: look.poisoned,
     lowestPlace: edit.lowestPlace,
+    hasPutPoisonJob: edit.hasPutPoisonJob,
   };
 }
 
-async function ownLease(edit: QueueEdit, key: string): Promise<Map<string, Lease>> {
-  const lease = await edit.read<Lease>(key);
-  return new Map(lease && [[key, lease]]);
+async function readRoundLeases(edit: QueueEdit, plan: RoundPlan) {
+  const all = plan.looksAtLeases ? await scanLeases(edit) : undefined;
+  const own = await plan.lease.read(edit, plan.outcomes.keys(), plan.isUncertain, all);
+  return { own, others: all ?? new Map() };
 }
 
-function goingOn(edit: QueueEdit, job: HeldJob, keptJobs: number): HeldJob {
-  const { claim, isSuspect, place, rounds = 1, state } = job;
-  if (!carriesValue(state)) return job;
-  if (rounds >= maxCarriedRounds || keptJobs > maxCarriedJobs) return edit.withValueStored(job);
-  return { claim, place, state, isSuspect, rounds: rounds + 1 };
-}
-
-function settle(edit: QueueEdit, job: HeldJob, outcome: Outcome | undefined): void {
-  if (outcome?.type === 'done') edit.complete(job);
-  else if (outcome?.type !== 'threw') edit.putBack(job.place, job.state);
-  else if (outcome.retryInMs === undefined) edit.fail(idAt(job.place), afterAttempt(job.state), outcome.error);
-  else edit.schedule(idAt(job.place), afterAttempt(job.state), outcome.retryInMs);
-}
-
-function afterAttempt(state: JobState, isLost?: true): JobState {
-  return { ...state, attempts: (state.attempts ?? 0) + 1, isLost };
-}
-
-/** Ends the leases whose time is over, and returns when the first of the others ends. */
-async function returnLostJobs(edit: QueueEdit, leases: ReadonlyMap<string, Lease>): Promise<number | undefined> {
-  let firstEndMs: number | undefined;
-  for (const [key, { jobs, untilMs }] of leases) {
-    if (untilMs > edit.nowMs) {
-      firstEndMs = Math.min(untilMs, firstEndMs ?? untilMs);
-      continue;
+/** Records the outcomes, and puts back the jobs of which the worker does not know. */
+async function settleClaims(edit: QueueEdit, records: LeaseRecords, plan: RoundPlan) {
+  const fateOf = ({ claim }: HeldJob): Fate => {
+    const outcome = plan.outcomes.get(claim);
+    if (outcome === undefined && plan.held.has(claim)) return 'goesOn';
+    return outcome?.type === 'done' ? 'done' : 'returns';
+  };
+  const found = new Set<number>();
+  const kept = new Map<string, HeldJob[]>();
+  const ended: HeldJob[] = [];
+  for (const [key, lease] of records) {
+    const goingOn: HeldJob[] = [];
+    for (const job of await endBundles(edit, lease?.jobs ?? [], fateOf)) {
+      found.add(job.claim);
+      (fateOf(job) === 'goesOn' ? goingOn : ended).push(job);
     }
-    edit.records.delete(key);
-    for (const { isSuspect, place, state } of await endBundles(edit, jobs, () => 'returns')) {
-      if (isSuspect) edit.fail(idAt(place), afterAttempt(state), 'its worker died or fell silent, more than once');
-      else edit.putBack(place, afterAttempt(state, true));
-    }
+    kept.set(key, goingOn);
   }
-  return firstEndMs;
+  // A postponed job keeps its last error.
+  const postponed = ended.filter(
+    ({ claim, state }) => state.attempts && plan.outcomes.get(claim)?.type === 'postponed',
+  );
+  const whereabouts = await edit.readMany<Whereabouts>(postponed.map(({ place }) => prefixOf.id + idAt(place)));
+  for (const job of ended) {
+    if (!putReplacement(edit, job)) settle(edit, job, plan.outcomes.get(job.claim), whereabouts);
+  }
+  // Pages outlive their main record only if a worker of 0.4 has deleted it. The round then writes it again.
+  const lacksMainRecord = found.size > 0 && records.get(plan.lease.mainKey(edit)) === undefined;
+  return { found, kept, hasChanged: ended.length > 0 || lacksMainRecord };
+}
+
+function settle(
+  edit: QueueEdit,
+  job: HeldJob,
+  outcome: Outcome | undefined,
+  whereabouts: ReadonlyMap<string, Whereabouts>,
+): void {
+  const { place, state } = job;
+  const id = idAt(place);
+  if (outcome === undefined || outcome.type === 'givenBack') edit.putAt(place, state);
+  else if (outcome.type === 'done') edit.complete(job);
+  else if (outcome.type === 'postponed') {
+    edit.putAfter(outcome.delayMs, id, survived(state, 0), whereabouts.get(prefixOf.id + id)?.error);
+  } else if (outcome.retryInMs === undefined) edit.fail(id, survived(state, 1), outcome.error);
+  else edit.putAfter(outcome.retryInMs, id, survived(state, 1), outcome.error);
 }

@@ -7,12 +7,12 @@ function paceAfter(jobs: number, ms: number): JobPace {
   return pace;
 }
 
-test('the stock grows with quick jobs up to a tenth of a second of work, and slow jobs get none', () => {
-  expect([0, 1, 100].map((jobs) => paceAfter(jobs, 20).stock)).toEqual([0, 16, 40]);
-  expect([paceAfter(100, 0).stock, paceAfter(100, 50).stock]).toEqual([256, 0]);
+test('the prefetch grows with quick jobs up to a tenth of a second of work, and slow jobs get none', () => {
+  expect([0, 1, 100].map((jobs) => paceAfter(jobs, 20).prefetch)).toEqual([0, 16, 40]);
+  expect([paceAfter(100, 0).prefetch, paceAfter(100, 50).prefetch]).toEqual([256, 0]);
 });
 
-test('a round waits while the stock outlasts it', () => {
+test('a round waits while the prefetch outlasts it', () => {
   const pace = paceAfter(100, 20);
-  expect([pace.isStocked(5, 5), pace.isStocked(4, 5)]).toEqual([true, false]);
+  expect([pace.outlastsRound(5, 5), pace.outlastsRound(4, 5)]).toEqual([true, false]);
 });

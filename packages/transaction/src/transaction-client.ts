@@ -15,7 +15,7 @@ import {
   type Snapshot,
   type WholeCollectionOptions,
 } from '@flotilla/collection';
-import type { QueueCalls, QueueDependencies, QueueFactory, QueueOptions } from '@flotilla/queue';
+import type { QueueDependencies, QueueOptions, WholeQueueCalls, WholeQueueFactory } from '@flotilla/queue';
 import { QueueActivity, queueCollectionPrefix, StoredQueue } from '@flotilla/queue';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-client';
@@ -97,16 +97,16 @@ export interface IndexingClient<Data> extends WholeTransactionClient<Data> {
  */
 export function createTransactionClient<Encoding extends TransactionEncoding = 'bytes'>(
   options: TransactionClientOptions & { readonly encoding?: Encoding | undefined },
-): IndexingClient<DataOf<Encoding>> & QueueCalls {
+): IndexingClient<DataOf<Encoding>> & WholeQueueCalls {
   return new RoutingTransactionClient(options, codecOf(options.encoding));
 }
 
-class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, QueueCalls {
+class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, WholeQueueCalls {
   readonly collection = ((name: string, options?: WholeCollectionOptions) => {
     return new RoutedCollection(new CollectionShape(name, options), this.#entries);
   }) as WholeCollectionFactory;
   readonly queue = ((name: string, options?: QueueOptions) =>
-    new StoredQueue(name, options, this.#queues)) as QueueFactory;
+    new StoredQueue(name, options, this.#queues)) as WholeQueueFactory;
   readonly #entries: CollectionDependencies;
   readonly #queues: QueueDependencies;
   readonly #transactions: TransactionRunner<Data>;

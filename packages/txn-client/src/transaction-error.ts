@@ -24,7 +24,7 @@ import { SchedulerError } from '@flotilla/scheduler-client';
  * - `rejected`: a store refused for a reason that retrying does not change, such as a missing permission.
  * - `damaged`: a key lies in a damaged part of a file, and no other replica has it.
  * - `fenced`: a later holder of the lock has committed a fenced transaction.
- * - `duplicate`: two entries would have the same fields in a unique index.
+ * - `duplicate`: two entries would have the same fields in a unique index, or a queue already has a job's id.
  * - `unsupported`: the cluster has nodes of a version without collections, or without indexes.
  */
 export type TransactionErrorCode =

@@ -25,9 +25,9 @@ import { createLocalStore } from '@flotilla/server/local-store';
 import {
   createTransactionClient,
   type IndexingClient,
-  type QueueCalls,
   type TransactionClientOptions,
   type TransactionConfig,
+  type WholeQueueCalls,
 } from '@flotilla/transaction';
 import { openTransactionStore, type TransactionLimits, type TransactionStore } from '@flotilla/transaction/store';
 import { CallLedger } from './call-ledger.ts';
@@ -313,7 +313,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of transactions, with keys and values as bytes; its calls settle while the world is run. */
-  createTransactionClient(name: string, plan: TransactionClientPlan = {}): IndexingClient<Uint8Array> & QueueCalls {
+  createTransactionClient(
+    name: string,
+    plan: TransactionClientPlan = {},
+  ): IndexingClient<Uint8Array> & WholeQueueCalls {
     return createTransactionClient(this.transactionClientOptions(name, plan));
   }
 

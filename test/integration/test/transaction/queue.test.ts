@@ -33,7 +33,14 @@ test("delays and retries go by the database's time, and a failed job can be list
   expect(await cluster.run(producer.queue.counts())).toEqual({ ...empty, delayed: 1 });
   await pass(cluster, 6_000);
   expect(await cluster.run(producer.queue.failed())).toEqual([
-    { id, value: 'ada', attempts: 3, error: 'no such mailbox', failedAt: expect.any(Date) },
+    {
+      id,
+      value: 'ada',
+      attempts: 3,
+      error: 'no such mailbox',
+      lastError: expect.any(Object),
+      failedAt: expect.any(Date),
+    },
   ]);
   expect(await cluster.run(Promise.all([producer.queue.retry(id), producer.queue.retry(id)]))).toContain(false);
   await pass(cluster, 500);

@@ -1,17 +1,17 @@
 import type { Mutant } from '../mutant.ts';
 
-/** A bug that is one edit in a module of `transaction/src/queue`. */
+/** A bug that is one edit in a module of the package `queue`. */
 function bug(id: string, description: string, module: string, find: string, replace: string): Mutant {
   return { id, description, profile: 'queues', edits: [{ module: `queue/${module}`, find, replace }] };
 }
 
 /** Bugs in queues: who holds a job, what returns it, and what is counted. */
 export const queueMutants: readonly Mutant[] = [
-  bug('job-taken-twice', 'a worker takes a job and leaves it in the queue', 'queue-head', 'edit.take(record);', ';'),
+  bug('job-taken-twice', 'a worker takes a job and leaves it in the queue', 'job-choice', 'edit.take(record);', ';'),
   bug(
     'rest-of-bundle-dropped',
     'a worker takes a part of a bundle and drops most of the rest',
-    'queue-head',
+    'job-choice',
     'jobs.splice(cut)',
     'jobs.splice(cut).slice(0, 1)',
   ),
@@ -29,24 +29,18 @@ export const queueMutants: readonly Mutant[] = [
     '!goingOn.has(place)',
     'false',
   ),
-  bug(
-    'live-lease-ended',
-    'a worker takes the jobs of a living worker',
-    'worker-round',
-    'untilMs > edit.nowMs',
-    'false',
-  ),
+  bug('live-lease-ended', 'a worker takes the jobs of a living worker', 'lost-jobs', 'untilMs > edit.nowMs', 'false'),
   bug(
     'dead-workers-jobs-dropped',
     'the jobs of a dead worker do not return',
-    'worker-round',
-    'edit.putBack(place, afterAttempt(state, true));',
+    'lost-jobs',
+    'edit.putAt(place, state);',
     ';',
   ),
   bug(
     'killer-job-never-fails',
     'a job that kills its workers is tried for ever',
-    'worker-round',
+    'lost-jobs',
     'if (isSuspect)',
     'if (false)',
   ),
@@ -54,24 +48,24 @@ export const queueMutants: readonly Mutant[] = [
     'lease-not-renewed',
     'a worker with a long job does not renew its lease',
     'leasing-worker',
-    'this.#mustRenew = true;',
-    '',
+    'leaseMs * limits.renewalShare',
+    'leaseMs * 100',
   ),
   bug(
     'lost-job-not-aborted',
     'a worker that cannot renew its lease lets its handlers run on',
-    'leasing-worker',
-    'trustedShare = 0.7',
-    'trustedShare = 70',
+    'queue-limits',
+    'trustedShare: 0.7',
+    'trustedShare: 70',
   ),
   bug(
     'idle-worker-sleeps',
     'an idle worker does not watch for jobs',
-    'job-lookout',
+    'job-poller',
     'this.#watch === undefined',
     'false',
   ),
-  bug('delay-ignored', 'a worker takes jobs that are not yet due', 'queue-head', 'place >= end', 'false'),
+  bug('delay-ignored', 'a worker takes jobs that are not yet due', 'job-choice', 'place >= end', 'false'),
   bug('done-id-forgotten', 'an id adds again once its job is done', 'queue-edit', 'keepIdMs !== undefined', 'false'),
   bug(
     'removed-job-counted',

@@ -1,5 +1,5 @@
 import type { Random } from '@flotilla/runtime';
-import { type IndexingClient, type Queue, type QueueCalls, TransactionError } from '@flotilla/transaction';
+import { type IndexingClient, type Queue, TransactionError, type WholeQueueCalls } from '@flotilla/transaction';
 import { farMs, type JobLedger, type Task } from './job-ledger.ts';
 
 /** The queue of this profile's clients. */
@@ -7,7 +7,7 @@ export const queueName = 'tasks';
 
 /** A client that adds, removes and retries jobs, and tells the ledger. */
 export class JobProducer {
-  readonly client: IndexingClient<Uint8Array> & QueueCalls;
+  readonly client: IndexingClient<Uint8Array> & WholeQueueCalls;
   readonly queue: Queue<Task>;
   readonly #name: string;
   readonly #ledger: JobLedger;

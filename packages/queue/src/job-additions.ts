@@ -1,0 +1,127 @@
+import { invalid, shown } from '@flotilla/collection';
+import { TransactionError } from '@flotilla/txn-client';
+import type { CheckedJob } from './checked-job.ts';
+import { endBundles } from './held-bundles.ts';
+import { type FoundHeld, findJobs, removeJob } from './job-finder.ts';
+import { type Leases, writeLease } from './lease-records.ts';
+import type { QueueEdit } from './queue-edit.ts';
+import { limits } from './queue-limits.ts';
+import { type HeldJob, isPosition, positionOf, prefixOf } from './queue-records.ts';
+
+interface Addition {
+  readonly job: CheckedJob;
+  readonly id: string;
+  readonly number: number;
+}
+
+interface ReadyAddition extends Addition {
+  readonly content: Buffer;
+  /** `delayMs` or `at`, counted from the start of the transaction. */
+  readonly delayMs: number;
+}
+
+/** The jobs that one transaction adds to one queue. They are written just before the commit, as if one after the other. */
+export class JobAdditions {
+  readonly #edit: QueueEdit;
+  #additions: Addition[] = [];
+
+  constructor(edit: QueueEdit) {
+    this.#edit = edit;
+  }
+
+  /** Returns the job's id. */
+  add(job: CheckedJob): string {
+    this.#edit.finishWith(this.#write);
+    const number = this.#edit.nextNumber();
+    if (number >= limits.maxTransactionJobs)
+      throw invalid(`a transaction adds at most ${limits.maxTransactionJobs} jobs`);
+    const id = job.id ?? positionOf(this.#edit.start, number);
+    this.#additions.push({ job, id, number });
+    return id;
+  }
+
+  /** A commit that has waited too long for a lock may be called again. So what is written before the last read may be written twice. */
+  readonly #write = async (): Promise<void> => {
+    const edit = this.#edit;
+    const additions = [...this.#additions];
+    const contents = await Promise.all(additions.map(({ job }) => job.content));
+    const taken = await takenOf(
+      edit,
+      additions.flatMap(({ job }) => job.id ?? []),
+    );
+    const winners = new Map<string, ReadyAddition>();
+    for (const [at, { id, job, number }] of additions.entries()) {
+      const exists = taken.has(id) || winners.has(id);
+      if (exists && job.ifExists === 'ignore') continue;
+      if (exists && job.ifExists === 'reject') {
+        throw new TransactionError('duplicate', `the queue has or remembers a job with the id ${shown(id)}`);
+      }
+      const delayMs = job.atMs === undefined ? job.delayMs : Math.max(0, job.atMs - edit.nowMs);
+      winners.set(id, { job, id, number, content: contents[at] as Buffer, delayMs });
+    }
+    const replaced = [...taken].filter((id) => winners.has(id));
+    await makeWay(
+      edit,
+      replaced.filter((id) => !isPosition(id)),
+      winners,
+    );
+    // Jobs with made-up ids may share a bundle, so each is looked for after the one before has gone.
+    for (const id of replaced.filter(isPosition)) await makeWay(edit, [id], winners);
+    this.#additions = this.#additions.slice(additions.length);
+    for (const { content, delayMs, id, job, number } of winners.values()) {
+      const state = edit.storeValue(id, content, job.keepIdMs);
+      if (job.id === undefined && delayMs === 0) edit.putAt(id, state);
+      else edit.putAfter(delayMs, id, state, undefined, number);
+    }
+  };
+}
+
+/** Those of the ids that the queue has or remembers. */
+async function takenOf(edit: QueueEdit, ids: readonly string[]): Promise<Set<string>> {
+  if (ids.length === 0) return new Set();
+  const known = await edit.records.getMany(ids.map((id) => prefixOf.id + id));
+  // A job whose id was made up may have no record in `id/`.
+  const madeUp = await findJobs(edit, ids.filter(isPosition));
+  return new Set(ids.filter((id, at) => known[at] !== undefined || madeUp.has(id)));
+}
+
+/** Removes the jobs that `winners` replace. A winner that takes the place of a job in its lease leaves `winners`. */
+async function makeWay(edit: QueueEdit, ids: readonly string[], winners: Map<string, ReadyAddition>): Promise<void> {
+  if (ids.length === 0) return;
+  const rewritten: Leases = new Map();
+  for (const found of (await findJobs(edit, ids)).values()) {
+    if (found.kind === 'held') await replaceHeld(edit, found, rewritten, winners);
+    else if (found.kind !== 'done') removeJob(edit, found);
+  }
+}
+
+/**
+ * The new job takes the place of the old one in the lease, so that it runs after the old one has ended, and whoever ends the claim finds it.
+ * A worker of 0.4 would take the new job for done. Such a worker loses the old job instead, and the new one waits for the end of the lease.
+ */
+async function replaceHeld(
+  edit: QueueEdit,
+  found: FoundHeld,
+  rewritten: Leases,
+  winners: Map<string, ReadyAddition>,
+): Promise<void> {
+  const { endMs, id, key } = found;
+  const { claim, place, sinceMs } = found.job;
+  const lease = rewritten.get(key) ?? found.lease;
+  const winner = winners.get(id) as ReadyAddition;
+  const opened = await endBundles(edit, lease.jobs, (job) => (job.claim === claim ? 'returns' : 'goesOn'));
+  let jobs: HeldJob[];
+  edit.values.delete(prefixOf.job + id);
+  if (lease.begun === undefined) {
+    jobs = opened.filter((job) => job.claim !== claim);
+    winners.set(id, { ...winner, delayMs: Math.max(winner.delayMs, endMs - edit.nowMs) });
+  } else {
+    const state = edit.storeValue(id, winner.content, winner.job.keepIdMs);
+    const next: HeldJob = { claim, place, state, sinceMs, againAtMs: edit.nowMs + winner.delayMs };
+    jobs = opened.map((job) => (job.claim === claim ? next : job));
+    winners.delete(id);
+  }
+  const changed = { ...lease, jobs };
+  rewritten.set(key, changed);
+  writeLease(edit, key, changed);
+}

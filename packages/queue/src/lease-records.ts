@@ -1,0 +1,61 @@
+// A worker's lease is one main record and any number of pages, each of them a `Lease`:
+//
+//   lease/WORKER          the jobs that the worker has taken lately; each round that changes anything writes it
+//   lease/~WORKER/CLAIM   a page of jobs that run for long; a round writes it only when one of them ends
+//
+// So what a job costs does not grow with the jobs beside it. The main record exists while a page does, and its time is that of all pages.
+// Workers of 0.4 take each page for a lease of its own. For them a page has a time too, which is never before that of the main record.
+import type { QueueEdit } from './queue-edit.ts';
+import { type HeldJob, type Lease, parseRecord, prefixOf } from './queue-records.ts';
+
+/** Pages sort behind all main records. */
+export const pagePrefix = `${prefixOf.lease}~`;
+
+/** Records of leases, by their keys. */
+export type Leases = Map<string, Lease>;
+
+/** What the keys of a worker's pages begin with. */
+export function pagePrefixOf(mainKey: string): string {
+  return `${pagePrefix}${mainKey.slice(prefixOf.lease.length)}/`;
+}
+
+/** The key of the main record of the lease to which a record belongs. */
+export function mainKeyOf(key: string): string {
+  return key.startsWith(pagePrefix) ? prefixOf.lease + key.slice(pagePrefix.length, key.lastIndexOf('/')) : key;
+}
+
+/** When the jobs of a record may be taken by others. `leases` are all records of the queue. */
+export function endMsOf(key: string, leases: Leases): number {
+  return leases.get(mainKeyOf(key))?.untilMs ?? 0;
+}
+
+/** Reads all records, or those with a longer prefix. */
+export async function scanLeases(edit: QueueEdit, prefix: string = prefixOf.lease): Promise<Leases> {
+  const leases: Leases = new Map();
+  for await (const { key, value } of edit.records.scan({ prefix })) leases.set(key, withTimes(parseRecord(key, value)));
+  return leases;
+}
+
+/** Reads those of the records that exist. */
+export async function readLeases(edit: QueueEdit, keys: readonly string[]): Promise<Leases> {
+  const leases = await edit.readMany<Lease>(keys);
+  for (const [key, lease] of leases) leases.set(key, withTimes(lease));
+  return leases;
+}
+
+/** Writes a record. Jobs that were taken together share their `sinceMs`. */
+export function writeLease(edit: QueueEdit, key: string, lease: Lease): void {
+  const jobs = lease.jobs.map((job, at) => {
+    return job.sinceMs === lease.jobs[at - 1]?.sinceMs ? { ...job, sinceMs: undefined } : job;
+  });
+  edit.records.put(key, JSON.stringify({ ...lease, jobs }));
+}
+
+function withTimes(lease: Lease): Lease {
+  let lastMs: number | undefined;
+  for (const job of lease.jobs as readonly { sinceMs?: HeldJob['sinceMs'] }[]) {
+    job.sinceMs ??= lastMs;
+    lastMs = job.sinceMs;
+  }
+  return lease;
+}

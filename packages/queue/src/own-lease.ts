@@ -1,0 +1,140 @@
+// How a worker reads and writes the records of its own lease, which `lease-records.ts` describes.
+import { bundleOf, listed } from './held-bundles.ts';
+import { type Leases, mainKeyOf, pagePrefixOf, readLeases, scanLeases, writeLease } from './lease-records.ts';
+import type { QueueEdit } from './queue-edit.ts';
+import { limits } from './queue-limits.ts';
+import { carriesValue, type HeldJob, hexOf, type Lease, prefixOf } from './queue-records.ts';
+
+/** The records that a round has read or written, as it leaves them; `undefined` where there is none. */
+export type LeaseRecords = ReadonlyMap<string, Lease | undefined>;
+
+/** What a round leaves in the lease. */
+export interface LeaseContent {
+  /** The jobs that go on, for each record that the round has read. */
+  readonly kept: ReadonlyMap<string, readonly HeldJob[]>;
+  readonly chosen: readonly HeldJob[];
+  /** The first claim whose handler has not been called. */
+  readonly begun: number;
+  /** How many of the chosen jobs have a slot. */
+  readonly slots: number;
+}
+
+/**
+ * Remembers which record has which claims, so that a round reads only the records that it changes. The memory is true while the main record
+ * exists and each round's outcome is known. Otherwise a round reads all records.
+ */
+export class OwnLease {
+  readonly #leaseMs: number;
+  #mainKey: string | undefined;
+  readonly #records = new Map<string, { readonly untilMs: number; readonly claims: readonly number[] }>();
+  readonly #keyOfClaim = new Map<number, string>();
+  /** The next claim after each of the last writes. */
+  readonly #claimsAtWrites: number[] = [];
+
+  constructor(leaseMs: number) {
+    this.#leaseMs = leaseMs;
+  }
+
+  /** The key of the main record. The worker is named after the start of its first round. */
+  mainKey(edit: QueueEdit): string {
+    this.#mainKey ??= prefixOf.lease + hexOf(edit.start);
+    return this.#mainKey;
+  }
+
+  /**
+   * Reads the main record, the pages with claims that end, and the pages whose time would end before the main record's. `all` are the
+   * records of all workers if the round has read them, and lose this worker's.
+   */
+  async read(
+    edit: QueueEdit,
+    ending: Iterable<number>,
+    isUncertain: boolean,
+    all: Leases | undefined,
+  ): Promise<LeaseRecords> {
+    const mainKey = this.mainKey(edit);
+    const keys = new Set([mainKey]);
+    for (const claim of ending) keys.add(this.#keyOfClaim.get(claim) ?? mainKey);
+    for (const [key, { untilMs }] of this.#records) if (untilMs < edit.nowMs + this.#leaseMs) keys.add(key);
+    const stored = all ?? (await readLeases(edit, [...keys]));
+    const records = new Map([...keys].map((key) => [key, stored.get(key)]));
+    if (isUncertain || (!stored.has(mainKey) && this.#records.size > 0)) {
+      for (const key of this.#records.keys()) records.set(key, stored.get(key));
+      const pages = all ?? (await scanLeases(edit, pagePrefixOf(mainKey)));
+      for (const [key, page] of pages) if (mainKeyOf(key) === mainKey) records.set(key, page);
+    }
+    if (all !== undefined) for (const key of all.keys()) if (mainKeyOf(key) === mainKey) all.delete(key);
+    return records;
+  }
+
+  /** Renews the lease, and writes all records that were read. */
+  write(edit: QueueEdit, { begun, chosen, kept, slots }: LeaseContent): LeaseRecords {
+    const mainKey = this.mainKey(edit);
+    const goOn = (jobs: readonly HeldJob[]) => jobs.map((job) => goingOn(edit, job));
+    const pageOf = (jobs: readonly HeldJob[]): Lease => {
+      return { untilMs: edit.nowMs + limits.pageLeases * this.#leaseMs, begun, jobs: goOn(jobs) };
+    };
+    const records = new Map<string, Lease | undefined>();
+    for (const [key, jobs] of kept) if (key !== mainKey) records.set(key, jobs.length === 0 ? undefined : pageOf(jobs));
+    const oldBelow = Math.min(begun, this.#claimsAtWrites.at(-limits.roundsBeforePage) ?? 0);
+    const { pages, young } = divide(kept.get(mainKey) ?? [], oldBelow);
+    for (const jobs of pages) records.set(pagePrefixOf(mainKey) + jobs[0]?.claim, pageOf(jobs));
+    const jobs = [...goOn(young), ...chosen.map(listed)];
+    const hasPages = () =>
+      [...records.values()].some(Boolean) || [...this.#records.keys()].some((key) => !kept.has(key));
+    const slotted = Math.min(slots, chosen.length);
+    const main = {
+      untilMs: edit.nowMs + this.#leaseMs,
+      begun,
+      slotted: slotted > 0 ? begun + slotted : undefined,
+      jobs,
+    };
+    records.set(mainKey, jobs.length > 0 || hasPages() ? main : undefined);
+    for (const [key, lease] of records) {
+      if (lease === undefined) edit.records.delete(key);
+      else writeLease(edit, key, lease);
+    }
+    return records;
+  }
+
+  /** Takes in what a round has committed, and returns the claims that were in its records before. */
+  remember(records: LeaseRecords, nextClaim: number | undefined): number[] {
+    const before = [...records.keys()].flatMap((key) => this.#records.get(key)?.claims ?? []);
+    for (const claim of before) this.#keyOfClaim.delete(claim);
+    for (const [key, lease] of records) {
+      const claims = lease?.jobs.map(({ claim }) => claim) ?? [];
+      if (lease === undefined) this.#records.delete(key);
+      else this.#records.set(key, { untilMs: lease.untilMs, claims });
+      for (const claim of claims) this.#keyOfClaim.set(claim, key);
+    }
+    if (nextClaim !== undefined && this.#claimsAtWrites.push(nextClaim) > limits.roundsBeforePage)
+      this.#claimsAtWrites.shift();
+    return before;
+  }
+
+  /** The number of claims in all records. */
+  get size(): number {
+    return this.#keyOfClaim.size;
+  }
+}
+
+/** Moves the old jobs of the main record to pages, as far as they fill them. The jobs of a bundle stay together. */
+function divide(jobs: readonly HeldJob[], oldBelow: number): { pages: HeldJob[][]; young: readonly HeldJob[] } {
+  const pages: HeldJob[][] = [];
+  let from = 0;
+  for (const [at, job] of jobs.entries()) {
+    if (job.claim >= oldBelow) break;
+    const next = jobs[at + 1];
+    const endsBundle = job.offset === undefined || next === undefined || bundleOf(next) !== bundleOf(job);
+    if (at + 1 - from < limits.pageJobs || !endsBundle) continue;
+    pages.push(jobs.slice(from, at + 1));
+    from = at + 1;
+  }
+  return { pages, young: jobs.slice(from) };
+}
+
+/** To write a small value with its lease a few times costs far less than a key of its own. */
+function goingOn(edit: QueueEdit, job: HeldJob): HeldJob {
+  const { rounds = 1, state } = job;
+  if (!carriesValue(state) || state.bytes <= limits.alwaysCarriedBytes) return job;
+  return rounds >= limits.maxCarriedRounds ? edit.withValueStored(job) : { ...job, rounds: rounds + 1 };
+}

@@ -1,0 +1,49 @@
+import { parseVersion } from '@flotilla/collection';
+import type { Runtime, TimerHandle } from '@flotilla/runtime';
+import { physicalOf, timestampOf } from '@flotilla/txn-format';
+import { limits } from './queue-limits.ts';
+
+/**
+ * The queue's only reader of time. It knows two times, and never reads the wall clock of its process.
+ *
+ * The database's time is the physical part of a timestamp. All stored times are of this kind, and only a transaction's start decides that
+ * one has come. The queue relies on the timestamp oracle that this time does not leap ahead of true time at a restart or an election.
+ *
+ * Local time is the process's monotonic clock. It tells a worker when to look again, and when to stop trusting its lease.
+ */
+export class QueueClock {
+  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
+
+  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>) {
+    this.#runtime = runtime;
+  }
+
+  /** The database's time at a timestamp. */
+  static msOf(timestamp: bigint): number {
+    return physicalOf(timestamp);
+  }
+
+  /** The database's time at which an entry with this version was written. */
+  static msOfVersion(version: string): number {
+    return physicalOf(parseVersion('version', version).commit);
+  }
+
+  /** The timestamp that is so much later than another. */
+  static timestampAfter(timestamp: bigint, ms: number): bigint {
+    return timestamp + timestampOf(ms, 0);
+  }
+
+  localMs(): number {
+    return this.#runtime.clock.monotonicMs();
+  }
+
+  /** Calls back at a local time. */
+  at(localMs: number, callback: () => void): TimerHandle {
+    return this.#runtime.timers.after(Math.max(0, localMs - this.localMs()), callback);
+  }
+
+  /** The local time at which to ask the database again about something that is so far ahead by the database's time. */
+  nextLookMs(aheadMs: number): number {
+    return this.localMs() + Math.min(limits.maxSleepMs, Math.max(limits.minSleepMs, Math.ceil(aheadMs)));
+  }
+}

@@ -1,0 +1,69 @@
+import { shown } from '@flotilla/collection';
+import { jobErrorOf } from './job-errors.ts';
+import type { PoisonedJob } from './lost-jobs.ts';
+import type { Job, JobError, WorkOptions } from './queue-calls.ts';
+
+/** Tells a program of a worker's troubles: through its `onError`, or else by warnings of the process. */
+export class WorkerReports<Value> {
+  readonly #queue: string;
+  readonly #onError: WorkOptions<Value>['onError'];
+  #hasWarned = false;
+
+  constructor(queue: string, onError: WorkOptions<Value>['onError']) {
+    this.#queue = shown(queue);
+    this.#onError = onError;
+  }
+
+  /** An error that may repeat, as in an outage. It is a warning once, until `recovered` is called. */
+  trouble(error: unknown): void {
+    if (!this.#tell(error)) this.#warnOnce(error);
+  }
+
+  recovered(): void {
+    this.#hasWarned = false;
+  }
+
+  /** Jobs will run again although this worker has begun or finished them. */
+  loss(error: Error): void {
+    if (!this.#tell(error))
+      warn(`A worker of the queue ${this.#queue} reports: ${error.message}`, 'FLOTILLA_WORKER_ERROR');
+  }
+
+  /** An attempt has failed. `job` is `undefined` if the value could not be read, and `final` is given if no attempt follows. */
+  attemptFailed(thrown: unknown, id: string, job: Job<Value> | undefined, final: JobError | undefined): void {
+    if (this.#tell(thrown, job)) return;
+    if (final !== undefined) this.#warnOfFailure(id, final);
+    else if (job === undefined) this.#warnOnce(thrown);
+  }
+
+  poisoned({ error, id }: PoisonedJob): void {
+    const told = Object.assign(new Error(`the job ${shown(id)} has failed: ${error.message}`), { code: error.code });
+    if (!this.#tell(told)) this.#warnOfFailure(id, error);
+  }
+
+  /** Says whether there is an `onError`. */
+  #tell(error: unknown, job?: Job<Value>): boolean {
+    const onError = this.#onError;
+    if (onError !== undefined) (async () => onError(error, job))().catch((mistake: unknown) => this.#warnOnce(mistake));
+    return onError !== undefined;
+  }
+
+  #warnOfFailure(id: string, { message, name }: JobError): void {
+    // The error may quote the job's value, so its control characters are escaped.
+    const reason = JSON.stringify(`${name}: ${message}`);
+    warn(`The job ${shown(id)} of the queue ${this.#queue} has failed for good: ${reason}`, 'FLOTILLA_JOB_FAILED');
+  }
+
+  #warnOnce(error: unknown): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    warn(
+      `A worker of the queue ${this.#queue} goes on after an error: ${jobErrorOf(error).message}`,
+      'FLOTILLA_WORKER_ERROR',
+    );
+  }
+}
+
+function warn(text: string, code: string): void {
+  process.emitWarning(text, { type: 'FlotillaWarning', code });
+}
