@@ -73,4 +73,5 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
     },
   ],
   '35ecc5bb': [],
+  d2b40c51: [],
 };

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
 /** The commits that count as released, oldest first. Programs written against them keep working, and their clusters can be upgraded. */
-export const releasedCommits = ['e486613', '3a98dc6', '35ecc5bb'] as const;
+export const releasedCommits = ['e486613', '3a98dc6', '35ecc5bb', 'd2b40c51'] as const;
 
 /** One of the released commits. */
 export type ReleasedCommit = (typeof releasedCommits)[number];

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { beforeAll, describe, expect, type TestContext, test } from 'vitest';
+import { describe, expect, type TestContext, test } from 'vitest';
 import {
   buildRelease,
   checkoutRoot,
@@ -29,13 +29,9 @@ const current = [
   packageAt(join(installedPackage().directory, 'node_modules', 'flotilla')),
 ];
 
-const releases = new Map<ReleasedCommit, Release | undefined>();
-beforeAll(async () => {
-  for (const commit of releasedCommits) releases.set(commit, await buildRelease(commit));
-}, 600_000);
-
-function releaseOf(commit: ReleasedCommit, context: TestContext): Release {
-  return releases.get(commit) ?? context.skip(`the history of this checkout does not have ${commit}`);
+/** Builds a release when the first test needs it, so that a run of some tests builds only their releases. */
+async function releaseOf(commit: ReleasedCommit, context: TestContext): Promise<Release> {
+  return (await buildRelease(commit)) ?? context.skip(`the history of this checkout does not have ${commit}`);
 }
 
 /** The entries, and the command's table of exit codes. The type of that table has each meaning with its number. */
@@ -49,30 +45,33 @@ function expectNone(complaints: readonly string[]): void {
   if (complaints.length > 0) expect.fail(`see test/compat/README.md:\n${complaints.join('\n')}`);
 }
 
-describe.each(releasedCommits)('what was written against %s', (commit) => {
-  test('finds every export, and types that it fits', (context) => {
-    const [before, now] = [typesOf(releaseOf(commit, context).packages), typesOf(current)];
+describe.each(releasedCommits)('what was written against %s', { timeout: 600_000 }, (commit) => {
+  test('finds every export, and types that it fits', async (context) => {
+    const before = typesOf((await releaseOf(commit, context)).packages);
+    const now = typesOf(current);
     // `flotilla/client` is a copy of the declarations of `@flotilla/client`, and comparing both would take twice as long.
     const copyOf = (entry: string) => entry.slice(1).replace('test-harness', 'test');
     const isCopied = (entry: string) => entry.startsWith('@') && before.has(copyOf(entry)) && now.has(entry);
     const found = compareEntries(new Map([...before].filter(([entry]) => !isCopied(entry))), now);
     expectNone(complaintsAbout(found, exceptions[commit]));
-  }, 600_000);
+  });
 
   test('compiles, as the examples of the READMEs show', async (context) => {
-    const examples = await examplesIn(releaseOf(commit, context).root);
+    const examples = await examplesIn((await releaseOf(commit, context)).root);
     expect(examples.map(({ place }) => place)).toContainEqual(expect.stringContaining('packages/protocol/README.md'));
     expectNone(complaintsAbout(await compileExamples(examples, entriesOf(current))));
   });
 
   test('finds every command, flag, variable and exit code', async (context) => {
-    const commands = commandsOf(releaseOf(commit, context).packages);
+    const commands = commandsOf((await releaseOf(commit, context)).packages);
     expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
     expectNone(complaintsAbout(await compareCommands(commands, commandsOf(current))));
   });
 });
 
 test('the code generator knows the fields that each message had in its first release', async (context) => {
-  const fields = await releasedFields(releasedCommits.map((commit) => releaseOf(commit, context)));
+  const releases: Release[] = [];
+  for (const commit of releasedCommits) releases.push(await releaseOf(commit, context));
+  const fields = await releasedFields(releases);
   await expect(fields).toMatchFileSnapshot(join(checkoutRoot, 'packages', 'protocol', 'proto', 'released-fields.txt'));
-});
+}, 600_000);

@@ -139,8 +139,9 @@ test.for(releases)(
         ['put', 'old/0', '3'],
         ['delete', '--prefix', 'old/'],
       ]) {
-        const { errors } = await releasedFlotilla(...args, '--in', 'orders');
-        expect(errors).toContain('collection "orders" has indexes');
+        const { code, errors } = await releasedFlotilla(...args, '--in', 'orders');
+        if (commit === '35ecc5bb') expect(errors).toContain('collection "orders" has indexes');
+        else expect({ code, errors }).toMatchObject({ code: 0 });
       }
     }
 
