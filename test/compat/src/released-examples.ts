@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Entries, strictProject } from './entry-comparison.ts';
 import type { Incompatibility } from './incompatibility.ts';
@@ -33,9 +33,7 @@ export async function examplesIn(root: string, folder = ''): Promise<Example[]> 
 /** Compiles examples against the entries. Each error is one incompatibility. */
 export async function compileExamples(examples: readonly Example[], entries: Entries): Promise<Incompatibility[]> {
   // Inside the checkout, so that the examples find its libraries.
-  const cache = join(checkoutRoot, 'node_modules', '.cache');
-  await mkdir(cache, { recursive: true });
-  const directory = await mkdtemp(join(cache, 'flotilla-examples-'));
+  const directory = await mkdtemp(join(checkoutRoot, 'node_modules', '.flotilla-examples-'));
   try {
     for (const [position, { text }] of examples.entries()) await writeFile(join(directory, `${position}.mts`), text);
     const paths = Object.fromEntries([...entries].map(([name, file]) => [name, [file]]));

@@ -187,8 +187,8 @@ export class TypeComparison {
         isStructured(source) &&
         this.#counterparts.alternative(target, sources, targets) !== source;
       if (isLookalike) target = targets.find((one) => this.#checker.isTypeAssignableTo(source, one));
-      // An intersection with a type parameter cannot be resolved, and has to be written as it was.
-      if (source.isIntersectionType() && !isStructured(source)) {
+      // `NoInfer` of a type parameter, or an intersection with one, cannot be resolved, and has to be written as it was.
+      if (source.isSubstitutionType() || (source.isIntersectionType() && !isStructured(source))) {
         target ??= targets.find((one) => this.#shapes.describe(one) === this.#shapes.describe(source));
       }
       if (target !== undefined) {

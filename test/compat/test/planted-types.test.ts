@@ -69,6 +69,13 @@ const plants: readonly Plant[] = [
     '2',
     'exitCode.usage has changed from 64 to 2',
   ],
+  [
+    'a result that may be null, beside an unchanged NoInfer',
+    'export declare function f<T>(a: T, b: NoInfer<T> | undefined): NoInfer<T> | undefined;',
+    '): NoInfer<T>',
+    '): null | NoInfer<T>',
+    'f() may now be null',
+  ],
   ['a field that may be missing', result, 'a: string', 'a?: string', 'R.a may now be undefined'],
   ['a result that may be null', codes, '(): Code', '(): Code | null', 'f() may now be null'],
   [
