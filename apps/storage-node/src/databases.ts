@@ -6,13 +6,14 @@ import {
   type Engine,
   LogEngine,
   NodeLogDisk,
+  nodeFormats,
   openClassicLevelEngine,
 } from '@flotilla/engine';
 import type { Runtime } from '@flotilla/runtime';
 import type { CleanupStack } from './cleanup-stack.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { toPartError } from './healing/damage-of-error.ts';
-import { formatVersion, updateMarker } from './marker.ts';
+import { updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 
 /** Twice the engine's default. Transactions keep old versions, and LevelDB rewrites many of them after every fourth full buffer. */
@@ -47,7 +48,7 @@ export async function openDatabases(
       throw nameOpenFailure(directory, error);
     }
   };
-  if (directory.marker.format !== formatVersion) await upgradeMarker(directory, mayBeNew);
+  if (directory.marker.format < nodeFormats.firstChecked) await upgradeMarker(directory, mayBeNew);
   const kv = await open('kv', () =>
     openClassicLevelEngine({
       path: directory.kvPath,
@@ -73,7 +74,7 @@ export async function openDatabases(
 }
 
 /**
- * Brings the marker to the present format, so that earlier versions refuse the directory before it holds anything that they would misread. The
+ * Brings the marker to the first format with checksums, so that earlier versions refuse the directory before its values get theirs. The
  * database is open meanwhile, as those versions open it, because only its lock shows that none of them runs here.
  */
 async function upgradeMarker(directory: DataDirectory, mayBeNew: boolean): Promise<void> {

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { nodeFormats, parsePlainMarker } from '@flotilla/engine';
 import { reasonOf } from '@flotilla/program';
-import { readCheckedFile, writeCheckedFile } from '@flotilla/runtime';
+import { readCheckedFile, Semaphore, writeCheckedFile } from '@flotilla/runtime';
 import type { RenewalRecord } from '@flotilla/server';
 import { NodeError } from './node-error.ts';
 
 /**
  * 5: transactions' keys may have their newest version in their head, and the others in the family `history`.
- * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. All are
- * taken over when they are opened. In 1 users' keys stood without their prefix, where nobody would look for them.
+ * 4: values in the databases, the marker and `MEMBERS` have checksums. 3 had none. 2 had the raft logs in a LevelDB database. 2 and 3
+ * become 4 when they are opened, and 4 becomes 5 when all nodes are upgraded. In 1 users' keys stood without their prefix, where nobody would look for them.
  */
 export const formatVersion: number = nodeFormats.latest;
 const levelLogVersion = nodeFormats.oldest;
@@ -81,11 +81,22 @@ export async function readMarker(directory: string): Promise<{ marker: Marker; i
   return { marker: marker.format === levelLogVersion ? { ...marker, hasFormerLog: true } : marker, isFromCopy };
 }
 
-/** Changes the marker durably, and brings it to the present format. The caller holds the lock of the kv database. */
-export async function updateMarker(directory: string, changes: Omit<Marker, 'format'>): Promise<void> {
-  const marker = { format: formatVersion, ...(await readMarker(directory))?.marker, ...changes };
+/** By directory. A change reads the marker first, so two at once could undo a new format. */
+const markerLocks = new Semaphore<string>(1);
+
+/**
+ * Changes the marker durably. A new marker gets the latest format, and one without a checksum the first format with one. The format
+ * never falls. The caller holds the lock of the kv database.
+ */
+export function updateMarker(directory: string, changes: Partial<Marker>): Promise<void> {
+  return markerLocks.run(directory, () => writeMarker(directory, changes));
+}
+
+async function writeMarker(directory: string, changes: Partial<Marker>): Promise<void> {
+  const found = (await readMarker(directory))?.marker ?? { format: formatVersion };
+  const format = Math.max(found.format, nodeFormats.firstChecked, changes.format ?? 0);
   try {
-    await writeCheckedFile(markerPath(directory), { ...marker, format: formatVersion });
+    await writeCheckedFile(markerPath(directory), { ...found, ...changes, format });
   } catch (cause) {
     throw new NodeError('directoryNotWritable', `cannot write ${markerPath(directory)}: ${reasonOf(cause)}`, { cause });
   }

@@ -1,4 +1,4 @@
-// The first start on a directory changes it for good: it converts an earlier format, which earlier versions then refuse, or it founds a
+// The first start on a directory may change it for good: it converts an earlier format, which earlier versions then refuse, or it founds a
 // cluster. So whatever would make that start fail later is tried first, as far as that is possible without the databases.
 import { existsSync } from 'node:fs';
 import { metapb } from '@flotilla/protocol';

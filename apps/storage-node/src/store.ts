@@ -1,18 +1,12 @@
 import { createMachineClient } from '@flotilla/client';
 import type { StoreHistory } from '@flotilla/console';
 import { createCoordinationMachine, followAccess, machineRange, recordsOfDump } from '@flotilla/coordination/machine';
-import { dataRange } from '@flotilla/engine';
+import { dataRange, nodeFormats } from '@flotilla/engine';
 import { type ClientPorts, createEtcdServer, readSnapshot } from '@flotilla/etcd-server';
 import { type flotillapb, metapb } from '@flotilla/protocol';
-import {
-  type FirstData,
-  openRaftStore,
-  type RaftStore,
-  type RaftStoreConfig,
-  storeFeatures,
-} from '@flotilla/raftstore';
+import { type FirstData, openRaftStore, type RaftStore, type RaftStoreConfig } from '@flotilla/raftstore';
 import type { Runtime } from '@flotilla/runtime';
-import { isSchedulerError, type SchedulerClient } from '@flotilla/scheduler-client';
+import { isSchedulerError, type SchedulerClient, versionFieldsOf } from '@flotilla/scheduler-client';
 import type { AccessList } from '@flotilla/security';
 import {
   type CallObserver,
@@ -49,6 +43,7 @@ import { etcdMemberOf } from './etcd/client-ports.ts';
 import { toPartError } from './healing/damage-of-error.ts';
 import { coordinationHeapBytes } from './heap-share.ts';
 import { retentionOf } from './history-retention.ts';
+import { updateMarker } from './marker.ts';
 import { NodeError } from './node-error.ts';
 import type { ReadinessProbe } from './readiness-probe.ts';
 import { removeStore } from './remove-store.ts';
@@ -127,6 +122,12 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   const failed = new Promise<Error>((resolve) => {
     fail = resolve;
   });
+  // The databases have been given checksums since the marker was read.
+  let format = Math.max(parts.directory.marker.format, nodeFormats.firstChecked);
+  const mark = async (later: number): Promise<void> => {
+    await updateMarker(parts.directory.path, { format: later });
+    format = later;
+  };
   const store = await openWithScheduler(parts, async () =>
     openRaftStore({
       ...storageOf(parts),
@@ -135,6 +136,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
       storeAddress: address,
       etcdMember: etcdMemberOf(config, parts.etcdPorts, parts.holdsAllData),
       firstData: await firstDataOf(parts),
+      directoryFormat: { format, mark },
       onFatal: fail,
       signal,
     }),
@@ -142,11 +144,7 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   cleanup.push('the store', () => store.close());
   suspect = (storeId) => store.suspect(storeId);
   void addresses.follow(config.storeHeartbeatIntervalMs);
-  const description = metapb.Store.create({
-    id: store.storeId,
-    address,
-    ...storeFeatures,
-  });
+  const describe = () => metapb.Store.create({ id: store.storeId, address, ...versionFieldsOf(format) });
   registerStoreMetrics(parts.registry, store);
   const localStore = () => createLocalStore(store, defaultServerConfig, transactions);
   const transactions: TransactionStore = openTransactionStore({
@@ -157,8 +155,8 @@ export async function openStore(parts: StoreParts): Promise<ServingStore> {
   });
   cleanup.push('the transactions', async () => transactions.close());
   registerTransactionMetrics(parts.registry, transactions);
-  await serve(parts, { store, transactions }, description, startTimeMs);
-  return { store, transactions, description, startTimeMs, failed, damage: () => parts.damageOf(store) };
+  await serve(parts, { store, transactions }, describe, startTimeMs);
+  return { store, transactions, description: describe(), startTimeMs, failed, damage: () => parts.damageOf(store) };
 }
 
 /** The options of a raft store that follow from the node's configuration and its directory. */
@@ -218,7 +216,7 @@ async function firstDataOf({ config, directory, scheduler, signal }: StoreParts)
 async function serve(
   parts: StoreParts,
   { store, transactions }: Pick<ServingStore, 'store' | 'transactions'>,
-  description: metapb.Store,
+  describe: () => metapb.Store,
   startTimeMs: number,
 ): Promise<void> {
   const { access, config, runtime, cleanup, grpc, observe, version, history } = parts;
@@ -232,7 +230,7 @@ async function serve(
     createBackupService(common),
     createAdminService({
       ...common,
-      describe: () => description,
+      describe,
       startTimeMs,
       version,
       history: (request) => history.read(request),

@@ -1,9 +1,10 @@
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writeCheckedFile } from '@flotilla/runtime';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkCluster, openDataDirectory, recordIdentity } from '../src/data-directory.ts';
-import { readMarker } from '../src/marker.ts';
+import { readMarker, updateMarker } from '../src/marker.ts';
 
 let root: string;
 beforeEach(async () => {
@@ -22,6 +23,15 @@ test('makes a directory, marks it, and finds it again', async () => {
   expect(await readFile(join(path, 'FLOTILLA'), 'utf8')).toMatch(
     /^\{"format":5,"clusterId":5,"storeId":2,"checksum":"[0-9a-f]{16}"\}\n$/,
   );
+});
+
+test('a marker keeps its format until it is given a later one, also beside other changes', async () => {
+  await writeCheckedFile(join(root, 'FLOTILLA'), { format: 4 });
+  await updateMarker(root, { clusterId: 5 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 4, clusterId: 5 });
+  await Promise.all([updateMarker(root, { format: 5 }), updateMarker(root, { storeId: 2 })]);
+  await updateMarker(root, { format: 4 });
+  expect((await readMarker(root))?.marker).toEqual({ format: 5, clusterId: 5, storeId: 2 });
 });
 
 test('leaves a directory with other things in it alone', async () => {

@@ -62,13 +62,14 @@ export async function readDirectoryMarker(
   return { format, fields, damage: spoiled === undefined ? undefined : damageOf(spoiled, reason) };
 }
 
-/** Writes the marker of the latest format, durably. */
+/** Writes the marker durably, with the latest format unless another is given. */
 export async function writeDirectoryMarker(
   directory: string,
   { latest, markerName }: DirectoryFormats,
   fields: object = {},
+  format: number = latest,
 ): Promise<void> {
-  await writeCheckedFile(join(directory, markerName), { format: latest, ...fields });
+  await writeCheckedFile(join(directory, markerName), { format, ...fields });
 }
 
 /**

@@ -82,7 +82,7 @@ export class GarbageCollector {
     // Every write that ends from now on makes the region unclean, this run's too: the next one finds nothing, and leaves it clean.
     const noteUnclean = this.#knowledge.presumeClean(before.value);
     const memory = this.#knowledge.memory(before.value);
-    const converts = this.#knowledge.historyFamily.isOpen;
+    const converts = this.#knowledge.features.allows('historyFamily');
     let isConverted = converts;
     const onFormerLayout = (): void => {
       isConverted = false;
@@ -153,7 +153,7 @@ export class GarbageCollector {
   }
 
   #versionsOf({ key }: CollectableKey, view: RegionView): KeyVersions {
-    return new KeyVersions(key, view, { hasHistoryFamily: this.#knowledge.historyFamily.isOpen });
+    return new KeyVersions(key, view, { hasHistoryFamily: this.#knowledge.features.allows('historyFamily') });
   }
 }
 

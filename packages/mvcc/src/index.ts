@@ -1,5 +1,5 @@
+export type { ClusterFeatures, HistoryFamilySource } from './cluster-features.ts';
 export { createEngineRegionStorage } from './engine-region-storage.ts';
-export type { HistoryFamilySource } from './history-family-gate.ts';
 export type { CatalogSource } from './indexes/schema-versions.ts';
 export type { TransactionLimits } from './limits.ts';
 export type { ClusterTime } from './memory/region-knowledge.ts';

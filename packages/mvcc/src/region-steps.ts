@@ -1,7 +1,7 @@
 import { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { assert, type Runtime } from '@flotilla/runtime';
 import { expiryOf } from '@flotilla/txn-format';
-import { HistoryFamilyGate, type HistoryFamilySource } from './history-family-gate.ts';
+import type { ClusterFeatures } from './cluster-features.ts';
 import { type HeldKeys, Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import { LockWaiters } from './lock-waiters.ts';
@@ -60,7 +60,7 @@ interface RegionStepsOptions {
   readonly runtime: Runtime;
   readonly time: ClusterTime | undefined;
   readonly limits: TransactionLimits;
-  readonly hasHistoryFamily: HistoryFamilySource;
+  readonly features: ClusterFeatures;
 }
 
 /** A region counts as watched for this long after a watcher's last request. */
@@ -87,18 +87,17 @@ export class RegionSteps {
   readonly hooks: StoreHooks;
   readonly #shared: SharedState;
 
-  constructor({ hasHistoryFamily, hooks, limits, runtime, storage, time }: RegionStepsOptions) {
+  constructor({ features, hooks, limits, runtime, storage, time }: RegionStepsOptions) {
     this.hooks = hooks;
     this.storage = storage;
     this.runtime = runtime;
     this.time = time;
     this.limits = limits;
     const { hits, latches } = this;
-    const historyFamily = new HistoryFamilyGate(hasHistoryFamily, runtime);
     this.knowledge = new RegionKnowledge({
       time,
       maxReadTs: this.maxReadTs,
-      historyFamily,
+      features,
       latches,
       runtime,
       limits,
@@ -112,7 +111,7 @@ export class RegionSteps {
       hits,
       latches,
       limits,
-      historyFamily,
+      features,
     };
     this.waiters = new LockWaiters(runtime.timers);
   }

@@ -1,6 +1,7 @@
 import type { errorpb, kvrpcpb } from '@flotilla/protocol';
 import { compareKeys, isKeyInRegion, keyText } from '@flotilla/region';
 import { assert } from '@flotilla/runtime';
+import type { ClusterFeatures } from './cluster-features.ts';
 import type { Latches } from './latches.ts';
 import type { TransactionLimits } from './limits.ts';
 import type { CommitQuestion, CommitSearches } from './memory/commit-searches.ts';
@@ -21,7 +22,7 @@ export interface IndexCheck {
 /** What the requests of one store share. */
 export interface SharedState {
   readonly hooks: IndexCheck;
-  readonly historyFamily: { readonly isOpen: boolean };
+  readonly features: ClusterFeatures;
   readonly known: KnownKeys;
   readonly latches: Latches;
   readonly searches: CommitSearches;
@@ -60,7 +61,7 @@ export class RequestScope implements Histories {
   }
 
   get hasHistoryFamily(): boolean {
-    return this.#shared.historyFamily.isOpen;
+    return this.#shared.features.allows('historyFamily');
   }
 
   get isConverted(): boolean {

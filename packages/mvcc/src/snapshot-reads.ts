@@ -62,7 +62,7 @@ export class SnapshotReads {
     const memoryBefore = view.type === 'done' ? steps.knowledge.memory(view.value) : undefined;
     const recorder = memoryBefore?.tombstones.record();
     const locks = memoryBefore?.locked.beginReading();
-    const hasHistoryFamily = steps.knowledge.historyFamily.isOpen;
+    const hasHistoryFamily = steps.knowledge.features.allows('historyFamily');
     const expired: Uint8Array[] = [];
     const isExpired = (key: Uint8Array, value: Uint8Array): boolean => {
       return !seesExpired && isEntryKey(key) && steps.hasExpired(value) && expired.push(key) > 0;

@@ -4,11 +4,11 @@ import { isEntryKey } from '@flotilla/region';
 import type { Runtime } from '@flotilla/runtime';
 import { clusterKeyOf, stamped } from '@flotilla/txn-format';
 import { BackgroundScans } from './background-scans.ts';
+import { type ClusterFeatures, featuresOf, type HistoryFamilySource } from './cluster-features.ts';
 import { EntryWriter } from './entries/entry-writer.ts';
 import { StoreSweepers } from './entries/store-sweepers.ts';
 import { EntryStore } from './entry-store.ts';
 import { GarbageCollector } from './garbage-collector.ts';
-import type { HistoryFamilySource } from './history-family-gate.ts';
 import { type CatalogSource, SchemaVersions } from './indexes/schema-versions.ts';
 import { lockInfoOf } from './key-error.ts';
 import { KeyReservations } from './key-reservations.ts';
@@ -38,7 +38,9 @@ export interface TransactionStoreOptions {
   readonly runtime: Runtime;
   /** The cluster's time, which new leaders read. Without it the store is alone: no other store has ever led its regions. */
   readonly time?: ClusterTime | undefined;
-  /** Whether keys get their newest version in their head, and the others in the family `history`. Versions before format 5 misread those. */
+  /** What the cluster version allows; nothing unless given. */
+  readonly features?: ClusterFeatures | undefined;
+  /** Decides in place of `features` whether keys get their newest version in their head, and the others in the family `history`. */
   readonly hasHistoryFamily?: HistoryFamilySource | undefined;
   /** Other sizes of caches and pages than the defaults. */
   readonly limits?: Partial<TransactionLimits> | undefined;
@@ -78,7 +80,8 @@ export class TransactionStore {
 
   constructor({
     arbiter,
-    hasHistoryFamily = false,
+    features: ofCluster,
+    hasHistoryFamily,
     indexAgent,
     limits: given,
     maxWalkedVersions,
@@ -104,7 +107,8 @@ export class TransactionStore {
         this.entries.onLeadingEnded(regionId);
       },
     };
-    this.#steps = new RegionSteps({ hasHistoryFamily, hooks, limits, runtime, storage, time });
+    const features = hasHistoryFamily === undefined ? (ofCluster ?? featuresOf(false)) : featuresOf(hasHistoryFamily);
+    this.#steps = new RegionSteps({ features, hooks, limits, runtime, storage, time });
     const writer = new EntryWriter(this.#steps);
     this.#reads = new SnapshotReads(this.#steps, writer);
     this.#backgroundScans = new BackgroundScans(this.#reads, this.#steps);
@@ -300,7 +304,7 @@ export class TransactionStore {
     // A transaction that locks after this look commits above the safe point.
     this.#steps.maxReadTs.raise(request.maxVersion);
     // Each garbage collection begins here, and converts the region once the cluster is upgraded.
-    await this.#steps.knowledge.historyFamily.refresh();
+    await this.#steps.knowledge.features.refresh('historyFamily');
     const view = this.#steps.storage.view(contextOf(request));
     if (view.type === 'done' && this.#garbageCollector.isClean(view.value)) {
       this.#steps.hits.cleanRegions += 1;

@@ -1,6 +1,7 @@
 import { kvrpcpb } from '@flotilla/protocol';
 import { keyText } from '@flotilla/region';
 import { expect, test, vi } from 'vitest';
+import { featuresOf } from '../src/cluster-features.ts';
 import { Latches } from '../src/latches.ts';
 import { defaultTransactionLimits as limits } from '../src/limits.ts';
 import { CommitSearches } from '../src/memory/commit-searches.ts';
@@ -21,7 +22,7 @@ function createRegion() {
     known: new KnownKeys(limits),
     latches,
     hooks: { indexRefusal: () => expect.unreachable('a read checks no index') },
-    historyFamily: { isOpen: true },
+    features: featuresOf(true),
     searches: new CommitSearches(),
     limits,
     hits: createShortcutHits(),

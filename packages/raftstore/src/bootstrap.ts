@@ -19,8 +19,8 @@ import { assert, type Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { initialApplyState, initialRaftState } from './initial-state.ts';
 import { RaftStoreError } from './store-error.ts';
-import { storeFeatures } from './store-features.ts';
 import { StoreLineage } from './store-lineage.ts';
+import { type DirectoryFormat, StoreVersion } from './store-version.ts';
 
 /** Pairs of users' keys, in any order. */
 export type FirstData = AsyncIterable<readonly KeyValue[]>;
@@ -36,6 +36,8 @@ export interface BootstrapOptions {
   readonly etcdMember?: metapb.EtcdMember | undefined;
   /** The data of a new cluster, if this store makes its first region. */
   readonly firstData?: FirstData | undefined;
+  /** The format of the store's directory; the latest unless given. */
+  readonly directoryFormat?: DirectoryFormat | undefined;
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
 }
@@ -44,6 +46,7 @@ export interface BootstrapOptions {
 export interface BootstrappedStore {
   readonly ident: raft_serverpb.StoreIdent;
   readonly lineage: StoreLineage;
+  readonly version: StoreVersion;
 }
 
 /**
@@ -68,25 +71,30 @@ export async function bootstrapStore(options: BootstrapOptions): Promise<Bootstr
     prepared = await prepareFirstRegion(options, ident.storeId);
   }
   const { storeAddress: address, etcdMember } = options;
-  const store = metapb.Store.create({
-    id: ident.storeId,
-    address,
-    ...storeFeatures,
-    etcdMember,
-  });
-  if (prepared !== undefined) await settleFirstRegion(options, store, prepared);
+  const version = new StoreVersion(options.directoryFormat, client, runtime.logger.child({ storeId: ident.storeId }));
+  const describe = () => metapb.Store.create({ id: ident.storeId, address, etcdMember, ...version.fields });
+  if (prepared !== undefined) await settleFirstRegion(options, describe(), prepared);
   const lineage = new StoreLineage({ kvEngine, runtime, ident });
-  const told = await lineage.advance(true);
-  await client.putStore({ ...store, lineage: told }, signal);
-  lineage.acknowledge(told);
-  return { ident, lineage };
+  const register = async (): Promise<void> => {
+    const told = await lineage.advance(true);
+    await client.putStore({ ...describe(), lineage: told }, signal);
+    lineage.acknowledge(told);
+  };
+  // A cluster that writes a later format already admits only a store whose directory is marked with it.
+  await version.advance(signal);
+  await register();
+  // The store may have been the last of an earlier release, as a store that is alone always is.
+  if (await version.advance(signal)) await register();
+  return { ident, lineage, version };
 }
 
 /** The store that a directory holds already, without a word to the scheduler. */
-export function resumeStore({ kvEngine, runtime }: BootstrapOptions): BootstrappedStore {
+export function resumeStore({ client, kvEngine, runtime }: BootstrapOptions): BootstrappedStore {
   const ident = readStoreIdent(kvEngine);
   assert(ident !== undefined, 'only a store that has joined a cluster can be opened detached');
-  return { ident, lineage: new StoreLineage({ kvEngine, runtime, ident }) };
+  // A detached store tells nobody its version, and so has no reason to mark its directory.
+  const version = new StoreVersion(undefined, client, runtime.logger);
+  return { ident, lineage: new StoreLineage({ kvEngine, runtime, ident }), version };
 }
 
 async function identify(options: BootstrapOptions): Promise<raft_serverpb.StoreIdent> {

@@ -53,7 +53,7 @@ export type { SnapshotDirectory, SnapshotFileInfo, SnapshotFileWriter } from './
 export { SnapshotError, type SnapshotErrorCode } from './snapshot/snapshot-error.ts';
 export type { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
 export { RaftStoreError, type RaftStoreErrorCode } from './store-error.ts';
-export { storeFeatures } from './store-features.ts';
 export type { ConsistencyOutcome, RaftStoreHandle } from './store-handle.ts';
+export { type DirectoryFormat, storeFeatures } from './store-version.ts';
 export type { Transport, TransportOutcome } from './transport.ts';
 export { gapsBetween } from './unowned-data.ts';

@@ -32,6 +32,7 @@ export async function openRaftStore(options: OpenRaftStoreOptions): Promise<Raft
     storeAddress,
     etcdMember: options.etcdMember,
     firstData,
+    directoryFormat: options.directoryFormat,
     runtime: options.runtime,
     signal,
   });

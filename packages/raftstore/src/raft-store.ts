@@ -15,6 +15,7 @@ import type { StoreMetricsSnapshot } from './metrics.ts';
 import type { SnapshotDirectory } from './snapshot/snapshot-directory.ts';
 import type { RaftStoreError } from './store-error.ts';
 import type { RaftStoreHandle } from './store-handle.ts';
+import type { DirectoryFormat } from './store-version.ts';
 import type { Transport } from './transport.ts';
 
 /** Whether a store serves. Once it has failed it answers nothing but errors and has to be opened again. */
@@ -90,6 +91,8 @@ export interface OpenRaftStoreOptions {
    * that the directory is no outdated copy: such a store refuses all commands, and its transport must reach nobody.
    */
   readonly isDetached?: boolean | undefined;
+  /** The format of the store's directory, which the store raises once all stores can read a later one; the latest unless given. */
+  readonly directoryFormat?: DirectoryFormat | undefined;
   /** Gives up opening, while the scheduler is waited for. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -248,6 +248,7 @@ export class RunningStore implements RaftStore {
     for (const actor of this.#actors) failPending(await actor.stop(), reason);
     this.#wiring.machines.close();
     await this.#wiring.consistency.close();
+    await this.#options.version.close();
     await this.#wiring.host.regionSnapshots.close();
     await this.#wiring.logWriter.drain();
     this.#wiring.applyWorker.abandon(reason);

@@ -34,8 +34,8 @@ import { SnapshotManager } from './snapshot/snapshot-manager.ts';
 import { countingTransport } from './snapshot/snapshot-traffic.ts';
 import { PendingVotes } from './split/pending-votes.ts';
 import { RaftStoreError } from './store-error.ts';
-import { storeFeatures } from './store-features.ts';
 import type { StoreLineage } from './store-lineage.ts';
+import type { StoreVersion } from './store-version.ts';
 import type { StoreMessage } from './store-worker/message.ts';
 import { StoreWorker } from './store-worker/store-worker.ts';
 import { spawnTaskWorkers, type TaskWorkers } from './task-workers.ts';
@@ -46,6 +46,7 @@ export interface StoreWiringOptions extends Omit<OpenRaftStoreOptions, 'config'>
   readonly config: RaftStoreConfig;
   readonly ident: raft_serverpb.StoreIdent;
   readonly lineage: StoreLineage;
+  readonly version: StoreVersion;
   readonly logStore: RaftLogStore;
   readonly directory: SnapshotDirectory;
   readonly logger: Logger;
@@ -130,6 +131,7 @@ export class StoreWiring {
     this.schedulerWorker = new SchedulerWorker({
       client: options.schedulerClient,
       lineage: options.lineage,
+      version: options.version,
       mayWrite: () => !this.disk.isFull,
       runtime,
       logger,
@@ -458,7 +460,6 @@ export class StoreWiring {
       capacity: room?.capacityBytes ?? 0,
       available: room?.availableBytes ?? 0,
       canMerge: true,
-      ...storeFeatures,
       storeId: this.#storeId,
       regionCount: this.raftWorker.peers.size,
       sendingSnapCount: this.snapshots.sending,

@@ -25,7 +25,6 @@ export {
 } from '@flotilla/rpc';
 export { type BackoffBounds, backoffMs } from '@flotilla/runtime';
 export { describeDownLinks, type StoreLinks } from './down-links.ts';
-export { usesHistoryFamily } from './history-family.ts';
 export { type InProcessScheduler, InProcessSchedulerClient } from './in-process-scheduler-client.ts';
 export { leaderHint } from './leader-hint.ts';
 export { memberAddress, memberAddresses } from './member-address.ts';
@@ -120,3 +119,20 @@ export { gatherToleranceFacts, type ToleranceSources } from './tolerance/gather-
 export type { AskedStore, ClusterNode, ToleranceFacts } from './tolerance/raft-groups.ts';
 export { lossesSurvivedBy, mostReplicas } from './tolerance/replica-count.ts';
 export { judgeTolerance, nameOfNode, type Tolerance } from './tolerance/tolerance.ts';
+export {
+  binaryVersionOf,
+  type ClusterFeature,
+  clusterVersionOf,
+  currentVersion,
+  directoryFormatOf,
+  lowestAdmittedVersion,
+  reachableVersionOf,
+  readyVersionOf,
+  releaseOf,
+  usesHistoryFamily,
+  type VersionFields,
+  versionFieldsOf,
+} from './version/cluster-version.ts';
+export { ClusterVersionTracker } from './version/cluster-version-tracker.ts';
+export { featureRefusal, type LaggingStores, laggingStores } from './version/lagging-stores.ts';
+export { withConfirmedVersion, withLaterVersions } from './version/recorded-version.ts';

@@ -14,6 +14,7 @@ import {
   SchedulerError,
   type StepRequest,
   splitAnswer,
+  withLaterVersions,
 } from '@flotilla/scheduler-client';
 import { type Observable, Subject } from 'rxjs';
 import { type Ancestry, decodeAncestry, joinAncestries, noAncestry } from './ancestry.ts';
@@ -349,9 +350,10 @@ export class SchedulerCore {
     this.#requireCluster();
     this.#stores.heartbeat(stats);
     this.placement.pace.observe(stats);
-    if (stats.hasHistoryFamily !== true || this.#stores.get(stats.storeId)?.store.hasHistoryFamily === true) return;
+    const known = this.#stores.get(stats.storeId);
+    if (known === undefined || withLaterVersions(known.store, stats) === undefined) return;
     // In turn with registrations, and durable before any store acts on it. After a failure the next heartbeat tries again.
-    this.#changes.run(() => this.#stores.markAsReadingHistory(stats.storeId)).catch(() => {});
+    this.#changes.run(() => this.#stores.raiseVersions(stats)).catch(() => {});
   }
 
   getRegion(key: Uint8Array): RegionView | undefined {

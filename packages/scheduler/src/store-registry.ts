@@ -1,13 +1,17 @@
 import { complete, metapb, schedulerpb } from '@flotilla/protocol';
 import type { Clock, Logger, Runtime } from '@flotilla/runtime';
 import {
+  clusterVersionOf,
   followLineage,
   lineageNumbersPerMs,
+  lowestAdmittedVersion,
   mergeStore,
+  readyVersionOf,
   refuseTombstone,
   registeredLineage,
+  releaseOf,
   SchedulerError,
-  usesHistoryFamily,
+  withLaterVersions,
 } from '@flotilla/scheduler-client';
 import type { SchedulerConfig } from './config.ts';
 import { decodeNumber, decodeStored, encodeNumber, layoutKeys, storeLineageRange, storeRange } from './data-layout.ts';
@@ -102,13 +106,14 @@ export class StoreRegistry {
    * Adds a store or updates its address. An address belongs to the store that registered it last. Calls must not overlap.
    *
    * @throws {SchedulerError} with code `storeTombstone`, `storeOutdated` when the store has lived on in another directory, or
-   * `invalidArgument` when it cannot read the cluster's data.
+   * `invalidArgument` when it lacks a feature of the cluster version.
    */
   async put(store: metapb.Store): Promise<void> {
     const known = this.#stores.get(store.id)?.store;
     const merged = { ...mergeStore(known, checkStore(store)), lineage: undefined };
-    if (store.hasHistoryFamily !== true && usesHistoryFamily([...this.#stores.values()].map((entry) => entry.store))) {
-      const message = `store ${store.id} is of an earlier version, which cannot read this cluster's data (format 5); upgrade it`;
+    const lowest = lowestAdmittedVersion(clusterVersionOf([...this.#stores.values()].map((entry) => entry.store)));
+    if (readyVersionOf(store) < lowest) {
+      const message = `store ${store.id} is of an earlier version, which cannot read this cluster's data; upgrade it to release ${releaseOf(lowest)} or later`;
       throw new SchedulerError('invalidArgument', message);
     }
     const lineage = this.#registerLineage(store);
@@ -175,10 +180,10 @@ export class StoreRegistry {
     await this.#save({ ...store, etcdMember: metapb.EtcdMember.create({ ...store.etcdMember, holdsAllData: true }) });
   }
 
-  /** Records that a store reads the family `history`, which a scheduler of an earlier version has dropped when the store registered. */
-  async markAsReadingHistory(storeId: number): Promise<void> {
-    const store = this.#require(storeId);
-    if (store.hasHistoryFamily !== true) await this.#save({ ...store, hasHistoryFamily: true });
+  /** Records the versions in a store's heartbeat, if they are later than the known ones. Calls that change stores must not overlap. */
+  async raiseVersions(stats: schedulerpb.StoreStats): Promise<void> {
+    const raised = withLaterVersions(this.#require(stats.storeId), stats);
+    if (raised !== undefined) await this.#save(raised);
   }
 
   get(storeId: number): StoreView | undefined {
@@ -203,11 +208,8 @@ export class StoreRegistry {
     this.#followLineage(stats);
     const change = Math.abs(stats.available - (entry.stats ?? stats).available);
     const spaceSwingBytes = Math.max(change, (entry.spaceSwingBytes ?? 0) * swingDecay);
-    // A scheduler of an earlier version has dropped these fields when the store registered.
-    const { hasCollections, hasIndexes } = stats;
-    const isUpgraded = (hasCollections && !entry.store.hasCollections) || (hasIndexes && !entry.store.hasIndexes);
     this.#stores.set(stats.storeId, {
-      store: isUpgraded ? { ...entry.store, hasCollections, hasIndexes } : entry.store,
+      store: entry.store,
       stats,
       heardAtMs: this.#clock.monotonicMs(),
       spaceSwingBytes,

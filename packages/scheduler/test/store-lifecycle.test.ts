@@ -1,6 +1,7 @@
 import { MemoryDisk } from '@flotilla/engine';
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { SimulatedWorld } from '@flotilla/runtime';
+import { clusterVersionOf, versionFieldsOf } from '@flotilla/scheduler-client';
 import { expect, test } from 'vitest';
 import { balanceRegion } from '../src/balance/balance-region.ts';
 import { checkReplicas } from '../src/checker/replica-checker.ts';
@@ -149,4 +150,18 @@ test('a store of an earlier version joins only until all stores read the family 
   await engine.close();
   const { core: next } = await openCore(runtime, disk);
   await expect(next.putStore(store(5))).rejects.toThrow('store 5 is of an earlier version');
+});
+
+test('a store can go back to any release that has all features of the cluster version', async () => {
+  const { core } = await openCore(new SimulatedWorld(1).createRuntime('scheduler'), new MemoryDisk());
+  const ofRelease3 = { ...store(1), hasCollections: true };
+  await core.bootstrap({ ...store(1), ...versionFieldsOf(4) }, region());
+  await core.putStore({ ...store(2), ...versionFieldsOf(5) });
+  await core.putStore(ofRelease3);
+  await expect(core.putStore(store(1))).rejects.toThrow('upgrade it to release 0.3 or later');
+  await core.putStore({ ...store(1), ...versionFieldsOf(4) });
+  core.storeHeartbeat(schedulerpb.StoreStats.create({ storeId: 1, ...versionFieldsOf(5) }));
+  await expect(core.putStore(ofRelease3)).rejects.toThrow('upgrade it to release 0.4 or later');
+  await core.putStore({ ...ofRelease3, hasIndexes: true, hasHistoryFamily: true });
+  expect(clusterVersionOf(core.getAllStores().map((view) => view.store))).toBe(4);
 });

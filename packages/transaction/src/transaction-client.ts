@@ -22,7 +22,6 @@ import type { ReadView, Transaction, TransactionBody } from '@flotilla/txn-clien
 import {
   type BeginOptions,
   codecOf,
-  collectionSupport,
   collectVersions,
   type DataCodec,
   type DataOf,
@@ -128,7 +127,6 @@ class RoutingTransactionClient<Data> implements WholeTransactionClient<Data>, Wh
       transactAside: (body, options) => transactions.run(body, options, asideQueue),
       snapshotReader: (options) => transactions.snapshot(options),
       indexes,
-      requireIndexes: collectionSupport(schedulerClient, 'indexes'),
     };
     this.#queues = {
       runtime,

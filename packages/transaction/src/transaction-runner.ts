@@ -4,7 +4,7 @@ import type { Home } from '@flotilla/collection';
 import { type CollectionCalls, WholeSnapshot, WholeTransaction } from '@flotilla/collection';
 import type { Queue, TransactionQueue } from '@flotilla/queue';
 import { optionCheck, TransientMap } from '@flotilla/runtime';
-import { usesHistoryFamily } from '@flotilla/scheduler-client';
+import { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { ClientDependencies, IndexUpkeep, Transaction } from '@flotilla/txn-client';
 import {
   type BeginOptions,
@@ -12,7 +12,6 @@ import {
   Contention,
   checkBeginOptions,
   checkMs,
-  collectionSupport,
   type DataCodec,
   HeartBeats,
   historyStart,
@@ -89,12 +88,6 @@ export class TransactionRunner<Data> {
     const config = resolveTransactionConfig(options.config);
     const routingConfig = routingConfigOf(options.routing);
     const routing = createRouting({ ...options, config: routingConfig });
-    let areStoresUpgraded = false;
-    const getAllStores = async () => {
-      const stores = await schedulerClient.getAllStores();
-      areStoresUpgraded = usesHistoryFamily(stores);
-      return stores;
-    };
     const requests = new RegionRequests(routing.caller, routing.directory);
     const timestamps = new TimestampSource(schedulerClient, runtime.timers);
     const resolver = new LockResolver(requests, timestamps);
@@ -119,12 +112,7 @@ export class TransactionRunner<Data> {
       runtime,
       timestamps,
       isOwn: (start) => this.#hold.isFollowed(start),
-      requireCollections: collectionSupport({ getAllStores }),
-      areStoresUpgraded: () => {
-        // Without an answer, large commits only keep taking more steps.
-        if (!areStoresUpgraded) getAllStores().catch(() => {});
-        return areStoresUpgraded;
-      },
+      clusterVersion: new ClusterVersionTracker(schedulerClient, runtime),
       historyStart: historyStart(schedulerClient),
       followUse: (version) => this.#hold.followUse(version),
       isClosed: () => this.#isClosed,

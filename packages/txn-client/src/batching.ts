@@ -1,18 +1,20 @@
+import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
+
 /** The most items of one request, and roughly the most bytes: what a store takes at once, with room to spare. */
 const maxBatchItems = 256;
 const maxBatchBytes = 1024 * 1024;
-/** Stores from format 5 on take this many keys in a step. Each lock holds the primary key, so that the keys have to be short. */
+/** With the feature `wideCommits`, stores take this many keys in a step. Each lock holds the primary key, so that the keys have to be short. */
 const maxWideItems = 1_024;
 const maxWideKeyBytes = 512;
 
 /** The most items of a batch of a transaction's writes: all, if a single request to an upgraded store can commit them. */
 export function batchLimitOf(
   items: readonly { readonly clusterKey: Uint8Array }[],
-  areStoresUpgraded: () => boolean,
+  clusterVersion: ClusterVersionTracker,
 ): number {
   const isWide = items.length > maxBatchItems && items.length <= maxWideItems;
   const fits = isWide && items.every(({ clusterKey }) => clusterKey.length <= maxWideKeyBytes);
-  return fits && areStoresUpgraded() ? maxWideItems : maxBatchItems;
+  return fits && clusterVersion.allowsOrAsks('wideCommits') ? maxWideItems : maxBatchItems;
 }
 
 /** Sorts items into batches, each of which fits into one request to one region. */

@@ -1,4 +1,5 @@
 import type { Runtime } from '@flotilla/runtime';
+import type { ClusterVersionTracker } from '@flotilla/scheduler-client';
 import type { CallTime } from './call-time.ts';
 import type { TransactionConfig } from './config.ts';
 import type { HeartBeats } from './heart-beats.ts';
@@ -43,10 +44,7 @@ export interface ClientDependencies {
   readonly runtime: Runtime;
   /** Whether a transaction, by its start timestamp, is one of this client that has not ended. */
   readonly isOwn: (start: bigint) => boolean;
-  /** Resolves once all stores are known to serve collections; `undefined` if that is known already. */
-  readonly requireCollections: (time: CallTime) => Promise<void> | undefined;
-  /** Whether all stores are known to be of format 5 or later. If not, the scheduler is asked for the next call. */
-  readonly areStoresUpgraded: () => boolean;
+  readonly clusterVersion: ClusterVersionTracker;
   /** A timestamp before which the history is certainly gone. */
   readonly historyStart: () => Promise<bigint>;
   /** Keeps a snapshot's versions from garbage collection while it is used. The returned function tells of each use. */

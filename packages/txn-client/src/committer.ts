@@ -55,7 +55,7 @@ export class Committer {
   async run(time: CallTime): Promise<void> {
     const { requests, timestamps } = this.#deps;
     const { commitsAtStart, isSecondTry, mutations, start } = this.#plan;
-    const maxItems = batchLimitOf(mutations, this.#deps.areStoresUpgraded);
+    const maxItems = batchLimitOf(mutations, this.#deps.clusterVersion);
     const batching = requests.batchByRegion(mutations, sizeOf, time, maxItems);
     const groups = batching instanceof Promise ? await batching : batching;
     const { isAsync, mayCommitAtOnce } = this.#shortcuts(groups.length);

@@ -16,8 +16,6 @@ export interface Admission {
 const defaultHighPercent = 10;
 /** The weight of the latest transaction in that share. It grows with the keys, as the cost of a lost prewrite does. */
 const weightOf = (keys: number): number => Math.min(Math.max(keys, 4), 16) / 128;
-/** A client that has met a store without reservations asks for none for this long. */
-const unsupportedMs = 60_000;
 /** The keys of a client's admitted transactions. More would wait in one region for so long that their reservations in another run out. */
 const maxAdmittedKeys = 256;
 const minAdmittedKeys = 16;
@@ -25,7 +23,6 @@ const maxHoldMs = 1_000;
 
 /** Tells whether a client's transactions over several regions meet so many conflicts that they reserve their keys, and admits them to that. */
 export class Contention {
-  readonly #runtime: Pick<Runtime, 'clock' | 'timers'>;
   readonly #highShare: number;
   readonly #sameKeys: RetryQueue;
   /** The `keyText` of the keys that are being prewritten without a reservation. */
@@ -36,16 +33,14 @@ export class Contention {
    */
   readonly #admittedKeys = new Semaphore(maxAdmittedKeys);
   #share = 0;
-  #unsupportedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(runtime: Pick<Runtime, 'clock' | 'timers'>, highPercent: number = defaultHighPercent) {
-    this.#runtime = runtime;
+  constructor(runtime: Pick<Runtime, 'timers'>, highPercent: number = defaultHighPercent) {
     this.#highShare = highPercent / 100;
     this.#sameKeys = new RetryQueue(runtime.timers, maxHoldMs);
   }
 
   get isHigh(): boolean {
-    return this.#share >= this.#highShare && this.#runtime.clock.monotonicMs() >= this.#unsupportedUntilMs;
+    return this.#share >= this.#highShare;
   }
 
   /** Takes in how the first run of a transaction has ended. */
@@ -66,10 +61,6 @@ export class Contention {
     return () => {
       for (const name of names) this.#unreserved.delete(name);
     };
-  }
-
-  noteUnsupported(): void {
-    this.#unsupportedUntilMs = this.#runtime.clock.monotonicMs() + unsupportedMs;
   }
 
   /** A transaction first waits for its client's others on the same keys, so that those of one hot key do not take the whole capacity. */

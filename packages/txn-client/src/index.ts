@@ -1,7 +1,6 @@
 export { type BeginOptions, checkBeginOptions, checkMs, type LockOptions } from './begin-options.ts';
 export { CallTime } from './call-time.ts';
 export type { ClientDependencies, IndexUpkeep, KeptGenerations, OwnWrites } from './client-dependencies.ts';
-export { collectionSupport } from './collection-support.ts';
 export {
   defaultTransactionConfig,
   resolveTransactionConfig,
@@ -25,6 +24,7 @@ export { byTransaction, LockResolver } from './lock-resolver.ts';
 export { yieldTo } from './lock-wait.ts';
 export { maxReadsUnderWay, type Pair, type ReadView, type ScanOptions, ViewReader } from './read-view.ts';
 export { RegionRequests } from './region-requests.ts';
+export { requireFeature } from './required-feature.ts';
 export { Reservation } from './reservation.ts';
 export { isRestoring } from './restore-mark.ts';
 export { Retries } from './retries.ts';

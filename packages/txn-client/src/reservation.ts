@@ -44,7 +44,7 @@ export class Reservation {
 
   /** Whether the client's transactions reserve their keys at present. */
   get isWanted(): boolean {
-    return this.#contention.isHigh;
+    return this.#contention.isHigh && this.#deps.clusterVersion.isWorthTrying('reservations');
   }
 
   /** Whether the keys were reserved for a run that is to begin at once. Otherwise nothing stays reserved during the pause. */
@@ -132,8 +132,8 @@ export class Reservation {
           break;
         }
       }
-    } catch (error) {
-      if (toTransactionError(error).code === 'rejected') this.#contention.noteUnsupported();
+    } catch {
+      // The prewrite meets the same failure, or does without the reservation.
     }
     if (conflict === undefined) return undefined;
     this.#held = without(all, open.flat());

@@ -6,6 +6,7 @@ import { CallTime } from './call-time.ts';
 import type { ClientDependencies } from './client-dependencies.ts';
 import { byTransaction, isBadLock, type Locks } from './lock-resolver.ts';
 import { asLockWait, awaitUnlock, lockTimeout } from './lock-wait.ts';
+import { requireFeature } from './required-feature.ts';
 import { TransactionError } from './transaction-error.ts';
 
 /** One pair as bytes. */
@@ -70,7 +71,7 @@ export class SnapshotReader {
 
   /** As `get`, with the timestamps of an entry. */
   async getPair(key: Uint8Array, time: CallTime): Promise<BytePair | undefined> {
-    if (isReservedKey(key)) await this.#deps.requireCollections(time);
+    if (isReservedKey(key)) await requireFeature(this.#deps.clusterVersion, 'collections', time);
     let passed: Set<bigint> | undefined;
     const build = (context: kvrpcpb.Context) => {
       return kvrpcpb.GetRequest.create({ context, key, version: this.version, passLocks: [...(passed ?? [])] });
@@ -94,7 +95,7 @@ export class SnapshotReader {
    */
   async *scan(range: ByteRange, timeOfPage: () => CallTime, firstPairs: number): AsyncGenerator<readonly BytePair[]> {
     const isOfCollections = range.end !== undefined && isReservedRange(range.start, range.end);
-    if (isOfCollections) await this.#deps.requireCollections(timeOfPage());
+    if (isOfCollections) await requireFeature(this.#deps.clusterVersion, 'collections', timeOfPage());
     let start = clusterKeyOf(range.start);
     if (range.start.length === 0) start = transactionKeyStart;
     let end = range.end === undefined ? transactionKeyEnd : clusterKeyOf(range.end);

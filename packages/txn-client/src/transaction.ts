@@ -12,6 +12,7 @@ import { yieldTo } from './lock-wait.ts';
 import { refusalOf } from './prewriter.ts';
 import { ReadSet } from './read-set.ts';
 import { ownScanOptions, type Pair, type ScanOptions, ViewReader } from './read-view.ts';
+import { requireFeature } from './required-feature.ts';
 import type { Reservation } from './reservation.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import type { EntryAccess, Transaction } from './transaction-calls.ts';
@@ -184,7 +185,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
     const time = this.#time(waitMs);
     let value: Uint8Array | undefined;
     const lockEntry = async () => {
-      await this.#deps.requireCollections(time);
+      await requireFeature(this.#deps.clusterVersion, 'collections', time);
       await this.#pendingWrites;
       return this.#lock(key, isFirst, time);
     };
@@ -366,7 +367,7 @@ export class ClientTransaction<Data> implements Transaction<Data> {
         this.#lastSteps?.delete(step);
       }
       await this.#pendingWrites;
-      await this.#deps.requireCollections(time);
+      await requireFeature(this.#deps.clusterVersion, 'collections', time);
       for (const fence of this.#locks.isOpen ? this.#fences : []) {
         // Without writes nothing is checked at the commit, so the fence is read as it is now.
         const version = this.#writes.size === 0 ? await time.timestamp(this.#deps.timestamps) : this.#version;

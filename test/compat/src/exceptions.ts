@@ -1,12 +1,12 @@
 import type { Exception } from './incompatibility.ts';
-import type { ReleasedCommit } from './released-build.ts';
+import type { ReleaseNumber } from './released-build.ts';
 
 /**
  * The incompatibilities that are accepted, by release. Each exists because two releases contradict each other, so that no type
  * can serve the programs of both. A new change needs no exception: it can keep the old form beside the new one.
  */
-export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> = {
-  e486613: [
+export const exceptions: Readonly<Record<ReleaseNumber, readonly Exception[]>> = {
+  '0.1': [
     {
       findings: [
         'ClassicLevelEngine(level) now has to be an instance of OpenDatabase',
@@ -23,28 +23,27 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
         'TestNode.raftDisk now has to be an instance of MemoryLogDisk',
       ],
       reason:
-        'Since 3a98dc6 a test node runs the real engines over simulated disks, and its raft log lies in segment files. ' +
+        'Since 0.2 a test node runs the real engines over simulated disks, and its raft log lies in segment files. ' +
         'The disks are still there as kvDisk and raftDisk.',
     },
     {
       findings: [/^RaftStore\.\w+ is now required$/],
       reason:
-        'Only openRaftStore makes a RaftStore, and programs of 3a98dc6 call its new methods. The type counts as supplied because a ' +
+        'Only openRaftStore makes a RaftStore, and programs of 0.2 call its new methods. The type counts as supplied because a ' +
         'TestNode holds it. Programs implement RaftStoreHandle, whose new members are optional.',
     },
     {
       findings: ['SchedulerStatus.refusedRegionCount is now required'],
       reason:
-        'The scheduler makes the status, and programs of 3a98dc6 read the figure. createSchedulerMetrics, the one function that takes ' +
+        'The scheduler makes the status, and programs of 0.2 read the figure. createSchedulerMetrics, the one function that takes ' +
         'a status, does not require it.',
     },
     {
       findings: ['FromSchedulerThread{type=answered}.answer may now be Timestamp'],
-      reason:
-        'The scheduler thread of 3a98dc6 answers one more kind of request. Programs pass these messages on unread.',
+      reason: 'The scheduler thread of 0.2 answers one more kind of request. Programs pass these messages on unread.',
     },
   ],
-  '3a98dc6': [
+  '0.2': [
     {
       findings: [
         /^\w+pb\.\w+\.\w+ may now be undefined where a program names the type$/,
@@ -53,7 +52,7 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
         'schedulerpb.StoreStats.canMerge may now be undefined',
       ],
       reason:
-        'Programs of e486613 write these messages without the fields, and may pass them to any implementation of an interface. ' +
+        'Programs of 0.1 write these messages without the fields, and may pass them to any implementation of an interface. ' +
         'What create, decode and the clients return still has the fields; the name of that type begins with Whole.',
     },
     {
@@ -62,16 +61,16 @@ export const exceptions: Readonly<Record<ReleasedCommit, readonly Exception[]>> 
         'LocalStoreCalls.execute may now be undefined',
       ],
       reason:
-        'Programs of e486613 write these objects without the member. The default configuration, resolveGrpcSchedulerClientConfig and ' +
+        'Programs of 0.1 write these objects without the member. The default configuration, resolveGrpcSchedulerClientConfig and ' +
         'createLocalStore still promise it.',
     },
     {
       findings: [/^truncateLog\(image\) now has to be an instance of /],
       reason:
-        "Programs of e486613 use all methods of the library's tree on the image of a disk. An image comes from a disk; its type is " +
+        "Programs of 0.1 use all methods of the library's tree on the image of a disk. An image comes from a disk; its type is " +
         'not exported.',
     },
   ],
-  '35ecc5bb': [],
-  d2b40c51: [],
+  '0.3': [],
+  '0.4': [],
 };

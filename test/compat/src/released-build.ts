@@ -6,11 +6,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { checkoutRoot, type Package, publicPackages } from './workspace.ts';
 
-/** The commits that count as released, oldest first. Programs written against them keep working, and their clusters can be upgraded. */
-export const releasedCommits = ['e486613', '3a98dc6', '35ecc5bb', 'd2b40c51'] as const;
+/** The commit of each release. Programs written against them keep working, and their clusters can be upgraded. */
+const commits = { '0.1': 'e486613', '0.2': '3a98dc6', '0.3': '35ecc5bb', '0.4': 'd2b40c51' } as const;
 
-/** One of the released commits. */
-export type ReleasedCommit = (typeof releasedCommits)[number];
+/** The number of a release. */
+export type ReleaseNumber = keyof typeof commits;
+
+/** The releases, oldest first. */
+export const releaseNumbers = Object.keys(commits) as readonly ReleaseNumber[];
 
 /** A released commit, checked out and built. */
 export interface Release {
@@ -28,13 +31,16 @@ export const compiler = join(modules, 'typescript', 'bin', 'tsc');
  * Builds a release from the repository's history into `node_modules/.cache`, where it stays until the next `npm ci`. The release uses
  * the libraries that are installed in the checkout. Resolves to `undefined`, with a notice, if the history lacks the commit.
  */
-export async function buildRelease(commit: ReleasedCommit): Promise<Release | undefined> {
+export async function buildRelease(number: ReleaseNumber): Promise<Release | undefined> {
+  const commit = commits[number];
   const root = join(modules, '.cache', 'flotilla-releases', commit);
   if (!existsSync(root)) {
     try {
       await git(['cat-file', '-e', `${commit}^{commit}`]);
     } catch {
-      process.stderr.write(`skipped: the history of this checkout does not have the release ${commit}\n`);
+      process.stderr.write(
+        `skipped: the history of this checkout does not have release ${number}, the commit ${commit}\n`,
+      );
       return undefined;
     }
     await buildOnce(root, commit);
@@ -49,7 +55,7 @@ function shippedPackages(root: string): Package[] {
 }
 
 /** Test files run side by side. The first process that needs a release builds it, and the others wait while that process lives. */
-async function buildOnce(root: string, commit: ReleasedCommit): Promise<void> {
+async function buildOnce(root: string, commit: string): Promise<void> {
   const claim = `${root}.pid`;
   await mkdir(dirname(root), { recursive: true });
   while (!existsSync(root)) {
@@ -79,7 +85,7 @@ function git(args: readonly string[], env = {}): Promise<unknown> {
 }
 
 /** Builds in a draft folder and renames it, so that no other process sees half a build. */
-async function buildInto(root: string, commit: ReleasedCommit): Promise<void> {
+async function buildInto(root: string, commit: string): Promise<void> {
   const draft = await mkdtemp(`${root}-`);
   try {
     // A separate index leaves the checkout's index as it is.

@@ -15,9 +15,9 @@ import {
   packageAt,
   publicPackages,
   type Release,
-  type ReleasedCommit,
-  releasedCommits,
+  type ReleaseNumber,
   releasedFields,
+  releaseNumbers,
 } from '../../compat/src/index.ts';
 import { installedPackage } from '../src/installed-package.ts';
 
@@ -30,8 +30,8 @@ const current = [
 ];
 
 /** Builds a release when the first test needs it, so that a run of some tests builds only their releases. */
-async function releaseOf(commit: ReleasedCommit, context: TestContext): Promise<Release> {
-  return (await buildRelease(commit)) ?? context.skip(`the history of this checkout does not have ${commit}`);
+async function releaseOf(number: ReleaseNumber, context: TestContext): Promise<Release> {
+  return (await buildRelease(number)) ?? context.skip(`the history of this checkout does not have release ${number}`);
 }
 
 /** The entries, and the command's table of exit codes. The type of that table has each meaning with its number. */
@@ -45,25 +45,25 @@ function expectNone(complaints: readonly string[]): void {
   if (complaints.length > 0) expect.fail(`see test/compat/README.md:\n${complaints.join('\n')}`);
 }
 
-describe.each(releasedCommits)('what was written against %s', { timeout: 600_000 }, (commit) => {
+describe.each(releaseNumbers)('what was written against %s', { timeout: 600_000 }, (number) => {
   test('finds every export, and types that it fits', async (context) => {
-    const before = typesOf((await releaseOf(commit, context)).packages);
+    const before = typesOf((await releaseOf(number, context)).packages);
     const now = typesOf(current);
     // `flotilla/client` is a copy of the declarations of `@flotilla/client`, and comparing both would take twice as long.
     const copyOf = (entry: string) => entry.slice(1).replace('test-harness', 'test');
     const isCopied = (entry: string) => entry.startsWith('@') && before.has(copyOf(entry)) && now.has(entry);
     const found = compareEntries(new Map([...before].filter(([entry]) => !isCopied(entry))), now);
-    expectNone(complaintsAbout(found, exceptions[commit]));
+    expectNone(complaintsAbout(found, exceptions[number]));
   });
 
   test('compiles, as the examples of the READMEs show', async (context) => {
-    const examples = await examplesIn((await releaseOf(commit, context)).root);
+    const examples = await examplesIn((await releaseOf(number, context)).root);
     expect(examples.map(({ place }) => place)).toContainEqual(expect.stringContaining('packages/protocol/README.md'));
     expectNone(complaintsAbout(await compileExamples(examples, entriesOf(current))));
   });
 
   test('finds every command, flag, variable and exit code', async (context) => {
-    const commands = commandsOf((await releaseOf(commit, context)).packages);
+    const commands = commandsOf((await releaseOf(number, context)).packages);
     expect([...commands.keys()]).toEqual(expect.arrayContaining(['flotilla', 'flotilla-node', 'flotilla-scheduler']));
     expectNone(complaintsAbout(await compareCommands(commands, commandsOf(current))));
   });
@@ -71,7 +71,7 @@ describe.each(releasedCommits)('what was written against %s', { timeout: 600_000
 
 test('the code generator knows the fields that each message had in its first release', async (context) => {
   const releases: Release[] = [];
-  for (const commit of releasedCommits) releases.push(await releaseOf(commit, context));
+  for (const number of releaseNumbers) releases.push(await releaseOf(number, context));
   const fields = await releasedFields(releases);
   await expect(fields).toMatchFileSnapshot(join(checkoutRoot, 'packages', 'protocol', 'proto', 'released-fields.txt'));
 }, 600_000);

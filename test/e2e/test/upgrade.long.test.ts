@@ -1,19 +1,20 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Coordinator, create } from '@flotilla/coordination';
-import { ProcessCluster, type ProcessEnd, ProcessUnderTest } from '@flotilla/test-harness';
+import { ProcessCluster, type ProcessEnd, ProcessUnderTest, waitUntil } from '@flotilla/test-harness';
 import { afterEach, expect, test } from 'vitest';
-import { buildRelease, commandsOf, releasedCommits } from '../../compat/src/index.ts';
+import { buildRelease, commandsOf, releaseNumbers } from '../../compat/src/index.ts';
 import { programs } from '../src/programs.ts';
 
 // A cluster of each release is upgraded one node at a time, under load, and its scheduler last. The releases between the first and the
 // latest are upgraded only with `--soak`.
-const releases = releasedCommits.filter(
-  (_, place) => process.env['FLOTILLA_SOAK'] !== '0' || place === 0 || place === releasedCommits.length - 1,
+const releases = releaseNumbers.filter(
+  (_, place) => process.env['FLOTILLA_SOAK'] !== '0' || place === 0 || place === releaseNumbers.length - 1,
 );
 
 const minute = 60_000;
 const recordsPerLoad = 1_000;
+const nodeOptions = ['--region-heartbeat-interval-ms', '300', '--store-heartbeat-interval-ms', '300'];
 
 const closers: (() => Promise<unknown>)[] = [];
 afterEach(async () => {
@@ -66,21 +67,55 @@ class Load {
   }
 }
 
-function flotilla({ schedulerAddress }: ProcessCluster, ...args: readonly string[]): Promise<ProcessEnd> {
-  return new ProcessUnderTest(`flotilla ${args[0]}`, [programs.flotilla, '--scheduler', schedulerAddress, ...args])
-    .ended;
+function flotilla(cluster: ProcessCluster, ...args: readonly string[]): Promise<ProcessEnd> {
+  return run(programs.flotilla, cluster, args);
+}
+
+function run(program: string, { schedulerAddress }: ProcessCluster, args: readonly string[]): Promise<ProcessEnd> {
+  return new ProcessUnderTest(`flotilla ${args[0]}`, [program, '--scheduler', schedulerAddress, ...args]).ended;
+}
+
+/** The output of a command that has to succeed. */
+async function outputOf(ended: Promise<ProcessEnd>): Promise<string> {
+  const { code, errors, output } = await ended;
+  expect(code, errors).toBe(0);
+  return output.toString().trim();
+}
+
+/** The format that each node's directory is marked with. */
+function formatsOf({ plans }: ProcessCluster): Promise<number[]> {
+  return Promise.all(
+    plans.map(async ({ dataDir }) => JSON.parse(await readFile(join(dataDir, 'FLOTILLA'), 'utf8')).format),
+  );
+}
+
+/** Has a node lead every region, so that all reads and writes depend on its copy. */
+async function leadAllAt(cluster: ProcessCluster, node: number): Promise<void> {
+  await waitUntil(
+    `node ${node} to lead every region`,
+    async () => {
+      const status = (await cluster.statuses()).find((report) => report.node === node)?.status;
+      if (status === undefined) return false;
+      const { regions, store } = status;
+      const followed = regions.filter(({ leader }) => leader?.storeId !== store.id);
+      for (const { region } of followed) {
+        await flotilla(cluster, 'region', 'transfer-leader', String(region.id), String(store.id), '--wait');
+      }
+      return followed.length === 0;
+    },
+    3 * minute,
+  );
 }
 
 test.for(releases)(
   'nothing acknowledged is lost while a cluster of %s is upgraded node by node',
   { timeout: 10 * minute },
-  async (commit, context) => {
-    const release = await buildRelease(commit);
-    if (release === undefined) return context.skip(`the history of this checkout does not have ${commit}`);
+  async (number, context) => {
+    const release = await buildRelease(number);
+    if (release === undefined) return context.skip(`the history of this checkout does not have release ${number}`);
     const released = commandsOf(release.packages);
     // Each process is started from what stands here at that time.
     const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
-    const nodeOptions = ['--region-heartbeat-interval-ms', '300', '--store-heartbeat-interval-ms', '300'];
     const cluster = await ProcessCluster.start({ programs: current, nodeOptions });
     closers.push(() => cluster.close());
     const coordinator = await create({ cluster: { schedulers: [cluster.schedulerAddress] } });
@@ -88,14 +123,8 @@ test.for(releases)(
     const load = new Load(cluster, coordinator);
     await Promise.all([load.load(), load.configure()]);
 
-    const releasedFlotilla = (...args: readonly string[]) =>
-      new ProcessUnderTest(`released flotilla ${args[0]}`, [
-        released.get('flotilla')!,
-        '--scheduler',
-        cluster.schedulerAddress,
-        ...args,
-      ]).ended;
-    const hasCollections = releasedCommits.indexOf(commit) >= releasedCommits.indexOf('35ecc5bb');
+    const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
+    const hasCollections = releaseNumbers.indexOf(number) >= releaseNumbers.indexOf('0.3');
     const orders: string[] = [];
     const backup = join(cluster.directory, 'backup');
     for (const member of [0, 1, 2, 'scheduler'] as const) {
@@ -106,8 +135,10 @@ test.for(releases)(
         await cluster.awaitReady(member);
         await cluster.awaitReplicas();
       });
+      // A directory of a format before 4 is converted at once. Format 5 waits for the last node, and for the scheduler.
+      if (member === 2 && number !== '0.4') expect(await formatsOf(cluster)).toEqual([4, 4, 4]);
       // Nodes of the first release know nothing of backups.
-      const hasOldNodes = commit === releasedCommits[0] && (member === 0 || member === 1);
+      const hasOldNodes = number === releaseNumbers[0] && (member === 0 || member === 1);
       expect((await flotilla(cluster, 'status')).code).toBe(0);
       const { errors } = await flotilla(cluster, 'backup', backup);
       expect(errors).toMatch(hasOldNodes ? /of a version that cannot be backed up/ : /records, in/);
@@ -129,6 +160,11 @@ test.for(releases)(
     // The new scheduler learns from the nodes' next heartbeats that they serve collections.
     const putInCollection = async () => (await flotilla(cluster, 'put', 'late', '1', '--in', 'orders')).code;
     await expect.poll(putInCollection, { timeout: minute }).toBe(0);
+    const status = () => outputOf(flotilla(cluster, 'status'));
+    await expect.poll(status, { timeout: minute }).toMatch(/^cluster version 5 \(release 0\.5\)\ntolerates/m);
+    expect(await formatsOf(cluster)).toEqual([5, 5, 5]);
+    const log = await readFile(cluster.planOf(0).logPath, 'utf8');
+    expect(log.includes('all nodes are upgraded, and this store begins to write format 5')).toBe(number !== '0.4');
 
     if (hasCollections) {
       const createIndex = async () =>
@@ -140,7 +176,7 @@ test.for(releases)(
         ['delete', '--prefix', 'old/'],
       ]) {
         const { code, errors } = await releasedFlotilla(...args, '--in', 'orders');
-        if (commit === '35ecc5bb') expect(errors).toContain('collection "orders" has indexes');
+        if (number === '0.3') expect(errors).toContain('collection "orders" has indexes');
         else expect({ code, errors }).toMatchObject({ code: 0 });
       }
     }
@@ -149,5 +185,64 @@ test.for(releases)(
     expect(output.toString().trim().split('\n')).toEqual(load.lines.sort());
     const limits = await coordinator.configCenter().get('app/limits');
     expect(limits?.value).toBe(String(load.versions));
+  },
+);
+
+test.for([
+  { number: '0.3', version: 3, format: 4 },
+  { number: '0.4', version: 4, format: 5 },
+] as const)(
+  'the first upgraded node of a cluster of $number goes back with all data',
+  { timeout: 10 * minute },
+  async ({ format, number, version }, context) => {
+    const release = await buildRelease(number);
+    if (release === undefined) return context.skip(`the history of this checkout does not have release ${number}`);
+    const released = commandsOf(release.packages);
+    const current = { node: released.get('flotilla-node')!, scheduler: released.get('flotilla-scheduler')! };
+    const cluster = await ProcessCluster.start({ programs: current, nodeOptions, scheduler: 'inside' });
+    closers.push(() => cluster.close());
+    const releasedFlotilla = (...args: readonly string[]) => run(released.get('flotilla')!, cluster, args);
+    const coordinator = await create({ cluster: { schedulers: cluster.plans.map(({ listen }) => listen) } });
+    closers.push(() => coordinator.close());
+    const load = new Load(cluster, coordinator);
+    const restartFirstAs = async (program: string): Promise<void> => {
+      current.node = program;
+      cluster.spawn(0);
+      await cluster.awaitReady(0);
+      await cluster.awaitReplicas();
+      await leadAllAt(cluster, 0);
+    };
+    await outputOf(releasedFlotilla('scheduler', 'pause', 'balance-leader'));
+    await Promise.all([load.load(), load.configure()]);
+    for (const key of ['changed', 'deleted']) await outputOf(releasedFlotilla('put', key, '1', '--in', 'orders'));
+
+    expect((await cluster.stop(0))?.code).toBe(0);
+    await restartFirstAs(programs.node);
+    await Promise.all([load.load(), load.configure()]);
+    for (const key of ['added', 'changed']) await outputOf(flotilla(cluster, 'put', key, '2', '--in', 'orders'));
+    await outputOf(flotilla(cluster, 'delete', '--prefix', 'deleted', '--in', 'orders'));
+    const { clusterVersion } = JSON.parse(await outputOf(flotilla(cluster, 'status', '--json')));
+    expect(clusterVersion.version).toBe(version);
+    const holders = clusterVersion.heldBackBy.map(({ address }: { address: string }) => address);
+    expect(holders.sort()).toEqual([cluster.planOf(1).listen, cluster.planOf(2).listen].sort());
+    if (number === '0.3') {
+      const { code, errors } = await flotilla(cluster, 'index', 'create', 'n', '--on', 'n', '--in', 'orders');
+      expect({ code, errors }).toEqual({ code: 73, errors: expect.stringContaining('still has older nodes') });
+      expect(errors).not.toContain(cluster.planOf(0).listen);
+    }
+
+    // The earlier release also has to replay a log that this one has written.
+    await cluster.kill(0);
+    expect(await formatsOf(cluster)).toEqual([format, format, format]);
+    await restartFirstAs(released.get('flotilla-node')!);
+    await Promise.all([load.load(), load.configure()]);
+    expect((await outputOf(releasedFlotilla('scan'))).split('\n')).toEqual(load.lines.sort());
+    expect(await outputOf(releasedFlotilla('scan', '--in', 'orders'))).toBe('added\t2\nchanged\t2');
+    expect((await coordinator.configCenter().get('app/limits'))?.value).toBe(String(load.versions));
+    expect(await outputOf(releasedFlotilla('region', 'hash', '--all'))).toMatch(
+      /^(\d+) of \1 regions have equal replicas$/m,
+    );
+    expect((await cluster.stop(0))?.code).toBe(0);
+    await outputOf(releasedFlotilla('check', '--data-dir', cluster.planOf(0).dataDir));
   },
 );

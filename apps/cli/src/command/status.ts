@@ -9,6 +9,7 @@ import type { ClusterOverview } from './cluster-overview.ts';
 import { explainingLostMajority, LostMajorityError } from './lost-majority.ts';
 import { problemsOf } from './status-problems.ts';
 import { renderStatus } from './status-table.ts';
+import { renderVersion, versionStatusOf } from './status-version.ts';
 import { storeMetricsJson } from './store-load.ts';
 import { askCluster, renderTolerance, toleranceJson } from './tolerance-report.ts';
 
@@ -27,10 +28,13 @@ export const status: Command<Record<string, never>> = async (context) => {
       throw error;
     },
   );
-  if (options.json)
-    await terminal.write(`${JSON.stringify({ ...jsonOf(overview), ...toleranceJson(tolerance), problems })}\n`);
-  else {
+  const clusterVersion = versionStatusOf(overview.stores.map(({ report }) => report));
+  if (options.json) {
+    const json = { ...jsonOf(overview), clusterVersion, ...toleranceJson(tolerance), problems };
+    await terminal.write(`${JSON.stringify(json)}\n`);
+  } else {
     for (const page of renderStatus(overview, terminal)) await terminal.write(page);
+    await terminal.write(renderVersion(clusterVersion));
     await terminal.write(renderTolerance(tolerance, terminal));
     for (const problem of problems)
       await terminal.write(`${terminal.style('output', ['red', 'bold'], 'WARNING:')} ${problem}\n`);

@@ -1,5 +1,6 @@
 import type { StoreReport } from '@flotilla/client';
 import { flotillapb, metapb } from '@flotilla/protocol';
+import { versionFieldsOf } from '@flotilla/scheduler-client';
 import { beforeEach, expect, test } from 'vitest';
 import { CommandBench } from '../run-command.ts';
 
@@ -66,6 +67,7 @@ test('shows a store that does not answer, and what the scheduler knows of its pe
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output)).toEqual({
     clusterId: 7,
+    clusterVersion: expect.anything(),
     tolerates: 0,
     toleranceReason: expect.any(String),
     mustStay: [
@@ -169,4 +171,19 @@ test('tells of damage and renewals below the tables, and as JSON', async () => {
   ]);
   expect(await bench.run('status', '--json')).toBe(0);
   expect(JSON.parse(bench.terminal.output.trimEnd().split('\n').at(-1)!).stores[0].damage).toEqual(damage);
+});
+
+test('names the nodes that hold the cluster version back by their own word, although the scheduler drops their versions', async () => {
+  const said = [versionFieldsOf(4), { hasCollections: true }];
+  bench.cluster.reports = stores.map((store, position) => ({
+    type: 'answered',
+    store: { ...store, hasCollections: true },
+    status: { ...statusOf(peers[position]!, peers[0]!, 6), store: { ...store, ...said[position] } },
+  }));
+  expect(await bench.run('status')).toBe(0);
+  expect(bench.terminal.output.split('\n').filter((line) => /cluster version|held back/.test(line))).toEqual([
+    'cluster version 3 (release 0.3)',
+    '  held back by store 2 at 127.0.0.1:7420, which runs release 0.3',
+    "  held back by the scheduler's leader, which runs an earlier release or has only just begun",
+  ]);
 });

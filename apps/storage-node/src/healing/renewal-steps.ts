@@ -60,7 +60,7 @@ export class RenewalSteps {
     if (directory.identity.storeId !== this.#directory.identity.storeId) {
       throw manualRefusalOf(store, 'another process has changed its directory', this.#place);
     }
-    // The scheduler's database is opened next, and may be written in the present format.
+    // The scheduler's database is opened next, and its values may get checksums.
     await updateMarker(directory.path, {});
   }
 

@@ -1,5 +1,5 @@
 import type { ClientDependencies } from '@flotilla/txn-client';
-import { CallTime, SnapshotReader, TransactionError } from '@flotilla/txn-client';
+import { CallTime, requireFeature, SnapshotReader, TransactionError } from '@flotilla/txn-client';
 import type { CollectionCallOptions } from '../call-options.ts';
 
 /**
@@ -14,9 +14,11 @@ export function withinTime<Result>(
 ): Promise<Result> {
   if (deps.isClosed()) return Promise.reject(new TransactionError('closed', 'the client is closed'));
   const time = limits instanceof CallTime ? limits : new CallTime(deps, limits);
-  return (deps.requireCollections(time)?.then(() => work(time)) ?? work(time)).catch((cause: unknown) => {
-    throw time.explain(cause);
-  });
+  return (requireFeature(deps.clusterVersion, 'collections', time)?.then(() => work(time)) ?? work(time)).catch(
+    (cause: unknown) => {
+      throw time.explain(cause);
+    },
+  );
 }
 
 /** A reader of the cluster as it is now. */

@@ -13,6 +13,4 @@ export interface IndexDependencies extends ClientDependencies {
   /** A reader of a new snapshot, whose versions are kept while it is used. */
   readonly snapshotReader: (options: Options) => Promise<PairReader>;
   readonly indexes: IndexKeeper;
-  /** As `requireCollections`, for indexes. */
-  readonly requireIndexes: ClientDependencies['requireCollections'];
 }

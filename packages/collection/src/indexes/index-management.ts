@@ -1,6 +1,6 @@
 // Creating, listing and dropping the indexes of a collection.
 
-import { TransactionError } from '@flotilla/txn-client';
+import { requireFeature, TransactionError } from '@flotilla/txn-client';
 import { catalogLimits, type IndexCatalog, type SchemaChange, type StoredIndex } from '@flotilla/txn-format';
 import { type CollectionCallOptions, callOptions, checkOptions, invalid, shown } from '../call-options.ts';
 import type { CollectionShape } from '../entries/collection-shape.ts';
@@ -36,7 +36,7 @@ export async function createIndex(
   const work = new CallersChange(deps, shape.name, limits);
   let index = existing((await work.read()).catalog, wanted, shape);
   if (index?.isReady === true) return infoOf(index, undefined);
-  await withinTime(deps, limits, (time) => deps.requireIndexes(time) ?? Promise.resolve());
+  await withinTime(deps, limits, (time) => requireFeature(deps.clusterVersion, 'indexes', time) ?? Promise.resolve());
   const report = await reporterOf(deps, shape, options);
   await work.runner.editCatalog((catalog, schemaVersion) => {
     index = existing(catalog, wanted, shape);

@@ -2,7 +2,14 @@ import { kvrpcpb } from '@flotilla/protocol';
 import { successorOf } from '@flotilla/region';
 import { joinAbort, nextTurn, onceAborted, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import type { ClientDependencies } from '@flotilla/txn-client';
-import { type BytePair, CallTime, SnapshotReader, TransactionError, toTransactionError } from '@flotilla/txn-client';
+import {
+  type BytePair,
+  CallTime,
+  requireFeature,
+  SnapshotReader,
+  TransactionError,
+  toTransactionError,
+} from '@flotilla/txn-client';
 import { contentOf, maxTimestamp } from '@flotilla/txn-format';
 import { invalid, shown } from '../call-options.ts';
 import type { CollectionShape, StoredRange } from '../entries/collection-shape.ts';
@@ -81,7 +88,7 @@ export class CollectionWatch<Value, Key> implements AsyncIterableIterator<Change
     const { signal } = this.#ending;
     try {
       let now = await begun;
-      await this.#persist(async (time) => this.#deps.requireCollections(time));
+      await this.#persist(async (time) => requireFeature(this.#deps.clusterVersion, 'collections', time));
       // A version of the future comes from another cluster.
       let isReset = resumed !== undefined && resumed.commit > now;
       while (true) {

@@ -1,7 +1,7 @@
 import type { Logger, Runtime, Timers } from '@flotilla/runtime';
 import { laterOf } from '@flotilla/txn-format';
+import type { ClusterFeatures } from '../cluster-features.ts';
 import { RecentChanges } from '../commits/recent-changes.ts';
-import type { HistoryFamilyGate } from '../history-family-gate.ts';
 import type { Latches } from '../latches.ts';
 import type { TransactionLimits } from '../limits.ts';
 import { readSafePoint } from '../records/safe-point-record.ts';
@@ -56,7 +56,7 @@ interface Knowledge extends LeaderMemory {
 interface RegionKnowledgeOptions {
   /** Without a cluster there are no earlier leaders. */
   readonly time: ClusterTime | undefined;
-  readonly historyFamily: HistoryFamilyGate;
+  readonly features: ClusterFeatures;
   readonly maxReadTs: MaxReadTimestamp;
   readonly latches: Latches;
   readonly runtime: Runtime;
@@ -73,7 +73,7 @@ const maxLearningMs = 500;
  * elsewhere.
  */
 export class RegionKnowledge {
-  readonly historyFamily: HistoryFamilyGate;
+  readonly features: ClusterFeatures;
   readonly #time: ClusterTime | undefined;
   readonly #maxReadTs: MaxReadTimestamp;
   readonly #latches: Latches;
@@ -83,8 +83,8 @@ export class RegionKnowledge {
   readonly #hits: ShortcutHits;
   readonly #regions = new Map<number, Knowledge>();
 
-  constructor({ historyFamily, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
-    this.historyFamily = historyFamily;
+  constructor({ features, hits, maxReadTs, latches, limits, runtime, time }: RegionKnowledgeOptions) {
+    this.features = features;
     this.#latches = latches;
     this.#limits = limits;
     this.#hits = hits;
@@ -146,7 +146,7 @@ export class RegionKnowledge {
 
   isClean(view: RegionView): boolean {
     const { isClean, isConverted } = this.#of(view);
-    return isClean && (isConverted || !this.historyFamily.isOpen);
+    return isClean && (isConverted || !this.features.allows('historyFamily'));
   }
 
   /** Takes the region for clean until it is written to, or the returned function is called. */
@@ -178,7 +178,7 @@ export class RegionKnowledge {
     const { isCurrent, safePoint } = readSafePoint(view);
     const savedTombstones = isSame
       ? known.savedTombstones
-      : new SavedTombstoneRuns(view, this.#latches, this.#limits, this.historyFamily);
+      : new SavedTombstoneRuns(view, this.#latches, this.#limits, this.features);
     const fresh = {
       term,
       version,
@@ -206,7 +206,7 @@ export class RegionKnowledge {
       const [timestamp, safePoint] = await Promise.all([
         time.timestamp(),
         time.safePoint(),
-        this.historyFamily.refresh(),
+        this.features.refresh('historyFamily'),
       ]);
       this.#maxReadTs.raise(timestamp);
       known.safePoint = laterOf(known.safePoint, safePoint);

@@ -7,6 +7,7 @@ import { isOrder } from '../peer/scheduler-order.ts';
 import type { Reply } from '../reply.ts';
 import { SplitAsker } from '../split/split-asker.ts';
 import type { StoreLineage } from '../store-lineage.ts';
+import type { StoreVersion } from '../store-version.ts';
 import { type MemberAsk, MemberCheck } from './member-check.ts';
 import type { SchedulerMessage } from './message.ts';
 import { SenderCheck } from './sender-check.ts';
@@ -15,6 +16,7 @@ import { SenderCheck } from './sender-check.ts';
 export interface SchedulerWorkerOptions {
   readonly client: SchedulerClient;
   readonly lineage: StoreLineage;
+  readonly version: StoreVersion;
   /** Whether there is room on the disk. */
   readonly mayWrite: () => boolean;
   readonly runtime: Runtime;
@@ -45,6 +47,7 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
   readonly #members: MemberCheck;
   readonly #senders: SenderCheck;
   #isStoreHeartbeatUnderWay = false;
+  #isAdvancing = false;
   #isClosed = false;
 
   constructor(options: SchedulerWorkerOptions) {
@@ -76,6 +79,7 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
         return;
       case 'storeHeartbeat':
         void this.#storeHeartbeat(message.stats);
+        if (this.#options.version.isBehind) void this.#advanceVersion(message.stats);
         return;
       case 'askMembership':
         void this.#members.ask(message.ask);
@@ -94,15 +98,32 @@ export class SchedulerWorker implements ActorHandler<SchedulerMessage> {
     }
   }
 
+  /** Runs beside the heartbeat, which must not wait for it. The cluster waits for a new mark, so another heartbeat tells of one at once. */
+  async #advanceVersion(stats: schedulerpb.StoreStats): Promise<void> {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    const { logger, runtime, version } = this.#options;
+    using deadline = new Deadline(runtime, { timeoutMs: heartbeatTimeoutMs });
+    try {
+      if ((await version.advance(deadline.signal)) && !this.#isClosed) await this.#storeHeartbeat(stats);
+    } catch (error) {
+      // The heartbeat warns of a scheduler that does not answer.
+      const isOfScheduler = error instanceof SchedulerError || deadline.signal.aborted;
+      if (!this.#isClosed && !isOfScheduler) logger.warn('the directory cannot be marked with a new format', { error });
+    } finally {
+      this.#isAdvancing = false;
+    }
+  }
+
   /** A scheduler that cannot be reached stops nothing: regions go on without it. One that dismisses the store ends it. */
   async #storeHeartbeat(stats: schedulerpb.StoreStats): Promise<void> {
     if (this.#isStoreHeartbeatUnderWay) return;
     this.#isStoreHeartbeatUnderWay = true;
-    const { client, lineage, logger, mayWrite, onDismissed, runtime } = this.#options;
+    const { client, lineage, logger, mayWrite, onDismissed, runtime, version } = this.#options;
     using deadline = new Deadline(runtime, { timeoutMs: heartbeatTimeoutMs });
     try {
       const told = await lineage.advance(mayWrite());
-      await client.storeHeartbeat({ ...stats, lineage: told }, deadline.signal);
+      await client.storeHeartbeat({ ...stats, ...version.fields, lineage: told }, deadline.signal);
       lineage.acknowledge(told);
     } catch (error) {
       if (this.#isClosed) return;

@@ -10,6 +10,7 @@ import { checkSplitCount, checkSplitParts, splitAnswer } from '../split-exchange
 import { followLineage, registeredLineage } from '../store-lineage.ts';
 import { mergeStore, refuseTombstone } from '../store-record.ts';
 import { checkTimestampCount } from '../timestamp-count.ts';
+import { withConfirmedVersion, withLaterVersions } from '../version/recorded-version.ts';
 import { type MockRegion, MockRegionTable } from './mock-region-table.ts';
 import { MockSchedulerClient } from './mock-scheduler-client.ts';
 import { OperatorQueue } from './operator-queue.ts';
@@ -107,7 +108,9 @@ export class MockScheduler {
 
   getAllStores(): metapb.Store[] {
     this.#refuseUnlessBootstrapped();
-    return [...this.#stores.values()].sort((left, right) => left.id - right.id);
+    // No earlier scheduler has written these records, so that each is as its store gave it.
+    const stores = [...this.#stores.values()].map((store) => withConfirmedVersion(store, store));
+    return stores.sort((left, right) => left.id - right.id);
   }
 
   getRegion(key: Uint8Array): MockRegion | undefined {
@@ -162,6 +165,7 @@ export class MockScheduler {
     refuseTombstone(store);
     const known = this.#lineages.get(store.id) ?? 0;
     this.#lineages.set(store.id, followLineage(known, store.id, stats.lineage));
+    this.#stores.set(store.id, withLaterVersions(store, stats) ?? store);
     this.#stats.set(stats.storeId, complete(schedulerpb.StoreStats, stats));
   }
 

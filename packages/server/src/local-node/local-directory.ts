@@ -26,6 +26,7 @@ import {
   takeOverDirectory,
   writeDirectoryMarker,
 } from '@flotilla/engine';
+import type { DirectoryFormat } from '@flotilla/raftstore';
 import { makeDirectoryDurably, type Runtime } from '@flotilla/runtime';
 import { SchedulerMember, schedulerMarkKey } from '@flotilla/scheduler';
 import { checkNodeMarker, partOfCluster } from './node-refusals.ts';
@@ -39,6 +40,7 @@ export interface LocalDirectory {
   readonly raftEngine: Engine;
   readonly schedulerEngine: Engine;
   readonly snapshotDirectory: string;
+  readonly directoryFormat: DirectoryFormat;
 }
 
 /**
@@ -82,12 +84,14 @@ export async function openLocalDirectory(
   const raftEngine = new LogEngine(new NodeLogDisk(join(path, 'log'), clock));
   onOpen(raftEngine);
   await checkDatabaseMark(raftEngine, 'raft', isNew);
-  // Earlier versions refuse the directory from now on, before it holds anything that they would misread.
-  if (isNew || marker.damage !== undefined || marker.format < nodeFormats.latest) {
-    await writeDirectoryMarker(path, nodeFormats, marker?.fields ?? embeddedMarkerFields);
-  }
+  const fields = marker?.fields ?? embeddedMarkerFields;
+  const mark = (format: number): Promise<void> => writeDirectoryMarker(path, nodeFormats, fields, format);
+  // A directory keeps its format until its store has opened, so that the earlier version can go on after a refusal.
+  const format = marker?.format ?? nodeFormats.latest;
+  if (isNew || marker.damage !== undefined) await mark(format);
   await rm(join(path, 'raft'), { recursive: true, force: true });
-  return { kvEngine, raftEngine, schedulerEngine, snapshotDirectory: join(path, 'snapshots') };
+  const snapshotDirectory = join(path, 'snapshots');
+  return { kvEngine, raftEngine, schedulerEngine, snapshotDirectory, directoryFormat: { format, mark } };
 }
 
 async function makeDirectory(directory: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { metapb, schedulerpb } from '@flotilla/protocol';
 import { type CallContext, type GrpcService, serveUnary } from '@flotilla/rpc/server';
 import type { RegionView, SchedulerCore } from '@flotilla/scheduler';
-import { describeOperator, SchedulerError } from '@flotilla/scheduler-client';
+import { describeOperator, SchedulerError, withConfirmedVersion } from '@flotilla/scheduler-client';
 import { senderOf } from '../access/sender.ts';
 import { required, type ServeSchedulerCall, schedulerCalls, undecodedService } from './scheduler-call.ts';
 import { SchedulerStreams } from './scheduler-streams.ts';
@@ -80,7 +80,7 @@ function identityCalls(core: SchedulerCore, unary: ServeSchedulerCall) {
       return {};
     }),
     getAllStores: unary(Scheduler.getAllStores, async (request) => {
-      const stores = core.getAllStores().map((view) => view.store);
+      const stores = core.getAllStores().map(({ stats, store }) => withConfirmedVersion(store, stats));
       return {
         stores: request.excludeTombstoneStores
           ? stores.filter((store) => store.state !== metapb.StoreState.Tombstone)

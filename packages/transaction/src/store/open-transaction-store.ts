@@ -2,7 +2,7 @@ import type { LocalStore, StoreChannels } from '@flotilla/client';
 import { createRaftRegionStorage, TransactionStore, type TransactionStoreOptions } from '@flotilla/mvcc';
 import type { RaftStore, RaftStoreHandle } from '@flotilla/raftstore';
 import type { Runtime, TimerHandle } from '@flotilla/runtime';
-import { type SchedulerClient, timestampCallsOf, usesHistoryFamily } from '@flotilla/scheduler-client';
+import { ClusterVersionTracker, type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 import { TimestampSource } from '@flotilla/txn-client';
 import { timestampOf } from '@flotilla/txn-format';
 import { IndexAgent } from './index-agent.ts';
@@ -31,7 +31,8 @@ export function openTransactionStore(options: OpenTransactionStoreOptions): Tran
   const transactions: TransactionStore = new TransactionStore({
     indexAgent,
     arbiter: new LockArbiter({ channels, runtime, schedulerClient }, timestamps),
-    hasHistoryFamily: options.hasHistoryFamily ?? (async () => usesHistoryFamily(await schedulerClient.getAllStores())),
+    features: new ClusterVersionTracker(schedulerClient, runtime),
+    hasHistoryFamily: options.hasHistoryFamily,
     limits,
     maxWalkedVersions,
     runtime,

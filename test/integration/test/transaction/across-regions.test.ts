@@ -124,6 +124,7 @@ async function contend(rounds: number, reserveAtConflictPercent: number, hasEarl
   await using cluster = await TestCluster.start(1);
   await cluster.orders.split(clusterKeyOf(Buffer.from('m')));
   await cluster.sleep(1_000);
+  if (hasEarlierStores) cluster.scheduler.putStore({ id: 99, address: 'old:7410', state: 0, hasCollections: true });
   const sent = { rollbacks: 0, reservations: 0 };
   const counting = intercepting('KvBatchRollback', (send) => {
     sent.rollbacks += 1;
