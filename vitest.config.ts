@@ -1,4 +1,5 @@
-import { dirname, resolve, sep } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type Plugin } from 'vitest/config';
 
@@ -6,24 +7,40 @@ const failureReporter = fileURLToPath(new URL('tools/dev/src/failure-reporter.mj
 const platformSkips = fileURLToPath(new URL('tools/dev/src/platform-skips.mjs', import.meta.url));
 const propertySeed = fileURLToPath(new URL('tools/dev/src/property-seed.mjs', import.meta.url));
 
-/** Test helpers that are borrowed from another package get that package as it is built, too: else each of its classes would exist twice. */
-const builtNeighbours: Plugin = {
-  name: 'built-neighbours',
+/** The target `test-built`, which `npm test` runs after the build, sets this. */
+const isBuilt = process.env['FLOTILLA_IS_BUILT'] === '1';
+
+/** Where the compiler writes a project's modules; `undefined` for a project that is not compiled. */
+function outputFolderOf(project: string): string | undefined {
+  const { compilerOptions } = JSON.parse(readFileSync(join(project, 'tsconfig.json'), 'utf8'));
+  return compilerOptions.outDir === undefined ? undefined : join(project, compilerOptions.outDir);
+}
+
+/**
+ * Leads a test's imports of sources to the built modules. Test helpers that are borrowed from another package always get that package as
+ * it is built, or each of its classes would exist twice.
+ */
+const builtModules: Plugin = {
+  name: 'built-modules',
   enforce: 'pre',
   resolveId(specifier, importer) {
-    if (importer === undefined || !/^\..*\/src\/.*\.ts$/.test(specifier)) return undefined;
-    const built = resolve(dirname(importer), specifier.replace('/src/', '/dist/').replace(/\.ts$/, '.js'));
-    return built.startsWith(process.cwd() + sep) ? undefined : built;
+    const [, path, module] = /^(\..*?)\/src\/(.*)\.ts$/.exec(specifier) ?? [];
+    if (importer === undefined || path === undefined) return undefined;
+    const project = resolve(dirname(importer), path);
+    if (project === resolve(this.environment.config.root) && !isBuilt) return undefined;
+    const folder = outputFolderOf(project);
+    return folder === undefined ? undefined : join(folder, `${module}.js`);
   },
 };
 
 /**
  * One configuration for every package, used from the package's folder: `vitest run --config ../../vitest.config.ts --root .`.
- * A package's tests run its sources. Node loads other workspace packages from their `dist`, which nx builds first: they need no
- * transformation then, and run faster.
+ * Started like that, a package's tests run its sources, and Node loads other workspace packages from their `dist`. Under `npm test` Node
+ * loads the package itself from its `dist` too. That is faster, because vitest transforms each source, and turns each use of an imported
+ * name into a call of a getter.
  */
 export default defineConfig({
-  plugins: [builtNeighbours],
+  plugins: [builtModules],
   test: {
     server: { deps: { external: [/\/dist\//] } },
     include: ['test/**/*.test.ts'],

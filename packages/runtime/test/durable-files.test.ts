@@ -1,7 +1,19 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  promises as fs,
+  mkdirSync,
+  mkdtempSync,
+  type PathLike,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } from '../src/durable-files.ts';
 
 /** The real file system, with a record of its syncs and renames, which a test can make fail. */
 const disk = {
@@ -10,45 +22,44 @@ const disk = {
   failureOf: (_step: string): string | undefined => undefined,
 };
 
-vi.doMock('node:fs/promises', async (importOriginal) => {
-  const real = await importOriginal<typeof import('node:fs/promises')>();
-  const nameOf = (path: string) =>
-    (relative(disk.root, path) || '.').replaceAll('\\', '/').replace(/\.\w+\.tmp$/, '.tmp');
-  const take = (step: string) => {
-    const code = disk.failureOf(step);
-    if (code !== undefined) throw Object.assign(new Error(code), { code });
-    disk.steps.push(step);
-  };
-  return {
-    ...real,
-    open: async (path: string, flags: string, mode?: number) => {
-      // As on Windows, a directory can be opened for writing.
-      const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory();
-      const handle = await real.open(path, isDirectory ? 'r' : flags, mode);
-      return Object.assign(handle, { sync: async () => take(`sync ${nameOf(path)} ${flags}`) });
-    },
-    rename: async (from: string, to: string) => {
-      take(`rename ${nameOf(from)} ${nameOf(to)}`);
-      await real.rename(from, to);
-    },
-  };
-});
-// Test files share their modules. This file needs a copy of its own, whichever files run before and after it.
-vi.resetModules();
-const { makeDirectoryDurably, renameFile, replaceFileDurably, syncDirectory, syncFile } = await import(
-  '../src/durable-files.ts'
-);
-vi.doUnmock('node:fs/promises');
-vi.resetModules();
+const { open, rename } = fs;
+
+function nameOf(path: PathLike): string {
+  return (relative(disk.root, String(path)) || '.').replaceAll('\\', '/').replace(/\.\w+\.tmp$/, '.tmp');
+}
+
+function take(step: string): void {
+  const code = disk.failureOf(step);
+  if (code !== undefined) throw Object.assign(new Error(code), { code });
+  disk.steps.push(step);
+}
+
+// `vi.mock` does not reach a module that Node has loaded, as it has under `npm test`.
+function recordSteps(): void {
+  vi.spyOn(fs, 'open').mockImplementation(async (path, flags, mode) => {
+    // As on Windows, a directory can be opened for writing.
+    const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory();
+    const handle = await open(path, isDirectory ? 'r' : flags, mode);
+    return Object.assign(handle, { sync: async () => take(`sync ${nameOf(path)} ${flags}`) });
+  });
+  vi.spyOn(fs, 'rename').mockImplementation(async (from, to) => {
+    take(`rename ${nameOf(from)} ${nameOf(to)}`);
+    await rename(from, to);
+  });
+  syncBuiltinESMExports();
+}
 
 const inside = (...names: string[]) => join(disk.root, ...names);
 const platform = process.platform;
 
 beforeEach(() => {
   Object.assign(disk, { root: mkdtempSync(join(tmpdir(), 'durable-')), steps: [], failureOf: () => undefined });
+  recordSteps();
 });
 
 afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
   Object.defineProperty(process, 'platform', { value: platform });
   rmSync(disk.root, { recursive: true });
 });

@@ -82,11 +82,12 @@ export function withoutShell(command, args) {
   return [process.execPath, [running?.endsWith('npm-cli.js') ? running : bundled, ...args]];
 }
 
-/** nx without a daemon, a terminal interface, questions or a network. */
+/** nx without a daemon, a process for each plugin, a terminal interface, questions or a network. */
 function quietNx(environment) {
   return {
     ...environment,
     NX_DAEMON: 'false',
+    NX_ISOLATE_PLUGINS: 'false',
     NX_TUI: 'false',
     NX_NO_CLOUD: 'true',
     NX_INTERACTIVE: 'false',

@@ -66,8 +66,9 @@ function tests(target, { projects = projectsWith(target), parallel = 1, environm
 }
 
 /** As many workers as there are cores: one project on each. */
-function unitTests(projects = projectsWith('test')) {
-  return tests('test', { projects, parallel: availableParallelism(), environment: { VITEST_MAX_WORKERS: '1' } });
+function unitTests(projects) {
+  const environment = { VITEST_MAX_WORKERS: '1' };
+  return tests('test-built', { projects, parallel: availableParallelism(), environment });
 }
 
 /** Installs the package and runs its main job, all with the given `node` and the npm beside it. */
@@ -122,27 +123,51 @@ async function mainJobOnOtherNodes() {
   }
 }
 
+/** Runs the jobs in their order, two at a time: while the tests of one job wait for processes or timers, those of the other compute. */
+async function inTwoLanes(jobs) {
+  const waiting = [...jobs];
+  const lane = async () => {
+    while (waiting.length > 0) await waiting.shift()();
+  };
+  await Promise.all([lane(), lane()]);
+}
+
+/**
+ * The tests of the projects, as three jobs. The two projects that simulate whole clusters take longest by far. nx would start them last,
+ * because hardly any project depends on them, and a core would then be idle until they end.
+ */
+function projectJobs() {
+  const projects = projectsWith('test').filter((project) => isThorough || hasQuickTests(project));
+  const simulating = projects.filter(({ name }) => name === '@flotilla/sim' || name === '@flotilla/integration');
+  const others = projects.filter((project) => !simulating.includes(project));
+  const isPackage = ({ directory }) => dirname(directory) === join(root, 'packages');
+  return {
+    clusters: () => step('simulated clusters', () => unitTests(simulating)),
+    packages: () => step('packages', () => unitTests(others.filter(isPackage))),
+    programs: () => step('programs and tools', () => unitTests(others.filter((project) => !isPackage(project)))),
+  };
+}
+
 async function quickTests() {
-  const projects = projectsWith('test').filter(hasQuickTests);
-  const isSimulation = ({ name }) => name === '@flotilla/sim';
-  // The two longest files run beside the others. At the end of the run, each would leave a core idle.
-  const longest = async () => {
-    await step('simulation', () => unitTests(projects.filter(isSimulation)));
+  const { clusters, packages, programs } = projectJobs();
+  const mainJobs = async () => {
     await step('main job', () => mainJob(process.execPath));
     await mainJobOnOtherNodes();
   };
-  await Promise.all([step('unit tests', () => unitTests(projects.filter((each) => !isSimulation(each)))), longest()]);
+  await inTwoLanes([clusters, packages, mainJobs, programs]);
 }
 
 async function thoroughTests() {
-  // Side by side: tests of whole programs often wait, and the others mostly compute.
+  const { clusters, packages, programs } = projectJobs();
+  // One job, because these steps write their reports to the same files.
   const endToEnd = async () => {
     await step('end-to-end tests', () => tests('e2e'));
     await step('examples in the docs', () => tests('e2e-docs'));
     await mainJobOnOtherNodes();
-    await step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
   };
-  await Promise.all([step('unit and simulation tests', unitTests), endToEnd()]);
+  const powerCuts = () =>
+    step('power cuts', () => harm('power-cut', join('power-cut', 'main.js'), '--cuts', isSoak ? '4' : '3'));
+  await inTwoLanes([clusters, endToEnd, packages, programs, powerCuts]);
   // One after the other, since `npm start` replaces the built files.
   await step('tests that run alone', () => tests('e2e-alone'));
   const damageSeries = ['--only', 'embedded', '--seed', '1', '--parallel', '2', '--runs', '20'];
