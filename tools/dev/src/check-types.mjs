@@ -4,10 +4,14 @@ import { join } from 'node:path';
 import { projectsWith } from './projects.mjs';
 import { bin, root, runToEnd } from './setup.mjs';
 
-/** All tests as one program, which reads each declaration once: the projects' own `typecheck` scripts take ten times as long together. */
+/**
+ * All tests as one program, which reads each declaration once: the projects' own `typecheck` scripts take ten times as long together.
+ * The compiler keeps its results, and checks again only the files that a change can affect.
+ */
 function writeTestsConfig(projects) {
   const config = {
     extends: join(root, 'packages', 'runtime', 'test', 'tsconfig.json'),
+    compilerOptions: { incremental: true, tsBuildInfoFile: join(root, '.reports', 'tests.tsbuildinfo') },
     include: projects.map(({ directory }) => join(directory, 'test')),
     references: projectsWith('build').map(({ directory }) => ({ path: directory })),
   };
