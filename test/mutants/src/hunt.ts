@@ -1,4 +1,5 @@
 import { checkOf } from './complaint.ts';
+import type { Controls } from './controls.ts';
 import type { Mutant } from './mutant.ts';
 import { seedCpuLimitMs } from './player-message.ts';
 import { type Play, PlayerProcess } from './player-process.ts';
@@ -20,6 +21,9 @@ export type HuntResult =
 export interface HuntOptions {
   readonly from: number;
   readonly seeds: number;
+  /** The seed that has caught each mutant before, by the mutant's id. That seed is played first. */
+  readonly firstTries: ReadonlyMap<string, number>;
+  readonly controls: Controls;
   /** Called for seeds that fail, or take long, even without the bug; they do not count as catching it. */
   readonly onFailedControl: (mutant: Mutant, seed: number, complaint: string) => void;
   readonly onProgress: (mutant: Mutant, seeds: number) => void;
@@ -35,6 +39,12 @@ export function objectionTo(play: Play, without: Play): string | undefined {
   return `it needs ${Math.round(without.cpuMs / 1_000)} s of the processor without the bug`;
 }
 
+/** The seeds of a hunt in their order, each once: the first try, and then `seeds` seeds from `from` on. */
+export function* seedsToPlay(firstTry: number | undefined, from: number, seeds: number): Generator<number> {
+  if (firstTry !== undefined) yield firstTry;
+  for (let seed = from; seed < from + seeds; seed += 1) if (seed !== firstTry) yield seed;
+}
+
 /** Plays seeds with a bug until one fails that passes without it. */
 export async function hunt(
   mutant: Mutant,
@@ -43,27 +53,25 @@ export async function hunt(
 ): Promise<HuntResult> {
   const { profile } = mutant;
   const player = new PlayerProcess(mutant.id);
-  const control = new PlayerProcess();
   track(player);
-  track(control);
+  let count = 0;
   try {
-    for (let count = 1; count <= options.seeds; count += 1) {
-      const seed = options.from + count - 1;
+    for (const seed of seedsToPlay(options.firstTries.get(mutant.id), options.from, options.seeds)) {
+      count += 1;
       const play = await player.play({ profile, seed });
       const { complaint } = play;
       if (complaint === undefined) {
         options.onProgress(mutant, count);
         continue;
       }
-      const without = await control.play({ profile, seed });
+      const without = await options.controls.play({ profile, seed });
       const objection = objectionTo(play, without);
       if (objection === undefined)
         return { type: 'caught', mutant, seed, seeds: count, check: checkOf(complaint), complaint };
       options.onFailedControl(mutant, seed, objection);
     }
-    return { type: 'missed', mutant, seeds: options.seeds };
+    return { type: 'missed', mutant, seeds: count };
   } finally {
     player.stop();
-    control.stop();
   }
 }

@@ -1,3 +1,5 @@
+import { readCatchingSeeds, rememberCatchingSeed } from './catching-seeds.ts';
+import { Controls } from './controls.ts';
 import { type HuntOptions, type HuntResult, hunt } from './hunt.ts';
 import type { Mutant } from './mutant.ts';
 import { type MutantsOptions, MutantsOptionsError, parseMutantsOptions, usage } from './options.ts';
@@ -7,6 +9,7 @@ import type { PlayerProcess } from './player-process.ts';
 const progressEvery = 50;
 
 const players = new Set<PlayerProcess>();
+const controls = new Controls();
 let isInterrupted = false;
 
 /** Hunts every mutant, as many at a time as there are processes. */
@@ -16,6 +19,8 @@ async function huntAll(options: MutantsOptions): Promise<HuntResult[]> {
   const huntOptions: HuntOptions = {
     from: options.from,
     seeds: options.seeds,
+    firstTries: options.triesRememberedSeeds ? readCatchingSeeds() : new Map(),
+    controls,
     onFailedControl: ({ id, profile }, seed, complaint) =>
       print(
         `     ${id}: seed ${seed} of ${profile} fails, and does not count for what it does without the bug: ${brief(complaint)}`,
@@ -28,6 +33,7 @@ async function huntAll(options: MutantsOptions): Promise<HuntResult[]> {
     for (let next = waiting.shift(); next !== undefined && !isInterrupted; next = waiting.shift()) {
       const result = await hunt(next, huntOptions, (player) => players.add(player));
       results.push(result);
+      if (options.remembers && result.type === 'caught') rememberCatchingSeed(next.id, result.seed);
       printResult(result, `${results.length}/${options.mutants.length}`);
     }
   };
@@ -62,6 +68,7 @@ function print(line: string): void {
 function interrupt(): void {
   isInterrupted = true;
   for (const player of players) player.stop();
+  controls.stop();
 }
 
 async function main(): Promise<number> {
@@ -81,6 +88,8 @@ async function main(): Promise<number> {
     interrupt();
     if (process.exitCode === undefined && isStopped(error)) return 130;
     throw error;
+  } finally {
+    controls.stop();
   }
 }
 

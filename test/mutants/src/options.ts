@@ -9,6 +9,10 @@ export interface MutantsOptions {
   readonly seeds: number;
   readonly processes: number;
   readonly lists: boolean;
+  /** Whether a hunt begins with the seed that caught the mutant before. It does unless the seeds or their profile were chosen. */
+  readonly triesRememberedSeeds: boolean;
+  /** Whether the seeds that catch are written down for later runs. */
+  readonly remembers: boolean;
 }
 
 /** Options that make no sense; the message says why. */
@@ -16,12 +20,17 @@ export class MutantsOptionsError extends Error {
   readonly code = 'invalidOptions';
 }
 
-export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N]
+export const usage = `usage: npm run mutants -- [--only ID[,ID...]] [--profile NAME] [--seeds N] [--from S] [--processes N] [--remember]
        npm run mutants -- --list`;
 
 /** @throws {MutantsOptionsError} with code `invalidOptions`. */
 export function parseMutantsOptions(args: readonly string[]): MutantsOptions {
   const values = parse(args);
+  if (values.remember === true && values.profile !== undefined) {
+    throw new MutantsOptionsError(
+      "--remember: cannot be used with --profile, since a seed is kept for the mutant's own profile",
+    );
+  }
   return {
     mutants: select(values.only?.split(',')).map((mutant) => ({
       ...mutant,
@@ -31,6 +40,8 @@ export function parseMutantsOptions(args: readonly string[]): MutantsOptions {
     seeds: wholeNumber('--seeds', values.seeds ?? '2000'),
     processes: wholeNumber('--processes', values.processes ?? '2'),
     lists: values.list ?? false,
+    triesRememberedSeeds: values.from === undefined && values.profile === undefined,
+    remembers: values.remember ?? false,
   };
 }
 
@@ -52,6 +63,7 @@ function parse(args: readonly string[]) {
         from: { type: 'string' },
         processes: { type: 'string' },
         list: { type: 'boolean' },
+        remember: { type: 'boolean' },
       },
     }).values;
   } catch (error) {

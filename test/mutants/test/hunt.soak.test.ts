@@ -1,9 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
+import { Controls } from '../src/controls.ts';
 import { hunt } from '../src/hunt.ts';
 import { findMutant } from '../src/mutants.ts';
 
 describe('a hunt', () => {
-  const quiet = { onFailedControl: () => {}, onProgress: () => {} };
+  const controls = new Controls();
+  afterAll(() => controls.stop());
+  const quiet = { controls, firstTries: new Map(), onFailedControl: () => {}, onProgress: () => {} };
 
   it('catches a bug by a seed that passes without it', { timeout: 300_000 }, async () => {
     const mutant = findMutant('delete-not-applied-by-followers');

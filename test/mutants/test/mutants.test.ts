@@ -1,9 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { builtModuleUrl } from '../src/built-module.ts';
+import { readCatchingSeeds, rememberCatchingSeed } from '../src/catching-seeds.ts';
 import { checkOf } from '../src/complaint.ts';
-import { objectionTo } from '../src/hunt.ts';
+import { objectionTo, seedsToPlay } from '../src/hunt.ts';
 import { edited, type Mutant } from '../src/mutant.ts';
 import { mutants } from '../src/mutants.ts';
 import { MutantsOptionsError, parseMutantsOptions } from '../src/options.ts';
@@ -67,6 +70,29 @@ describe('a failure convicts', () => {
   });
 });
 
+describe('a seed that has caught a mutant', () => {
+  it('is played first, and only once', () => {
+    expect([...seedsToPlay(undefined, 1, 3)]).toEqual([1, 2, 3]);
+    expect([...seedsToPlay(2, 1, 3)]).toEqual([2, 1, 3]);
+    expect([...seedsToPlay(70, 1, 3)]).toEqual([70, 1, 2, 3]);
+  });
+
+  it('is not played first in a run that chooses its seeds or their profile', () => {
+    expect(parseMutantsOptions([]).triesRememberedSeeds).toBe(true);
+    expect(parseMutantsOptions(['--from', '1']).triesRememberedSeeds).toBe(false);
+    expect(parseMutantsOptions(['--profile', 'storm']).triesRememberedSeeds).toBe(false);
+  });
+
+  it('is written down beside the seeds of the other mutants that still exist', () => {
+    const directory = mkdtempSync(join(tmpdir(), 'flotilla-mutants-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, 'seeds.json');
+    writeFileSync(file, JSON.stringify({ gone: 1, 'vote-twice': 2, 'log-not-synced': 3 }));
+    rememberCatchingSeed('vote-twice', 40, file);
+    expect(Object.fromEntries(readCatchingSeeds(file))).toEqual({ 'vote-twice': 40, 'log-not-synced': 3 });
+  });
+});
+
 describe('what is said', () => {
   it('names the check of a complaint', () => {
     expect(checkOf('final values: violated: key "a" ends as 1\n  more')).toBe('final values');
@@ -89,6 +115,7 @@ describe('what is said', () => {
       ['--seeds', '0'],
       ['--seeds', 'x'],
       ['--processes', '1.5'],
+      ['--remember', '--profile', 'storm'],
       ['--what'],
     ]) {
       expect(() => parseMutantsOptions(args)).toThrow(MutantsOptionsError);
