@@ -10,6 +10,12 @@ import { profiles } from '../src/plan.ts';
 
 const isThorough = process.env['FLOTILLA_THOROUGH'] !== '0';
 
+/**
+ * These profiles play the same simulation as `storm`, each with a part of its disturbances. They and `swarm` have the slowest seeds, so
+ * a quick run plays `storm` in their place.
+ */
+const partsOfStorm = ['network', 'crash', 'disks', 'regions', 'ambush', 'leases', 'upheaval', 'transactions', 'reads'];
+
 function seedsOf(profile: string): number {
   const thorough: Record<string, number> = {
     collections: 8,
@@ -21,7 +27,8 @@ function seedsOf(profile: string): number {
 }
 
 describe('whole clusters under faults hold', () => {
-  for (const profile of Object.keys(profiles).filter((name) => name !== 'swarm')) {
+  const leftOut = isThorough ? ['swarm'] : ['swarm', ...partsOfStorm];
+  for (const profile of Object.keys(profiles).filter((name) => !leftOut.includes(name))) {
     const seeds = seedsOf(profile);
     it(`for ${seeds} seeds of the profile ${profile}`, { timeout: 1_800_000 }, async () => {
       for (let seed = 1; seed <= seeds; seed += 1) {
@@ -33,7 +40,7 @@ describe('whole clusters under faults hold', () => {
 });
 
 // In a thorough run these seeds take as long as all others together, so they get both cores.
-it(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`, {
+it.runIf(isThorough)(`the program plays ${seedsOf('swarm')} seeds of the profile swarm on two threads`, {
   timeout: 1_800_000,
 }, async () => {
   const program = fileURLToPath(new URL('../dist/main.js', import.meta.url));
