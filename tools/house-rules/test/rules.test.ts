@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { importCircles } from '../src/circles.ts';
 import { rules } from '../src/rules.ts';
 import type { SourceFile, Tree, Violation, WorkspacePackage } from '../src/tree.ts';
 
@@ -49,6 +50,24 @@ describe('layers', () => {
     const circle = 'packages/raft/src/a.ts, packages/raft/src/b.ts, packages/raft/src/part/c.ts';
     expect(check('layers', files)).toMatchObject([{ message: `imports in a circle: ${circle}` }]);
     expect(check('layers', files.slice(0, 2))).toEqual([]);
+  });
+
+  it('refuses folders that import each other, unless that very circle is listed', () => {
+    const files = [
+      source("import { b } from '../two/b.ts';\n", 'packages/raft/src/one/a.ts'),
+      source('export const b = 1;\n', 'packages/raft/src/two/b.ts'),
+      source("import { d } from '../d.ts';\n", 'packages/raft/src/two/c.ts'),
+      source("import { e } from './one/deep/e.ts';\n", 'packages/raft/src/d.ts'),
+      source('export const e = 1;\n', 'packages/raft/src/one/deep/e.ts'),
+    ];
+    const circle = 'packages/raft/src/d.ts, packages/raft/src/one, packages/raft/src/two';
+    expect(check('layers', files)).toMatchObject([{ message: `imports in a circle: ${circle}` }]);
+    const listed = (...names: string[]) => ({ 'packages/raft/src': [names] });
+    expect(importCircles(files, listed('d.ts', 'one', 'two'))).toEqual([]);
+    expect(importCircles(files, listed('one', 'two'))).toHaveLength(1);
+    expect(importCircles(files.slice(0, 2), listed('one'))).toMatchObject([
+      { path: 'packages/raft/src/one', message: expect.stringContaining('in no circle any more') },
+    ]);
   });
 
   it('refuses a dependency to the right', () => {
