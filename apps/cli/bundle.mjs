@@ -10,17 +10,19 @@ const here = dirname(fileURLToPath(import.meta.url));
 const folder = join(here, 'dist', 'bundle');
 const common = { platform: 'node', target: 'node20', minify: true, legalComments: 'none', logLevel: 'warning' };
 const grpc = '@grpc/grpc-js';
-/** Modules that stand in for what a package offers by its name. */
-const standIns = new Map([
-  // Few of rxjs's modules are needed, and to Node it offers one file with all.
-  ['rxjs', join(folderOf('rxjs/package.json'), 'dist/esm/index.js')],
-  // All that the command uses of coordination, whose index would bring the rest.
-  ['@flotilla/coordination', join(folderOf('@flotilla/coordination'), 'coordinator/coordinator.js')],
-]);
+/** Few of rxjs's modules are needed, and to Node it offers one file with all. */
+const rxjs = join(folderOf('rxjs/package.json'), 'dist/esm/index.js');
+/** All that the command uses of coordination, whose index would bring the rest. */
+const coordination = {
+  contents: `export { create } from './coordinator.js'; export { coordinatorOver } from './coordinator-over.js';`,
+  resolveDir: join(folderOf('@flotilla/coordination'), 'coordinator'),
+};
 const resolving = {
   name: 'resolving',
-  setup({ onResolve }) {
-    onResolve({ filter: /^(rxjs|@flotilla\/coordination)$/ }, ({ path }) => ({ path: standIns.get(path) }));
+  setup({ onLoad, onResolve }) {
+    onResolve({ filter: /^rxjs$/ }, () => ({ path: rxjs }));
+    onResolve({ filter: /^@flotilla\/coordination$/ }, ({ path }) => ({ path, namespace: 'coordination' }));
+    onLoad({ filter: /./, namespace: 'coordination' }, () => coordination);
     // A file of its own, which is loaded when a command turns out to need it.
     onResolve({ filter: /^@grpc\/grpc-js$/ }, ({ kind }) =>
       kind === 'require-call' ? undefined : { path: './grpc.cjs', external: true },

@@ -8,6 +8,8 @@ import type { Terminal } from './terminal.ts';
 export interface GlobalOptions {
   /** Addresses of the cluster through which its scheduler is found, each host:port, with commas between them. */
   readonly scheduler: string;
+  /** The directories that the command works on instead of a cluster. Only the commands for data have this option. */
+  readonly dataDir?: readonly string[] | undefined;
   /** Directory of the certificates by which the cluster knows this user. */
   readonly certs?: string | undefined;
   /** The user who runs the command, authenticated by a certificate in that directory or by a password. */
@@ -37,8 +39,9 @@ export interface CommandContext {
   secured(): Promise<Runtime>;
   /** The same for the cluster of `--scheduler`. Its connections share their links with `connect`, so that each way is looked for once. */
   linked(): Promise<Runtime>;
+  /** The directory of `--data-dir`, or else the cluster. */
   connect(): Promise<ClusterConnection>;
-  /** Registry, locks and configuration of the cluster, or of etcd where the options name one. */
+  /** Registry, locks and configuration of the cluster, or of the directory or the etcd that the options name. */
   coordinate(): Promise<Coordinator>;
   /** Hands the signals of this process to `handler`, which Ctrl-C then reaches too, until the returned function is called. */
   takeSignals(handler: (signal: NodeJS.Signals) => void): () => void;

@@ -2,20 +2,24 @@ import { type Command, Option } from 'commander';
 
 const flag = '--data-dir';
 
-/** The option of the commands that can read stopped nodes instead of a cluster. */
-export interface InDirectories {
-  /** The directories of stopped nodes, or that of `open()`. */
-  readonly dataDir?: readonly string[] | undefined;
-}
-
 /** Makes the option `--data-dir PATH`, which may be repeated. */
 export function directoryOption(
-  description = 'read a data directory that is not in use instead of a cluster; repeat it for several nodes',
+  description = 'read a shared or closed directory instead of a cluster; repeat it for several stopped nodes',
 ): Option {
   return new Option(`${flag} <path>`, description).argParser((path, earlier: readonly string[] = []) => [
     ...earlier,
     path,
   ]);
+}
+
+/** Gives `--data-dir` to each of the commands, or to each of its subcommands, unless it has the option already. */
+export function addDirectoryOption(commands: readonly Command[]): void {
+  for (const command of commands) {
+    if (command.commands.length > 0) addDirectoryOption(command.commands);
+    else if (!command.options.some(({ long }) => long === flag)) {
+      command.addOption(directoryOption('use the directory of open(), shared or closed, instead of a cluster'));
+    }
+  }
 }
 
 /**

@@ -12,7 +12,7 @@ export const exitCode = {
   unavailable: 69,
   /** A fault of this program or of a server. */
   internal: 70,
-  /** A port of the playground is in use. */
+  /** A port of the playground or of the console is in use. */
   portInUse: 72,
   /**
    * The cluster's state does not allow the change, or its operator has failed; replicas differ; the stored version is not the

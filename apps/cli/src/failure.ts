@@ -48,8 +48,10 @@ const hintOfExitCode = new Map<ExitCode, string>([
   [exitCode.outcomeUnknown, 'the write may or may not have been applied: read the key before trying again'],
 ]);
 
+const holderHint = 'is the program that holds the directory running, and its event loop free?';
+
 /** Turns whatever a command failed with into a message and an exit code. */
-export function describeFailure(error: unknown): FailureReport {
+export function describeFailure(error: unknown, isOnDirectory = false): FailureReport {
   if (error instanceof CommandError) return { message: error.message, exitCode: error.exitCode, hint: error.hint };
   if (error instanceof CommanderError) return { message: error.message, exitCode: exitCode.usage };
   if (error instanceof OutputClosedError) return { message: error.message, exitCode: exitCode.ok };
@@ -65,7 +67,8 @@ export function describeFailure(error: unknown): FailureReport {
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCode.internal };
   const code = isDenied(error) ? exitCode.notPermitted : exitCodeOfCode.get(codeOf(error) ?? '');
   if (code === undefined) return { message: withCauses(error), exitCode: exitCode.internal };
-  return { message: withCauses(error), exitCode: code, hint: hintOfExitCode.get(code) };
+  const hint = isOnDirectory && code === exitCode.unavailable ? holderHint : hintOfExitCode.get(code);
+  return { message: withCauses(error), exitCode: code, hint };
 }
 
 /** Whether the cluster does not let this user do that, whatever the libraries between have made of it. */

@@ -8,6 +8,7 @@ import { CommandError, type GlobalOptions } from './command-context.ts';
 import { connectCoordinator } from './coordination/connect-coordinator.ts';
 import { exitCode } from './exit-code.ts';
 import { describeFailure } from './failure.ts';
+import type { DirectoryContext } from './open-directory.ts';
 import { runProgram } from './program.ts';
 import { OutputClosedError, PromptAbandonedError, processTerminal } from './terminal.ts';
 import { createTerminalLogger } from './terminal-logger.ts';
@@ -63,6 +64,14 @@ function linkedRuntime(options: GlobalOptions): Promise<Runtime> {
   return linked;
 }
 
+const directoryModule = () => import('./connect-directory.ts');
+let isOnDirectory = false;
+
+function opening(options: GlobalOptions): DirectoryContext {
+  isOnDirectory = true;
+  return { options, runtime, interrupt: interrupt.signal };
+}
+
 async function runCommandLine(): Promise<number> {
   const undecoded = undecodedArgument(process.argv.slice(2));
   if (undecoded !== undefined) {
@@ -82,10 +91,14 @@ async function runCommandLine(): Promise<number> {
         secured: () => secured(options),
         linked: () => linkedRuntime(options),
         connect: async () => {
+          if (options.dataDir !== undefined) return (await directoryModule()).connectDirectory(opening(options));
           const { connectCluster } = await import('./connect-cluster.ts');
           return connectCluster(options, await linkedRuntime(options), interrupt.signal);
         },
-        coordinate: async () => connectCoordinator(options, await secured(options), terminal, interrupt.signal),
+        coordinate: async () => {
+          if (options.dataDir !== undefined) return (await directoryModule()).coordinateDirectory(opening(options));
+          return connectCoordinator(options, await secured(options), terminal, interrupt.signal);
+        },
         takeSignals,
       }),
     });
@@ -104,7 +117,7 @@ async function run(): Promise<number> {
   } catch (error) {
     if (error instanceof OutputClosedError) return exitCode.ok;
     if (interrupt.signal.aborted || error instanceof PromptAbandonedError) return exitCode.interrupted;
-    const failure = describeFailure(error);
+    const failure = describeFailure(error, isOnDirectory);
     terminal.writeError(`${terminal.style('error', 'red', 'error:')} ${failure.message}\n`);
     if (failure.hint !== undefined) terminal.writeError(`${terminal.style('error', 'dim', failure.hint)}\n`);
     if (failure.exitCode === exitCode.internal && error instanceof Error && error.stack !== undefined) {

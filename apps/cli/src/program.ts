@@ -10,7 +10,7 @@ import { type Run, runs } from './command-action.ts';
 import type { CommandContext, GlobalOptions } from './command-context.ts';
 import { withSuggestion } from './command-suggestion.ts';
 import { addCoordinationCommands } from './coordination/coordination-program.ts';
-import { directoryOption, withDirectoriesLast } from './directory-option.ts';
+import { addDirectoryOption, directoryOption, withDirectoriesLast } from './directory-option.ts';
 import { addDiscoveryCommands } from './discovery/discovery-program.ts';
 import { withEncoding } from './encoding-options.ts';
 import { exitCode } from './exit-code.ts';
@@ -49,6 +49,7 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addCollectionCommands(program, run);
   addIndexCommands(program, run);
   addQueueCommands(program, run);
+  addDirectoryOption(program.commands);
   program.commandsGroup('Commands for backups and recovery:');
   addBackups(program, run);
   addCheck(program, run);
@@ -61,12 +62,15 @@ export function createProgram(world: ProgramWorld, run: Run): Command {
   addStoreCommands(program, run);
   addSchedulingCommands(program, run);
   program.commandsGroup('Commands for coordination and discovery:');
+  const firstOfCoordination = program.commands.length;
   addCoordinationCommands(program, run);
+  addDirectoryOption(program.commands.slice(firstOfCoordination));
   addDiscoveryCommands(program, run);
   program.commandsGroup('Commands for access control:');
   addAccountCommands(program, run);
   addCertificateCommands(program, run);
   program.commandsGroup('Other commands:');
+  addConsole(program, run);
   addPlayground(program, run);
   program
     .command('completion')
@@ -139,13 +143,13 @@ function explainErrors(command: Command, terminal: Terminal): void {
 }
 
 const directoryHint =
-  'A directory is read by get, scan, export, backup and collection list; this command needs a cluster.\n';
+  'The commands for keys, backups and coordination take a directory; this command needs a cluster.\n';
 const dashHint = 'A key or value that begins with - must follow --: flotilla put -- mood -fine-\n';
 
 const exitCodesHelp = `
 Exit codes: 0 done · 1 key not found · 64 wrong usage ·
 65 malformed, oversized or damaged data · 69 cluster unavailable ·
-70 internal error · 72 playground: port in use ·
+70 internal error · 72 port in use ·
 73 order not done, version or lock in the way · 74 output not written ·
 75 outcome of a write unknown · 76 lock lost ·
 77 not permitted · 130 interrupted; lock: otherwise those of its command`;
@@ -280,6 +284,16 @@ function addCheck(program: Command, run: Run): void {
       ),
     )
     .action(runs(run, async () => (await import('./check/check.ts')).check));
+}
+
+function addConsole(program: Command, run: Run): void {
+  program
+    .command('console')
+    .description('serve the console and the metrics of a directory on loopback, until Ctrl-C')
+    .addOption(directoryOption('the directory of open(), shared or closed').makeOptionMandatory())
+    .option('--port <port>', 'default: any free port', wholeNumber(0, 65_535))
+    .option('--read-only', 'change neither keys nor configuration')
+    .action(runs(run, async () => (await import('./console-command.ts')).serveConsole));
 }
 
 function addPlayground(program: Command, run: Run): void {

@@ -11,6 +11,7 @@ import { PlaygroundPage } from './playground-page.tsx';
 import { zone } from './quantity.ts';
 import { QueuePage } from './queue-page.tsx';
 import { RegionPage } from './region-page.tsx';
+import { isOfDirectory, source } from './source.ts';
 
 interface Page {
   readonly path: string;
@@ -18,7 +19,7 @@ interface Page {
   readonly Content: ComponentType<PageProps>;
 }
 
-const pages: readonly Page[] = [
+const nodePages: readonly Page[] = [
   { path: '', title: 'At a glance', Content: GlancePage },
   { path: 'regions', title: 'Regions', Content: RegionPage },
   { path: 'why', title: 'Why', Content: DecisionPage },
@@ -27,6 +28,12 @@ const pages: readonly Page[] = [
   { path: 'queues', title: 'Queues', Content: QueuePage },
   { path: 'playground', title: 'Playground', Content: PlaygroundPage },
 ];
+
+/** The directory of a program has no nodes and no scheduling to show. */
+const directoryPages = ['data', 'queues', 'coordination'].flatMap((name) =>
+  nodePages.filter(({ path }) => path === name),
+);
+const pages = isOfDirectory ? directoryPages : nodePages;
 
 /** The frame of all pages, with the navigation. */
 export function Shell() {
@@ -56,7 +63,9 @@ export function Shell() {
         <h1>{page.title}</h1>
         <page.Content key={page.path} rest={rest} />
       </main>
-      <footer>Times are in {zone}. Everything here comes from this node; no request leaves it.</footer>
+      <footer>
+        Times are in {zone}. Everything here comes from this {source}; no request leaves it.
+      </footer>
     </>
   );
 }

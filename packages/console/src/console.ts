@@ -24,6 +24,8 @@ export interface ConsoleOptions {
   readonly origins?: readonly string[] | undefined;
   /** Whether keys and configuration may be changed from the pages. */
   readonly isEditable: boolean;
+  /** Whether the cluster is the directory of a program. Only the pages of data, queues and coordination are shown then. */
+  readonly isOfDirectory?: boolean | undefined;
   /** The playground that can kill and restart nodes; unset outside a playground. */
   readonly playground?: PlaygroundAccess | undefined;
   readonly runtime: Runtime;
@@ -77,7 +79,7 @@ class NodeConsole implements Console {
       (request: FastifyRequest): Allows =>
       (demand) =>
         allows(request, demand);
-    servePageFiles(app);
+    servePageFiles(app, this.#options.isOfDirectory === true);
     app.register(async (api) => {
       api.addHook('onRequest', async (request, reply) => {
         const refusal = refusalOf(originOf(request), this.#options.hostNames, this.#options.origins);
@@ -100,12 +102,13 @@ class NodeConsole implements Console {
       });
       api.get('/api/live', (request, reply) => this.#live(request, reply, allowsOf(request)));
       api.get('/api/:topic', async (request, reply) => this.#read(request, reply, allowsOf(request)));
-      const { isEditable, playground, runtime } = this.#options;
+      const { isEditable, isOfDirectory = false, playground, runtime } = this.#options;
       if (playground !== undefined) addPlaygroundRoute(api, playground);
       addRequestRoutes(api, {
         access: () => (this.#opened as Opened).access,
         allowsOf,
         isEditable,
+        isOfDirectory,
         runtime,
       });
       api.setErrorHandler(async (error, _request, reply) => {

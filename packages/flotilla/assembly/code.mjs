@@ -6,6 +6,8 @@ import { writeBundles } from '../../../tools/dev/src/bundle/write-bundles.mjs';
 import { builtPath, compiled, dist, modulesByName, parts, shippedPath, specifierFrom, write } from './layout.mjs';
 
 const folder = join(dist, 'bundle');
+/** What the command loads from outside its own bundle for `flotilla console`. */
+const consolePlace = join(dist, 'ctl', 'dist', 'directory-console.js');
 /** What `connect` and `open` load, which comes in as few files as possible. */
 const quick = ['index.js', 'open-alone.js'].map((name) => join(compiled, name));
 /** The entries that are used without a database, and so must not get its code or its native libraries. */
@@ -25,6 +27,7 @@ export async function writeCode(exported) {
     ...exported.map((place) => [place, builtPath(place)]),
     ...servers.map((bundle) => [shippedPath(bundle), moduleOf(bundle)]),
     [join(dist, 'ctl', 'dist', 'flotilla-lease-thread.js'), modulesByName.get('@flotilla/coordination/lease-thread')],
+    [consolePlace, builtPath(consolePlace)],
   ]);
   await writeBundles({
     ...into(folder),

@@ -96,6 +96,15 @@ test('a process with hold: false waits for a holder, never becomes one, and lose
   await client.close();
 });
 
+test('a call that finds no holder says so', async () => {
+  const directory = await temporaryDirectory();
+  const holder = await share(directory);
+  const client = closedAfterTest(await open(directory, { shared: true, hold: false, timeoutMs: 2_000 }));
+  await holder.close();
+  const failure = { code: 'unavailable', message: expect.stringContaining('no process has held') };
+  await expect(client.transaction((tx) => tx.get('a'), { timeoutMs: 3_000 })).rejects.toMatchObject(failure);
+});
+
 test('the holder and its clients have the metrics of the store and of the queues', async () => {
   const directory = await temporaryDirectory();
   const holder = await share(directory);

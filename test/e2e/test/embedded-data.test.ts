@@ -69,7 +69,7 @@ test('commands read the directory of a program that has ended, and leave it as i
     output: expect.stringContaining('ship,Endurance'),
   });
   expect(await flotilla('--data-dir', directory, 'collection', 'list')).toMatchObject({ code: 0, output: 'orders\n' });
-  expect(await flotilla('--data-dir', directory, 'put', 'ship', 'Fram')).toMatchObject({
+  expect(await flotilla('--data-dir', directory, 'status')).toMatchObject({
     code: 64,
     errors: expect.stringContaining('this command needs a cluster'),
   });

@@ -7,8 +7,8 @@ import {
   type RawClient,
   restoreMarkKey,
 } from '@flotilla/client';
+import type { ClusterReach } from '@flotilla/client/routing';
 import { coordinationpb } from '@flotilla/protocol';
-import type { Runtime } from '@flotilla/runtime';
 import { type SchedulerClient, timestampCallsOf } from '@flotilla/scheduler-client';
 
 /** A state machine's answer to records that a restore sent it; `absent` in a cluster without coordination. */
@@ -27,12 +27,12 @@ export class ClusterRecords {
   readonly #client: RawClient;
   readonly #machine: MachineClient;
 
-  constructor(schedulerClient: SchedulerClient, runtime: Runtime) {
-    this.#scheduler = schedulerClient;
+  constructor(reach: ClusterReach) {
+    this.#scheduler = reach.schedulerClient;
     // Whoever restores writes alone, and the same again.
     const config = { keyPrefix: '', maxKeyBytes: 10 * 1024, retryUnknownWrites: true, requestTimeoutMs: patienceMs };
-    this.#client = createRawClient({ schedulerClient, runtime, config });
-    this.#machine = createMachineClient({ key: machineStart, schedulerClient, runtime });
+    this.#client = createRawClient({ ...reach, config });
+    this.#machine = createMachineClient({ ...reach, key: machineStart });
   }
 
   /** The physical part of a timestamp that is later than those of all transactions. */

@@ -1,13 +1,12 @@
 import type { Command } from '../command-context.ts';
-import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { escapeTsvField } from '../tsv-field.ts';
-import { withData } from '../with-keys.ts';
+import { withDataToRead } from '../with-keys.ts';
 
 /** `collection list`: the names of the collections that hold keys, one a line. */
-export const collectionList: Command<InDirectories> = async (context, args) => {
+export const collectionList: Command<unknown> = async (context) => {
   const { interrupt, options, terminal } = context;
-  const collections = await withData(context, args, 'collections', async (data) =>
+  const collections = await withDataToRead(context, 'collections', async (data) =>
     (await data.transactions()).collections({ signal: interrupt, timeoutMs: options.timeoutMs }),
   );
   const lines = options.json

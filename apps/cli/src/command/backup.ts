@@ -2,28 +2,24 @@ import { type BackupProgress, type BackupSize, backUpCluster, HalfRestoredError 
 import { isStandardOutput } from '@flotilla/runtime';
 import { backupTarget, checkBackupOutput } from '../backup/backup-output.ts';
 import { type Command, type CommandContext, CommandError, withConnection } from '../command-context.ts';
-import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { grouped, shortDuration, sizeText } from '../load/progress.ts';
 import { ProgressDisplay } from '../load/progress-display.ts';
+import { closedDirectories } from '../with-keys.ts';
 import { explainingLostMajority } from './lost-majority.ts';
 
 /** Arguments of `backup`. */
-export interface BackupArguments extends InDirectories {
+export interface BackupArguments {
   /** A file, a pipe, or `-` for standard output. */
   readonly file: string;
 }
 
 /** `backup FILE`: writes everything that the cluster holds at one moment to a file, which appears under its name once it is whole. */
-export const backup: Command<BackupArguments> = async (context, { dataDir, file }) => {
+export const backup: Command<BackupArguments> = async (context, { file }) => {
   const { interrupt, options, runtime, terminal } = context;
   const beganMs = runtime.clock.monotonicMs();
   checkBackupOutput(context, file);
-  const writing =
-    dataDir === undefined
-      ? explainingLostMajority(context, () => backUpRunning(context, file))
-      : (await import('../recover/backup-directories.ts')).backUpDirectories(context, dataDir, file);
-  const { bytes, pairs } = await writing.catch((cause: unknown) => {
+  const { bytes, pairs } = await backUp(context, file).catch((cause: unknown) => {
     throw interrupt.aborted
       ? new CommandError('stopped; no backup was written', exitCode.interrupted, { cause })
       : cause;
@@ -35,6 +31,13 @@ export const backup: Command<BackupArguments> = async (context, { dataDir, file 
   else terminal.writeError(options.json ? json : text);
   return exitCode.ok;
 };
+
+async function backUp(context: CommandContext, file: string): Promise<BackupSize> {
+  if (context.options.dataDir === undefined) return explainingLostMajority(context, () => backUpRunning(context, file));
+  const closed = await closedDirectories(context);
+  if (closed === undefined) return backUpRunning(context, file);
+  return (await import('../recover/backup-directories.ts')).backUpDirectories(context, closed, file);
+}
 
 function backUpRunning(context: CommandContext, file: string): Promise<BackupSize> {
   const { interrupt: signal, terminal } = context;

@@ -4,18 +4,17 @@ import { prefixEnd } from '@flotilla/region';
 import { type FileWrite, isStandardOutput, writeWholeFile } from '@flotilla/runtime';
 import type { InCollection } from '../collection/collection-option.ts';
 import type { Command, CommandContext } from '../command-context.ts';
-import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted } from '../load/progress.ts';
 import { tableHeading, tableRow } from '../load/table-writer.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToRead } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** The formats that `export` writes. */
 export type ExportFormat = 'csv' | 'tsv' | 'ndjson' | 'json';
 
 /** Arguments of `export`. */
-export interface ExportArguments extends InCollection, InDirectories {
+export interface ExportArguments extends InCollection {
   /** Path of the file, or `-` for standard output. */
   readonly file: string;
   /** Told from the file's name when absent; CSV where that tells nothing. */
@@ -54,7 +53,7 @@ async function exportTo(
 ): Promise<number> {
   const prefix = Buffer.from(args.prefix ?? '');
   const range = { start: prefix, end: prefixEnd(prefix) };
-  return withKeys(context, args, async (keys) => {
+  return withKeysToRead(context, args, async (keys) => {
     let count = 0;
     await write({ csv: tableHeading(','), tsv: tableHeading('\t'), ndjson: '', json: '[' }[format]);
     for await (const page of keys.scanPages(range, undefined, context.interrupt)) {

@@ -1,11 +1,10 @@
 import type { InCollection } from '../collection/collection-option.ts';
 import { structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import type { Command } from '../command-context.ts';
-import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { type EncodingOptions, encodingOf, keyFromArgument } from '../text-argument.ts';
 import { textFromBytes } from '../text-encoding.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToRead } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /**
@@ -13,14 +12,11 @@ import { jsonPair } from './json-pair.ts';
  * nothing on standard output and exits with 1. If a collection or the transactions have that key,
  * standard error says so. A collection's structured value is printed as Node prints it.
  */
-export const get: Command<{ readonly key: string } & EncodingOptions & InCollection & InDirectories> = async (
-  context,
-  args,
-) => {
+export const get: Command<{ readonly key: string } & EncodingOptions & InCollection> = async (context, args) => {
   const { terminal, options } = context;
   const encoding = encodingOf(args);
   const key = keyFromArgument(args.key, encoding);
-  const value = await withKeys(context, args, async (keys, connection) => {
+  const value = await withKeysToRead(context, args, async (keys, connection) => {
     const found = await keys.get(key, context.interrupt);
     if (found !== undefined) return found;
     const note = (text: string): void => terminal.writeError(`${terminal.style('error', 'dim', text)}\n`);

@@ -5,17 +5,16 @@ import type { KeyRange } from '../cluster-connection.ts';
 import type { InCollection } from '../collection/collection-option.ts';
 import { type StructuredDisplay, structuredDisplay, withStructured } from '../collection/structured-display.ts';
 import { type Command, type CommandContext, CommandError } from '../command-context.ts';
-import type { InDirectories } from '../directory-option.ts';
 import { exitCode } from '../exit-code.ts';
 import { counted } from '../load/progress.ts';
 import { bytesFromArgument, type EncodingOptions, encodingOf } from '../text-argument.ts';
 import { type TextEncoding, textFromBytes } from '../text-encoding.ts';
 import { escapeTsvField } from '../tsv-field.ts';
-import { withKeys } from '../with-keys.ts';
+import { withKeysToRead } from '../with-keys.ts';
 import { jsonPair } from './json-pair.ts';
 
 /** Arguments of `scan`. */
-export interface ScanArguments extends EncodingOptions, InCollection, InDirectories {
+export interface ScanArguments extends EncodingOptions, InCollection {
   readonly start?: string | undefined;
   readonly end?: string | undefined;
   readonly prefix?: string | undefined;
@@ -32,7 +31,7 @@ export interface ScanArguments extends EncodingOptions, InCollection, InDirector
 export const scan: Command<ScanArguments> = async (context, args) => {
   const encoding = encodingOf(args);
   const range = { ...rangeOf(args, encoding), reverse: args.reverse };
-  return withKeys(context, args, async (keys) => {
+  return withKeysToRead(context, args, async (keys) => {
     await printPages(context, args, keys.scanPages(range, args.limit, context.interrupt));
     return exitCode.ok;
   });

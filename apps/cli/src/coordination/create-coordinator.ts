@@ -1,2 +1,2 @@
 // What the command uses of coordination, by name: a bundler leaves out the rest.
-export { create } from '@flotilla/coordination';
+export { coordinatorOver, create } from '@flotilla/coordination';

@@ -31,7 +31,8 @@ export interface ConsoleCluster {
   /** The losses that the cluster survives. `hasChanged` says that stores have come or gone since the last call. */
   readonly tolerance?: ((hasChanged: boolean) => Promise<Tolerance>) | undefined;
   readonly localStore: LocalStore;
-  readonly history: StoreHistory;
+  /** What this node remembers of its store. A directory has none. */
+  readonly history?: StoreHistory | undefined;
 }
 
 /** A collection whose keys and values are taken as they are stored. */

@@ -19,7 +19,9 @@ export async function askHistory(
   request: flotillapb.StoreHistoryRequest,
   { signal, timeoutMs }: HistoryCall,
 ) {
-  if (storeId === cluster.storeId) return { type: 'answered', response: cluster.history.read(request) } as const;
+  if (storeId === cluster.storeId && cluster.history !== undefined) {
+    return { type: 'answered', response: cluster.history.read(request) } as const;
+  }
   return channels.attempt(storeId, flotillapb.Admin.storeHistory, request, signal, timeoutMs);
 }
 

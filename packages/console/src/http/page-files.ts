@@ -18,12 +18,17 @@ export const pageHeaders: Readonly<Record<string, string>> = {
   'cache-control': 'no-cache',
 };
 
-/** Serves the built pages, which are read when they are first asked for. */
-export function servePageFiles(app: FastifyInstance): void {
+/** Serves the built pages, which are read when they are first asked for. The document tells the script whether it shows a directory. */
+export function servePageFiles(app: FastifyInstance, isOfDirectory: boolean): void {
+  const read = async (file: string): Promise<Buffer> => {
+    const content = await readFile(new URL(`../page/${file}`, builtHere(import.meta.url)));
+    if (file !== 'index.html' || !isOfDirectory) return content;
+    return Buffer.from(content.toString().replace('<body>', '<body data-directory>'));
+  };
   const contents = new Map<string, Promise<Buffer>>();
   for (const { path, file, type } of files) {
     app.get(path, async (_request, reply) => {
-      const content = contents.get(file) ?? readFile(new URL(`../page/${file}`, builtHere(import.meta.url)));
+      const content = contents.get(file) ?? read(file);
       contents.set(file, content);
       content.catch(() => contents.delete(file));
       return reply

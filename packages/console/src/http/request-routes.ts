@@ -17,6 +17,7 @@ export interface RequestRouteOptions {
   readonly access: () => ClusterAccess;
   /** Whether anything may be changed from here. */
   readonly isEditable: boolean;
+  readonly isOfDirectory: boolean;
   readonly allowsOf: (request: FastifyRequest) => Allows;
   readonly runtime: Pick<Runtime, 'clock' | 'timers'>;
 }
@@ -86,9 +87,8 @@ export function addRequestRoutes(api: FastifyInstance, options: RequestRouteOpti
   api.register(async (changes) => {
     changes.addHook('onRequest', async (_request, reply) => {
       if (isEditable) return undefined;
-      return reply
-        .code(403)
-        .send({ error: 'this console is read-only; start the node with --console on to allow changes' });
+      const remedy = options.isOfDirectory ? 'start it without --read-only' : 'start the node with --console on';
+      return reply.code(403).send({ error: `this console is read-only; ${remedy} to allow changes` });
     });
     changes.post('/api/config/rollback', async ({ body }) => {
       const { key, version } = rollback.parse(body);

@@ -1,7 +1,7 @@
 // A shared directory's questions as calls over the frames of `rpc`. A call of the store has the path and the messages that it has on the
 // network. All other calls are CBOR:
 //
-//   Greet      the first call, which the holder answers with its identity
+//   Greet      the first call, which the holder answers with its identity, or with nothing if it makes room for this client
 //   Farewell   answered when the holder leaves in order, with the number of questions that it has begun on this connection
 //   Ask        any other question
 //
@@ -30,7 +30,8 @@ export async function openFramedChannel(
 ): Promise<Channel | undefined> {
   const calls = new FramedCalls({ socket, runtime });
   const greeted = await calls.call(rawMethod(paths.greet), encode(greeting), {});
-  if (greeted.type !== 'answered') return undefined;
+  const identity: Identity | undefined = greeted.type === 'answered' ? decode(greeted.response) : undefined;
+  if (identity === undefined) return undefined;
   let askedCount = 0;
   let begunCount = Number.POSITIVE_INFINITY;
   void calls.call(rawMethod(paths.farewell), encode(null), {}).then((outcome) => {
@@ -48,7 +49,7 @@ export async function openFramedChannel(
     throw Object.assign(new Error(message), { code: code || undefined });
   };
   return {
-    identity: decode(greeted.response) as Identity,
+    identity,
     async ask(question) {
       if (question.type === 'store') return call(question.path, question.request);
       return decode(await call(paths.ask, encode(question)));

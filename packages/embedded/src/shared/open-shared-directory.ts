@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { LocalStore } from '@flotilla/client';
-import { type Runtime, untilAborted } from '@flotilla/runtime';
+import type { Runtime } from '@flotilla/runtime';
 import type { SchedulerClient } from '@flotilla/scheduler-client';
 import { SharedDirectory, type SharingOptions } from './shared-directory.ts';
 import { schedulerOf } from './shared-scheduler.ts';
@@ -32,7 +32,7 @@ export async function openSharedDirectory(path: string, options: SharingOptions)
   const directory = await SharedDirectory.open(fixed, options);
   return {
     reach: { runtime: options.runtime, schedulerClient: schedulerOf(directory), localStore: directory },
-    metrics: (signal) => untilAborted(directory.metrics(), signal),
+    metrics: (signal) => directory.metrics(signal),
     close: () => directory.close(),
   };
 }

@@ -6,8 +6,8 @@ import { type Greeting, type Identity, methodAt, type Pulled, type Question } fr
 
 /** The holder, as its clients use it. */
 export interface Holder extends DirectoryTransport {
-  /** @throws {Error} if the client is not served. */
-  welcome(greeting: Greeting): Identity;
+  /** The identity for a client; `undefined` if the holder hands the directory over to that client instead. */
+  welcome(greeting: Greeting): Identity | undefined;
 }
 
 /** The holder's side of one client's connection. Whoever can open the socket could also read the files, so no permission is checked. */
@@ -35,8 +35,7 @@ export class ServedClient {
     });
   }
 
-  /** @throws {Error} if the client is not served. */
-  welcome(greeting: Greeting): Identity {
+  welcome(greeting: Greeting): Identity | undefined {
     return this.#holder.welcome(greeting);
   }
 

@@ -61,10 +61,10 @@ export class ServerTransport implements Holder {
     return transport;
   }
 
-  welcome({ mayHold }: Greeting): Identity {
+  welcome({ mayHold }: Greeting): Identity | undefined {
     if (!mayHold || this.#onRelief === undefined) return this.identity;
     this.#onRelief();
-    throw new Error('the holder is handing the directory over');
+    return undefined;
   }
 
   async askScheduler(call: SchedulerCall, args: readonly unknown[]): Promise<unknown> {

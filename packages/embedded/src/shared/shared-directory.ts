@@ -9,7 +9,7 @@ import {
   type LocalStream,
 } from '@flotilla/client';
 import { EngineError } from '@flotilla/engine';
-import { Deadline, hasCode, type Runtime, retryPauseMs } from '@flotilla/runtime';
+import { Deadline, hasCode, type Runtime, retryPauseMs, untilAborted } from '@flotilla/runtime';
 import { ownerOtherThanRoot } from '../directory-owner.ts';
 import { ClientTransport } from './client-transport.ts';
 import { type DirectoryTransport, TransportLostError } from './directory-transport.ts';
@@ -33,7 +33,7 @@ export interface SharingOptions {
   readonly signal: AbortSignal | undefined;
   /** The longest that the opening searches for a holder. */
   readonly openTimeoutMs: number;
-  /** The longest that a later search takes. The next call begins another. */
+  /** The default timeout of calls, which also limits later searches. */
   readonly timeoutMs: number;
 }
 
@@ -87,8 +87,18 @@ export class SharedDirectory implements LocalStore {
     return this.#onTransport((transport) => transport.askScheduler(call, args), true);
   }
 
-  metrics(): Promise<string> {
-    return this.#onTransport((transport) => transport.metrics(), true);
+  /** Waits for a holder until `signal` aborts. */
+  async metrics(signal: AbortSignal): Promise<string> {
+    while (true) {
+      try {
+        return await untilAborted(
+          this.#onTransport((transport) => transport.metrics(), true),
+          signal,
+        );
+      } catch (error) {
+        if (signal.aborted || !(error instanceof DeadlineExceededError)) throw error;
+      }
+    }
   }
 
   call(path: string, request: unknown): Promise<unknown> {
@@ -146,7 +156,12 @@ export class SharedDirectory implements LocalStore {
     return Object.assign(new Error(`no process holds the shared directory ${this.#path}`), { code: 'notSent' });
   }
 
-  #find(timeoutMs = this.#timeoutMs, signal?: AbortSignal): Promise<DirectoryTransport> {
+  /** A client's search ends before the calls that wait for it. They ask again, and can name the cause when their own time is over. */
+  get #searchMs(): number {
+    return this.#role === 'client' ? Math.ceil(this.#timeoutMs / 2) : this.#timeoutMs;
+  }
+
+  #find(timeoutMs = this.#searchMs, signal?: AbortSignal): Promise<DirectoryTransport> {
     this.#finding ??= this.#search(timeoutMs, signal).finally(() => {
       this.#finding = undefined;
     });

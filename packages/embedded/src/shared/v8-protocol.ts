@@ -55,15 +55,12 @@ export function openV8Channel(socket: Socket): Promise<Channel | undefined> {
 
 /** Serves the connection of a process of release 0.4. */
 export function serveV8(socket: Socket, client: ServedClient): void {
-  try {
-    send(socket, { type: 'welcome', servesFrames: true, ...client.welcome({ mayHold: true }) });
-  } catch {
-    socket.destroy();
-    return;
-  }
+  send(socket, { type: 'welcome', servesFrames: true, ...(client.welcome({ mayHold: false }) as Identity) });
   let lastId = 0;
   void client.dismissed.then(() => send(socket, { type: 'farewell', lastId }));
   receive<ClientMessage>(socket, (question) => {
+    // Only a question shows that the process is of that release, all of whose processes may hold.
+    if (lastId === 0) client.welcome({ mayHold: true });
     if (!client.isListenedTo) return;
     const answer = client.answer(question);
     if (question.type === 'endStream') return;

@@ -102,6 +102,9 @@ export const dataCases: CommandCases<{ readonly directory: string }> = {
   async watch(command) {
     await command.interrupt('--in dogs --initial', /^put\t\w{32}\tdog\/shakespeare\tleader\ncurrent\t\w{32}\n/);
   },
+  async console(command) {
+    await command.run('--data-dir nowhere', /^error: nowhere does not exist\n$/, 64);
+  },
   async backup(command, { directory }) {
     await command.run('monday.backup', / in \d+ records, in .*: monday.backup\n$/);
     expect(existsSync(join(directory, 'monday.backup'))).toBe(true);
