@@ -21,11 +21,19 @@ export async function surveyQueues(client: QueueCalls, options?: CollectionCallO
     try {
       const queue = client.queue(name);
       const counts = await (queue instanceof StoredQueue ? queue.survey(options) : queue.counts(options));
-      surveyed[at] = { name, ...counts };
+      surveyed[at] = { name, ...checkedFigures(counts) };
     } catch (error) {
       if (options?.signal?.aborted === true) throw error;
       surveyed[at] = { name, error: (error as Error).message };
     }
   });
   return surveyed;
+}
+
+/** The figures come from records that any writer of the queue can have written, and a node puts them into the metrics of all queues. */
+function checkedFigures<Figures extends QueueCounts>(figures: Figures): Figures {
+  for (const [name, figure] of Object.entries(figures)) {
+    if (!Number.isFinite(figure)) throw new Error(`the records of the queue's collection give no number for ${name}`);
+  }
+  return figures;
 }
